@@ -3,18 +3,23 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../support/child.js';
 import { Daemon, eventually, runConfetctl, scratch, waitForFile } from '../support/daemon.js';
+import { BAD_VALUE } from '../support/messages.js';
 import { peer } from '../support/peers.js';
+import { ANY, reasonPattern } from '../support/reasons.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const SAMPLES = ['conf.d/changes.toml', 'conf.d/haproxy.toml', 'conf.d/nginx.toml', 'templates'];
 
+const NOT_RUNNING = reasonPattern({ code: 'NotRunning', service: ANY, detail: '', isExpected: true }).source;
+const CHECK_SKIPPED = reasonPattern({ code: 'CheckSkipped', program: ANY }).source;
+
+const notes = (pattern: string) => new RegExp(String.raw`^note: .*/(nginx|haproxy)\.\w+: ${pattern}\n`, 'gm');
+
 /** nginx and HAProxy aren't running, which `put --wait` says. Where one is missing, it says that too. */
 function withoutNotes(stderr: string): string {
   return stderr
-    .replace(/^note: .*\/(nginx|haproxy)\.\w+: check skipped: .* is not installed\n/gm, (line, name) =>
-      peer(name) === undefined ? '' : line,
-    )
-    .replace(/^note: .*\/(nginx|haproxy)\.\w+: .* It reads the file when it starts\n/gm, '');
+    .replace(notes(CHECK_SKIPPED), (line, name) => (peer(name) === undefined ? '' : line))
+    .replace(notes(NOT_RUNNING), '');
 }
 
 /** A new user's first steps: running the samples against an empty store. */
@@ -82,7 +87,7 @@ describe('the samples', () => {
       '127.0.0.1:8003',
     );
     expect([code, withoutNotes(stderr)]).toEqual([0, '']);
-    expect(stderr.match(/It reads the file when it starts/g)).toHaveLength(2);
+    expect(stderr.match(notes(NOT_RUNNING))).toHaveLength(2);
     expect(stdout).toMatch(/out\/nginx\.conf\s+rev 5\s+[\d.]+ m?s/);
     expect(stdout).toMatch(/out\/haproxy\.cfg\s+rev 5\s+[\d.]+ m?s/);
     // No polling is needed after --wait.
@@ -92,7 +97,7 @@ describe('the samples', () => {
   });
 
   test('an invalid registration is skipped with an error that names its key, and the others are still rendered', async () => {
-    const warning = 'skipped "/services/web/d": its value must be IP:PORT';
+    const warning = `skipped "/services/web/d": ${BAD_VALUE} IP:PORT`;
     const status = async (): Promise<string> =>
       (await daemon.confetctl('render', 'status', '-w', 'fields')).stdout;
     const bad = await daemon.confetctl('put', '--wait', '/services/web/d', '1.2.3.4:1;\nevil on;');
@@ -105,7 +110,7 @@ describe('the samples', () => {
     expect(await status()).toContain('/services/web/d');
     expect([...files, bad.stderr, await status(), daemon.process.output].join()).not.toContain('evil');
     // Once for each file, although both were rendered twice.
-    await eventually(() => expect(daemon.process.output.match(/its value must be/g)).toHaveLength(2));
+    await eventually(() => expect(daemon.process.output.match(new RegExp(BAD_VALUE, 'g'))).toHaveLength(2));
 
     const again = await daemon.confetctl('put', '--wait', '/services/web/d', '127.0.0.1:8005');
     expect([again.code, withoutNotes(again.stderr)]).toEqual([0, '']);

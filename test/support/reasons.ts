@@ -27,3 +27,22 @@ export function checkFailed(result = ''): string {
 export function reloadFailed(code: number, output = ''): string {
   return reasonText({ code: 'ReloadFailed', ...exited(code, output), rolledBack: false });
 }
+
+/** A service has rejected a file, and the previous one is back. */
+export function rejectedBy(service: string, detail = '') {
+  return { code: 'ServiceRejected', service, detail, output: '', rolledBack: true } as const;
+}
+
+/** The first line of the message, which says what has happened. */
+export function firstLineOf(reason: Reason): string {
+  return reasonText(reason).replace(/\n.*/s, '');
+}
+
+/** The last line of the message, which says what happens next. */
+export function lastLineOf(reason: Reason): string {
+  return reasonText(reason).replace(/.*\n/s, '');
+}
+
+export function pausedBy(author: string): string {
+  return reasonText({ code: 'Paused', author, at: 0, all: false });
+}

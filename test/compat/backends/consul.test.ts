@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
 import { type DevServer, startConsul } from '../../support/hashicorp.js';
+import { KEYS_FORBIDDEN } from '../../support/messages.js';
 import { hashicorp } from '../../support/peers.js';
 import { reasonPattern } from '../../support/reasons.js';
 
@@ -39,7 +40,7 @@ describe.skipIf(program === undefined)('a real Consul', { timeout: 60_000 }, () 
     expect((await runOnce({ CONSUL_HTTP_TOKEN_FILE: 'token' })).code).toBe(0);
     expect(await runOnce({})).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/may not read the keys under "\/app".*--auth-token/),
+      stderr: expect.stringMatching(`${KEYS_FORBIDDEN} "/app".*--auth-token`),
     });
     expect((await runOnce({ CONSUL_HTTP_TOKEN_FILE: 'none' })).stderr).toMatch(
       /CONSUL_HTTP_TOKEN_FILE \S+ can't be read/,

@@ -3,6 +3,7 @@ import { Child, run } from '../../support/child.js';
 import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
 import { claimPort, scratch } from '../../support/daemon.js';
 import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
+import { NEEDS_CLIENT_CERTIFICATE, UNTRUSTED_CERTIFICATE } from '../../support/messages.js';
 import { confd, etcdWithV2 } from '../../support/peers.js';
 import { Certificates } from '../../unit/server/certificates.js';
 import { Rpc } from '../etcd/rpc.js';
@@ -165,9 +166,11 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
     const client = ['-client-cert', pair.certFile, '-client-key', pair.keyFile];
     expect((await runOnce([...address, ...ca, ...client])).text).toBe('a=1 \n');
     expect(await runOnce(address)).toEqual(
-      failedWith(/not signed by a trusted CA.*--client-ca-keys must contain its certificate\n/),
+      failedWith(
+        new RegExp(String.raw`${UNTRUSTED_CERTIFICATE}.*--client-ca-keys must contain its certificate\n`),
+      ),
     );
-    expect(await runOnce([...address, ...ca])).toEqual(failedWith(/requires a client certificate/));
+    expect(await runOnce([...address, ...ca])).toEqual(failedWith(new RegExp(NEEDS_CLIENT_CERTIFICATE)));
     await server.end('SIGKILL');
   });
 });

@@ -8,6 +8,7 @@ import { WatchPosition } from '../../../src/render/backends/etcdv3/position.js';
 import { readNewest } from '../../../src/render/backends/etcdv3/read.js';
 import type { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
+import { FUTURE_REVISION } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
 import { etcdV3Source } from './relayed-source.js';
@@ -288,9 +289,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     });
     await expect(history.loadAt(['/c'], revision + 1, signal())).rejects.toMatchObject({
       code: 'source',
-      message: expect.stringContaining(
-        `revision ${revision + 1} is in the future: the newest is ${revision}`,
-      ),
+      message: expect.stringContaining(`revision ${revision + 1} ${FUTURE_REVISION} ${revision}`),
     });
     expect((await history.loadAt(['/c'], revision, signal())).pairs).toHaveLength(1);
   });

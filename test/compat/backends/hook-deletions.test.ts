@@ -7,6 +7,7 @@ import { confetctl } from '../../support/confetctl.js';
 import { eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
 import { startEtcdProgram } from '../../support/etcd.js';
 import { startConsul } from '../../support/hashicorp.js';
+import { HOOK_BLOCKED } from '../../support/messages.js';
 import { etcdWithV2, hashicorp, peer } from '../../support/peers.js';
 import { startRedis } from '../../support/redis.js';
 
@@ -29,7 +30,7 @@ async function hookOn(...args: readonly string[]) {
       .map(({ type, change = type, key }) => `${change} ${key}`);
   const expected: string[] = [];
   return {
-    isBlocked: () => daemon.printed('a hook is blocked'),
+    isBlocked: () => daemon.printed(HOOK_BLOCKED),
     /** Waits until these are the only new events. */
     gets: (...next: readonly string[]) => {
       expected.push(...next);

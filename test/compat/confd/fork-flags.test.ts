@@ -11,6 +11,7 @@ import {
   spawnConfetd,
   writeFiles,
 } from '../../support/daemon.js';
+import { PORT_IN_USE } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 
 describe('the validation flags of confd’s active fork', () => {
@@ -189,7 +190,7 @@ describe('the daemon of confd’s active fork', () => {
     });
     expect([code, stderr]).toEqual([
       1,
-      expect.stringContaining(`--metrics-addr ${portOwner.endpoint}: the port is in use`),
+      expect.stringContaining(`--metrics-addr ${portOwner.endpoint}: ${PORT_IN_USE}`),
     ]);
     expect(existsSync(join(directory, 'app.out'))).toBe(false);
     await portOwner.stop();

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type Child, killChildren } from '../../support/child.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
+import { DNS_UNANSWERED, FILE_KEPT } from '../../support/messages.js';
 import { confd, peer } from '../../support/peers.js';
 import { CONFETCTL, CONFETD } from '../../support/programs.js';
 
@@ -211,7 +212,7 @@ describe.skipIf(!CAN_ISOLATE || DNSMASQ === undefined)('lookups', { timeout: 120
     expect(text()).toBe('[] []');
     expect(await once(CONFETD)).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('the existing file is kept'),
+      stderr: expect.stringContaining(FILE_KEPT),
     });
   });
 
@@ -251,7 +252,7 @@ describe.skipIf(!CAN_ISOLATE || DNSMASQ === undefined)('lookups', { timeout: 120
     // The checks of proposed files have no last answers.
     expect(await put('9', '--check')).toMatchObject({
       code: 1,
-      stdout: expect.stringContaining('no answer from DNS'),
+      stdout: expect.stringContaining(DNS_UNANSWERED),
     });
     expect(text()).toBe('2 [10.0.0.1]');
 
@@ -263,7 +264,7 @@ describe.skipIf(!CAN_ISOLATE || DNSMASQ === undefined)('lookups', { timeout: 120
     for (const scope of ['render', 'fleet'])
       expect(await host.run(0, ...CONFETCTL, scope, 'wait')).toMatchObject({
         code: 1,
-        stderr: expect.stringContaining('no answer from DNS'),
+        stderr: expect.stringContaining(DNS_UNANSWERED),
       });
     await nameServer('--local=/#/', '--host-record=app.test,10.0.0.3');
     expect((await host.run(0, ...CONFETCTL, 'render', 'wait', '--strict')).code).toBe(0);

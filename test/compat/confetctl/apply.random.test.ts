@@ -8,6 +8,12 @@ import { anyText } from '../../support/any-text.js';
 import { confetctl, RunningCommand } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.js';
+import {
+  CONCURRENT_CHANGE,
+  DUPLICATE_IN_LINE,
+  NO_RENDERER,
+  VALUE_AND_CHILDREN,
+} from '../../support/messages.js';
 import { etcdWithV2, peers } from '../../support/peers.js';
 
 const ALL = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
@@ -59,7 +65,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     });
     await put({ '/app': 'root' });
     expect((await ctl(['export', '/app'])).stderr).toContain(
-      'written in the flat form, because the key "/app" has both a value and children\n',
+      `written in the flat form, because the key "/app" ${VALUE_AND_CHILDREN}\n`,
     );
   });
 
@@ -109,7 +115,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     const args = ['app: {a: 1, b: 2, c: 3}', '--prefix=/app', '--prune'] as const;
     const review =
       '~ /app/b  "1" → "2"\n+ /app/c  "3"\n- /app/old  "1"\n\n' +
-      'nothing was checked: this server renders no files; to check them, use the endpoint of a host that does: a member, or a host with --proxy on\n';
+      `nothing was checked: ${NO_RENDERER}; to check them, use the endpoint of a host that does: a member, or a host with --proxy on\n`;
     const counts = '1 added, 1 changed, 1 deleted, 1 unchanged\n';
     expect((await apply(...args, '--dry-run')).stdout).toBe(
       `${review}dry run, nothing was written: ${counts}`,
@@ -171,7 +177,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     command.end();
     expect(await command.result).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringContaining('nothing was written, because keys were changed meanwhile'),
+      stderr: expect.stringContaining(CONCURRENT_CHANGE),
     });
     expect(await stored()).toEqual({ ...before, [key]: 'theirs' });
   });
@@ -228,8 +234,8 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
   });
 
   test.each([
-    ['app:\n  a: 1\n  a: 2\n', ':3:3: "a" is already in line 2'],
-    ['app: 1\napp/a: 2\n', ': the key "/app" has both a value and children'],
+    ['app:\n  a: 1\n  a: 2\n', `:3:3: "a" ${DUPLICATE_IN_LINE} 2`],
+    ['app: 1\napp/a: 2\n', `: the key "/app" ${VALUE_AND_CHILDREN}`],
     ['# nothing\n', ' has no values'],
     ['other: 1\n', ': the key "/other" is not under --prefix /app'],
     ['_confetd: {a: 1}\n', ': the key "/_confetd/a" is reserved'],

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { confetctl, program, type Run, RunningCommand } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
+import { NO_RENDERER } from '../../support/messages.js';
 import { peer, peers } from '../../support/peers.js';
 
 describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () => {
@@ -29,7 +30,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     expect(await run('put', '--wait', '--hosts', '@endpoint', 'w', 'v')).toMatchObject({
       exitCode: 1,
       stdout: '',
-      stderr: expect.stringContaining('nothing was stored: this server renders no files'),
+      stderr: expect.stringContaining(`nothing was stored: ${NO_RENDERER}`),
     });
     expect(await run('render', 'status')).toMatchObject({ exitCode: 1 });
   });

@@ -5,6 +5,7 @@ import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { putOp } from '../../../src/proto/operations.js';
 import { RunningCommand } from '../../support/confetctl.js';
+import { CONCURRENT_CHANGE } from '../../support/messages.js';
 import { eachStore, type Store } from '../../support/stores.js';
 
 const keysIn = (directory: string, count: number, first = 0): string[] =>
@@ -62,7 +63,7 @@ describe.each(eachStore({ cheap: true }))('thousands of changes on $name', ({ st
     await store.confetctl('put', '/gone/150', 'old');
     const before = await revision();
     const result = await apply(keysIn('/gone', 200), 'new', [], () => store.confetctl('del', '/gone/150'));
-    expect(result.stderr).toContain('nothing was written, because keys were changed meanwhile');
+    expect(result.stderr).toContain(CONCURRENT_CHANGE);
     expect(await revision()).toBe(before + 1);
   });
 

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
+import { EXPOSED_PORT } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { HAS_OLD_NGHTTP2 } from '../../support/programs.js';
 import { Certificates } from '../../unit/server/certificates.js';
@@ -55,8 +56,8 @@ ETCD_INITIAL_CLUSTER_TOKEN=tutorial
 ETCD_UNSUPPORTED_ARCH=arm64`,
     args: `--name etcd1 --initial-advertise-peer-urls http://127.0.0.1:PEER --advertise-client-urls http://127.0.0.1:CLIENT`,
     warnings: [
-      /^0\.0\.0\.0:\d+: open to the network/,
-      /^0\.0\.0\.0:\d+: open to the network/,
+      new RegExp(String.raw`^0\.0\.0\.0:\d+: ${EXPOSED_PORT}`),
+      new RegExp(String.raw`^0\.0\.0\.0:\d+: ${EXPOSED_PORT}`),
       ...OLD_NGHTTP2,
     ],
   },

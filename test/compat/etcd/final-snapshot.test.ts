@@ -7,6 +7,7 @@ import type { SourcePosition } from '../../../src/render/backends/source.js';
 import { run } from '../../support/child.js';
 import { Daemon, runConfetctl, scratch } from '../../support/daemon.js';
 import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
+import { STORE_FROZEN } from '../../support/messages.js';
 import { newestEtcd, peer } from '../../support/peers.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
 import { etcdV3Source } from '../backends/relayed-source.js';
@@ -48,7 +49,7 @@ describe.skipIf(VERSIONS.length === 0)('snapshot save --final', () => {
 
   test('keeps keys and users from changing until the alarm is disarmed', async () => {
     for (const command of ['put /a 5', 'role add web'])
-      expect((await daemon.confetctl(...command.split(' '))).stderr).toContain('the store is frozen');
+      expect((await daemon.confetctl(...command.split(' '))).stderr).toContain(STORE_FROZEN);
     expect((await daemon.confetctl('alarm', 'disarm')).stdout).toContain('alarm:FROZEN');
     expect(await daemon.confetctl('put', '/a', '5')).toMatchObject({ code: 0 });
     const ordinary = join(scratch(), 'ordinary.db');

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child, run } from '../../support/child.js';
 import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
+import { EXPOSED_PORT } from '../../support/messages.js';
 import { peer, peers } from '../../support/peers.js';
 import { KINDS, type Kind, output, spawnEtcdctl } from './servers.js';
 
@@ -200,7 +201,7 @@ describe.skipIf(!peers('etcdctl')).each(KINDS)('the listen URLs of %s', (kind) =
     expect(await curl('--http2', `${metrics}/metrics`)).toContain(
       kind === 'etcd' ? ' 200 HTTP/2' : ' 200 HTTP/1.1',
     );
-    expect(server.output).not.toContain('open to the network');
+    expect(server.output).not.toContain(EXPOSED_PORT);
     await server.end('SIGTERM');
   });
 

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { eventually, runConfetctl, runConfetd, scratch } from '../../support/daemon.js';
+import { MEMBER_REMOVED } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { KINDS } from './servers.js';
 
@@ -206,7 +207,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       );
       expect(await rows()).toHaveLength(3);
       await process?.exited;
-      if (kind === 'confetd') expect(process?.output).toContain('was removed from the cluster');
+      if (kind === 'confetd') expect(process?.output).toContain(MEMBER_REMOVED);
       expect(await ctl('member', 'remove', id)).toEqual(rejectedWith('member not found'));
       await fourth.close();
     });

@@ -13,6 +13,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../src/lib/net/x509.js';
 import { Prng } from '../../../src/store/raft/prng.js';
 import { scratch } from '../../support/daemon.js';
+import { KEY_MISMATCH, UPDATE_FAILED } from '../../support/messages.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { compareWithReload } from './differential.js';
 import { type Files, Instance } from './instance.js';
@@ -423,7 +424,7 @@ crt-store
     const before = await presented(haproxy);
     const result = await haproxy.apply({ ...files, 'a.pem': `${next.crt}${a.key}` });
     expect(result.status).toBe('rejected');
-    expect(result.steps[0]?.text).toBe('it takes a reload: a.pem: the private key is not the key of a.pem');
+    expect(result.steps[0]?.text).toBe(`it takes a reload: a.pem: the private key ${KEY_MISMATCH} a.pem`);
     expect(JSON.stringify(result)).not.toContain(a.key.split('\n')[1]);
     expect(await presented(haproxy)).toEqual(before);
 
@@ -448,7 +449,7 @@ crt-store
       'a.map': 'disable frontend f\n'.repeat(2_000),
     });
     expect(result.status).toBe('rejected');
-    expect(result.steps[0]?.text).toMatch(/^can't change the running process: \S+\/a\.map: /);
+    expect(result.steps[0]?.text).toMatch(new RegExp(String.raw`^${UPDATE_FAILED}: \S+/a\.map: `));
     expect(await haproxy.command('show stat')).toMatch(/^f,FRONTEND,.*,OPEN,/m);
     expect(await lookUp(haproxy, ['disable'])).toEqual(['old']);
   });

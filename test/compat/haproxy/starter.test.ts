@@ -7,6 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { Load } from '../../e2e/services/load.js';
 import { Child, run } from '../../support/child.js';
 import { claimPort, eventually, runConfetd, scratch } from '../../support/daemon.js';
+import { SERVICE_RELOAD_FAILED } from '../../support/messages.js';
 import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
 import { haproxyPrograms } from './programs.js';
 import { SLOW_LOADING } from './slow-loading.js';
@@ -69,7 +70,7 @@ describe.each(await haproxyPrograms())('`confetd init haproxy` with HAProxy $ver
     const good = readFileSync(join(cwd, out, 'haproxy.cfg'), 'utf8');
     const { code, stdout, stderr } = await confetctl('put --wait /haproxy/more/a /missing/front.sock');
     expect(code, daemon.output).toBe(1);
-    expect(stdout + stderr).toContain('its reload failed');
+    expect(stdout + stderr).toContain(SERVICE_RELOAD_FAILED);
     // 2.6 writes its reason only to its standard error.
     if (!program.version.startsWith('2.6.')) expect(stdout + stderr).toContain('cannot bind UNIX socket');
     expect(readFileSync(join(cwd, out, 'haproxy.cfg'), 'utf8')).toBe(good);

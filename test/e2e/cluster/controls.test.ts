@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
 import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { pausedBy, reasonPattern } from '../../support/reasons.js';
 import { eachStore, type Store } from '../../support/stores.js';
 
 const TIMEOUT_MS = 120_000;
@@ -58,7 +59,7 @@ describe.each(eachStore())('controls through $name', { timeout: TIMEOUT_MS }, ({
       /^b {2}paused: \S+web.conf\nnot asked: a, c /,
     );
     await ctl('put /web 2');
-    await untilReported(/waits for the files of b /);
+    await untilReported(reasonPattern({ code: 'HookAwaitsHosts', hosts: ['b'], count: 1 }));
     expect(lastPurge()).toBe('1 1');
     expect(await ctl('render accept purge#1 --hosts b')).toMatchObject({ exitCode: 0 });
     await until(async () => expect(lastPurge()).toBe('2 1'));
@@ -76,7 +77,7 @@ describe.each(eachStore())('controls through $name', { timeout: TIMEOUT_MS }, ({
       stderr: expect.stringMatching(/c {2}not reached.*\nd {2}matches no host/),
     });
     startHost('c');
-    const pause = /paused by account \S+ at \d{4}-/;
+    const pause = new RegExp(String.raw`${pausedBy('account')} \S+ at \d{4}-`);
     await until(async () => expect(hosts.get('c')?.output).toMatch(pause));
     await untilReported(pause);
   });

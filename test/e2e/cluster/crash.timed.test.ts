@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
+import { CONNECTIONS_CUT } from '../../support/messages.js';
 import { expectFasterThan } from '../../support/timing.js';
 import { MemberHistory } from './member-history.js';
 import { verify } from './verify.js';
@@ -54,7 +55,7 @@ describe('member crashes and restarts', { timeout: CLUSTER_TEST_TIMEOUT_MS }, ()
       const states = await Promise.all(cluster.others(member).map((other) => other.status()));
       expect(states.some(({ header, leader: id }) => header?.memberId === id)).toBe(true);
       // Shutdown doesn't wait for the other members to close their connections.
-      expect(member.process?.output).not.toContain('did not end in time');
+      expect(member.process?.output).not.toContain(CONNECTIONS_CUT);
       await workload.writes(100);
       await member.restart();
       await cluster.waitForStableLeader();

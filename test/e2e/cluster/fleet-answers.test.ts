@@ -11,6 +11,7 @@ import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/store/raft/prng.js';
 import { Daemon, runConfetctl } from '../../support/daemon.js';
+import { STORE_AT_REVISION } from '../../support/messages.js';
 
 type Answer = FleetAnswer<'wait'>;
 
@@ -135,7 +136,7 @@ test('a revision that the store has never had is not waited for', async () => {
   await startHosts({ a: DONE });
   expect(await daemon.confetctl('fleet', 'wait', '1000000')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining("a can't be asked: the store is only at revision"),
+    stderr: expect.stringContaining(`a can't be asked: ${STORE_AT_REVISION}`),
   });
 });
 

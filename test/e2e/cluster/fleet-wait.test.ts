@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
 import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { NOTHING_TO_ACCEPT, UNKNOWN_TARGET } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 import { eachStore, type Store } from '../../support/stores.js';
 
@@ -173,11 +174,11 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
   test('render accept --hosts fails if no host has the file', async () => {
     expect(await ctl('render', 'accept', '--all', '--hosts', '*')).toMatchObject({
       exitCode: 0,
-      stdout: ['a', 'b'].map((name) => `${name}  no file is blocked because of its source\n`).join(''),
+      stdout: ['a', 'b'].map((name) => `${name}  ${NOTHING_TO_ACCEPT}\n`).join(''),
     });
     expect(await ctl('render', 'accept', '--hosts', '*', '/nowhere')).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringContaining('b  has no file or hook /nowhere'),
+      stderr: expect.stringContaining(`b  ${UNKNOWN_TARGET} /nowhere`),
     });
   });
 

@@ -15,6 +15,7 @@ import {
   spawnConfetd,
   writeFiles,
 } from '../../support/daemon.js';
+import { PROXY_CUT_OFF, STILL_A_PROXY } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { expectFasterThan } from '../../support/timing.js';
 
@@ -154,7 +155,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         await eventually(async () => expect((await get('/version')).status).toBe(503));
         const startMs = Date.now();
         const { stderr } = await runConfetctl(['--endpoints', `127.0.0.1:${port}`, 'put', 'a', 'b']);
-        expect(stderr).toContain("this proxy can't reach any member");
+        expect(stderr).toContain(PROXY_CUT_OFF);
         expectFasterThan(4_000, Date.now() - startMs);
         expect(readFileSync(out, 'utf8')).toContain('last');
 
@@ -191,7 +192,7 @@ test(
     await late.stop();
     await late.restart();
     expect((await late.confetctl('get', 'a')).stdout).toBe('a\nb\n');
-    expect(late.process.output).toContain('continues as a proxy, because it was one before');
+    expect(late.process.output).toContain(`${STILL_A_PROXY}, because it was one before`);
 
     await Promise.all([member.stop(), late.stop()]);
   },

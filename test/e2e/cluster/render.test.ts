@@ -6,6 +6,7 @@ import { put } from '../../compat/etcd/rpc.js';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { claimPort, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { NEW_MEMBER } from '../../support/messages.js';
 
 /** Creates a host's configuration directory, and returns it with the destination of its file. */
 function host(): { confdir: string; file: string } {
@@ -70,7 +71,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
       await Promise.all([first.stop(), second.stop()]);
 
       const waiting = late.start('new');
-      await waiting.printed('this member is new');
+      await waiting.printed(NEW_MEMBER);
       expect((await fetch(`${metrics}/readyz`)).status).toBe(503);
       await expect(fetch(`http://${late.endpoint}/version`)).rejects.toThrow();
       expect(await late.stop()).toEqual({ code: 0, signal: null });

@@ -13,6 +13,7 @@ import {
   type ClusterOptions,
 } from '../../support/cluster.js';
 import { eventually, spawnConfetctl } from '../../support/daemon.js';
+import { DISK_FULL } from '../../support/messages.js';
 import { smallDisk } from '../../support/small-disk.js';
 
 const TTL = 3;
@@ -82,7 +83,7 @@ describe.skipIf(isEtcd)(
         await expect(async () => {
           for (let number = 0; number < 200; number++) await write(`k${number}`);
         }).rejects.toThrow();
-        expect(stalled.member('m1').process?.output).toContain('the disk is too full');
+        expect(stalled.member('m1').process?.output).toContain(DISK_FULL);
         rmSync(filler);
       }),
     );

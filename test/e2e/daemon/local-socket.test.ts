@@ -13,6 +13,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { NEW_MEMBER, PROXY_IGNORED } from '../../support/messages.js';
 import { CONFETCTL, inShell } from '../../support/programs.js';
 
 /** A configuration with one file, and a directory for sockets that by default no other daemon shares. */
@@ -134,7 +135,7 @@ test('a new member that waits for its cluster says so', async () => {
   const cluster = ['--initial-cluster', `default=${own},b=${other}`];
   await host
     .spawn('--listen-peer-urls', own, '--initial-advertise-peer-urls', own, ...cluster)
-    .printed('this member is new');
+    .printed(NEW_MEMBER);
   await eventually(async () =>
     expect(await host.ctl('render status --command-timeout 500ms')).toMatchObject(
       failsWith('still starting'),
@@ -168,5 +169,5 @@ test('a daemon that can’t create its socket warns and renders', async () => {
   mkdirSync(runtime, 0o755);
   const daemon = await newHost(runtime).start('--backend', 'env', '--proxy', 'on');
   await daemon.printed(/can't create the socket .* too long/);
-  await daemon.printed('--proxy has no effect with --backend env');
+  await daemon.printed(`${PROXY_IGNORED} with --backend env`);
 });

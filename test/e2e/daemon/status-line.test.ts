@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
 import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { WAITING_FOR_BACKEND, WAITING_FOR_KEYS } from '../../support/messages.js';
 import { CONFETCTL, CONFETD, type CommandLine, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/terminal.js';
 
@@ -52,8 +53,8 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     const source = ['--backend', 'etcdv3', '--node', node, '--timeout', '2s'];
     const terminal = spawnOnTerminal(CONFETD, ['--onetime', ...source, '--confdir', createConfdir()]);
     expect((await terminal.exited).code).toBe(1);
-    expect(terminal.stdout).toContain(`waiting for the backend at ${node} for 1 s`);
-    expect(remaining(terminal.stdout)).not.toContain('waiting for the backend');
+    expect(terminal.stdout).toContain(`${WAITING_FOR_BACKEND} at ${node} for 1 s`);
+    expect(remaining(terminal.stdout)).not.toContain(WAITING_FOR_BACKEND);
     expect(remaining(terminal.stdout)).toMatch(/^confetd: .*(ECONNREFUSED|no answer)/m);
   });
 
@@ -66,11 +67,11 @@ describe.skipIf(!hasTerminals)('the status line', () => {
       spawnOnTerminal(CONFETD, [...args, '--output', 'json']),
     ];
     expect((await terminal.exited).code).toBe(1);
-    expect(terminal.stdout).toContain(`waiting for the backend at ${node} for 1 s`);
-    expect(remaining(terminal.stdout)).not.toContain('waiting for the backend');
+    expect(terminal.stdout).toContain(`${WAITING_FOR_BACKEND} at ${node} for 1 s`);
+    expect(remaining(terminal.stdout)).not.toContain(WAITING_FOR_BACKEND);
     expect(remaining(terminal.stdout)).toMatch(/^confetd: .*(ECONNREFUSED|no answer)/m);
     expect((await json.exited).code).toBe(1);
-    expect(json.stdout).not.toContain('waiting for the backend');
+    expect(json.stdout).not.toContain(WAITING_FOR_BACKEND);
   });
 
   test('of put --wait names the pending files, and that of lock names the lock', async () => {
@@ -117,13 +118,13 @@ describe.skipIf(!hasTerminals)('the status line', () => {
       store.url,
     ]);
     const pid = await pidOf(terminal);
-    await terminal.printed(`waiting for the keys from ${store.url} for 1 s`);
+    await terminal.printed(`${WAITING_FOR_KEYS} from ${store.url} for 1 s`);
     await terminal.printed('ECONNREFUSED');
     await store.restart();
     await terminal.printed('created');
     process.kill(pid, 'SIGTERM');
     expect((await terminal.exited).code).toBe(0);
-    expect(remaining(terminal.stdout)).not.toContain('waiting for the keys');
+    expect(remaining(terminal.stdout)).not.toContain(WAITING_FOR_KEYS);
     expect(remaining(terminal.stdout)).toMatch(/etcdv3 lost\S* {2}.*ECONNREFUSED/);
     expect(remaining(terminal.stdout)).toMatch(/a\.out {2}\S*created/);
     await store.stop();

@@ -3,6 +3,7 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
+import { portUsedBy } from '../../support/messages.js';
 import { wholeFiles } from './whole-files.js';
 
 const HAPROXY = `defaults
@@ -125,7 +126,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
     });
 
     it('keeps its directories if a change of its user is refused', async () => {
-      expect(await put('web', taken(`user daemon;\n${NGINX}`))).toContain('port 8104 is in use by haproxy');
+      expect(await put('web', taken(`user daemon;\n${NGINX}`))).toContain(portUsedBy(8104, 'haproxy'));
       expect(await host.sh('stat -c %U /var/lib/nginx/* | sort -u')).toBe('www-data\n');
     });
 
@@ -139,7 +140,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       // After a rejected change, a stopped service would keep its last good file.
       await put('web', main);
       await host.sh('systemctl stop nginx');
-      expect(await put('web', taken(main))).toContain('port 8104 is in use by haproxy');
+      expect(await put('web', taken(main))).toContain(portUsedBy(8104, 'haproxy'));
       await host.sh('systemctl start nginx');
       expect(await get(80)).toBe('ok');
       expect(await put('web', main)).toBe('');

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
+import { PROXY_IGNORED } from '../../support/messages.js';
 import { Page } from '../operations/lan.js';
 import { addReadmeExample, expectServed } from './readme-example.js';
 
@@ -173,7 +174,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
   test('settings that contradict a store with data are reported at every start', async () => {
     await host.sh('confetctl certs init a=127.0.0.11 b=127.0.0.12 c=127.0.0.13');
     const message = '--initial-cluster has no effect: b, c never joined';
-    expect((await host.run('confetd-setup --proxy certs/a')).stderr).toContain('--proxy has no effect');
+    expect((await host.run('confetd-setup --proxy certs/a')).stderr).toContain(PROXY_IGNORED);
     const { code, stderr } = await host.run('confetd-setup certs/a');
     expect([code, stderr]).toEqual([1, expect.stringContaining(message)]);
     await host.sh('systemctl restart confetd');

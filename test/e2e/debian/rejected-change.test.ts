@@ -1,6 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
 import { eventually } from '../../support/daemon.js';
+import { KEPT_UNTIL_START, ROLLED_BACK } from '../../support/messages.js';
+import { lastLineOf, rejectedBy } from '../../support/reasons.js';
 
 const HAPROXY = '/etc/haproxy/haproxy.cfg';
 const SITE = '/etc/nginx/conf.d/site.conf';
@@ -63,7 +65,10 @@ describe.skipIf(!canBootHosts()).each(SUITES)('a reboot of %s', (suite) => {
     await eventually(async () => {
       const { resources } = JSON.parse((await host.run('confetctl render status -w json')).stdout);
       const status = JSON.stringify(resources.find((file: { dest: string }) => file.dest === dest));
-      expect(status).toMatch(/rejected the new file.*It is tried again|was unhealthy with.*stays out/);
+      const rejected = rejectedBy('');
+      const outcomes = [rejected, { ...rejected, mayHeal: true }, { ...rejected, staysOut: true }];
+      expect(status).toContain(rejected.code);
+      expect(status).toMatch(new RegExp(outcomes.map(lastLineOf).join('|')));
       expect(await answers()).toBe(good);
     });
   }
@@ -73,12 +78,12 @@ describe.skipIf(!canBootHosts()).each(SUITES)('a reboot of %s', (suite) => {
     async (_what, name, dest, key, bad, corrected) => {
       const good = await answers();
       const put = await host.run(`confetctl put --wait /${name}/${key} '${bad}' 2>&1`);
-      expect([put.code, put.stdout]).toEqual([1, expect.stringContaining('it was rolled back')]);
+      expect([put.code, put.stdout]).toEqual([1, expect.stringContaining(ROLLED_BACK)]);
       await rebootAndExpect(good, dest);
 
       await host.sh('systemctl stop nginx haproxy');
       const other = await host.run(`confetctl put --wait /${name}/text two 2>&1`);
-      expect([other.code, other.stdout]).toEqual([1, expect.stringContaining('The file stays as it is')]);
+      expect([other.code, other.stdout]).toEqual([1, expect.stringContaining(KEPT_UNTIL_START)]);
       await rebootAndExpect(good, dest);
 
       await host.sh(`confetctl put --wait /${name}/${key} '${corrected}'`);

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { ANY, reasonPattern } from '../../support/reasons.js';
 import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/terminal.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
@@ -58,7 +59,8 @@ describe.skipIf(!hasTerminals)('npm start on an 80 × 24 terminal', () => {
 
     const result = await run(process.execPath, [join(ROOT, 'bin/confetctl.cjs'), ...hint.trim().split(' ')]);
     // Neither service runs, which the command says for each file.
-    expect([result.code, result.stderr.match(/It reads the file when it starts\n/g)?.length]).toEqual([0, 2]);
+    const notRunning = reasonPattern({ code: 'NotRunning', service: ANY, detail: '', isExpected: true });
+    expect([result.code, result.stderr.match(new RegExp(notRunning, 'g'))?.length]).toEqual([0, 2]);
     expect(shown + result.stderr).not.toMatch(/warning|PID file/);
     await screen.printed(/\+.*server a 127\.0\.0\.1:8001 check/);
     const after = remaining(screen.stdout).slice(remaining(screen.stdout).indexOf(hint) + hint.length);

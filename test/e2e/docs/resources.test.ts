@@ -5,6 +5,7 @@ import { SETTINGS } from '../../../docs/generator/conf.d/settings.js';
 import { formatProblem, load } from '../../../src/render/confdir/load.js';
 import type { Configuration, Problem, Resource } from '../../../src/render/confdir/types.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { EXPECTED_DURATION, EXPECTED_STRINGS, EXPECTED_TABLES } from '../../support/messages.js';
 import { type Fence, fencesOf } from './resource-page.js';
 
 const markdown = readFileSync('docs/reference/conf.d.md', 'utf8');
@@ -183,15 +184,15 @@ describe('keys', () => {
   const EXPECTED: Readonly<Record<string, RegExp>> = {
     text: /expected text in quotes/,
     'text or table': /expected text in quotes/,
-    'list of texts': /expected a list of strings/,
+    'list of texts': new RegExp(EXPECTED_STRINGS),
     command: /expected a command in quotes/,
-    duration: /expected a duration such as/,
+    duration: new RegExp(EXPECTED_DURATION),
     number: /expected a whole number from/,
     boolean: /expected true or false/,
     'octal text': /must be octal text/,
     table: /expected a table such as/,
-    tables: /must be a list of tables/,
-    'table or tables': /expected a table such as|must be a list of tables/,
+    tables: new RegExp(EXPECTED_TABLES),
+    'table or tables': new RegExp(`expected a table such as|${EXPECTED_TABLES}`),
   };
 
   test.each(entries.map((entry) => [entry.table, entry.key, entry] as const))(

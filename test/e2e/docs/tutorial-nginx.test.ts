@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { claimPort, eventually } from '../../support/daemon.js';
+import { NOTHING_CHANGED } from '../../support/messages.js';
 import { peers } from '../../support/peers.js';
 import { freeLoopbackNetwork } from './terminal.js';
 import { sortLines, Tutorial } from './tutorial.js';
@@ -49,7 +50,7 @@ test.runIf(peers('nginx'))(
     await tutorial.type('bad template', { failures: 1, normalize: (output) => output.replace(LISTING, '') });
     // A retry of the broken template may be under way during these two steps.
     await eventually(() => tutorial.type('intact'));
-    const unchanged = 'no file changed: all match the keys of revision 5\n';
+    const unchanged = `${NOTHING_CHANGED} 5\n`;
     await tutorial.type('repair', { normalize: (output) => output.replace(LISTING, unchanged) });
 
     // If the drain ended early, `a` would be killed before it has answered.

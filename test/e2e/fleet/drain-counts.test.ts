@@ -8,6 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { RunningCommand } from '../../support/confetctl.js';
 import { Daemon, eventually, writeFiles } from '../../support/daemon.js';
+import { SERVERS_UPDATED } from '../../support/messages.js';
 import { peers } from '../../support/peers.js';
 import { responseOf } from '../services/load.js';
 import { Backend, Balancer } from './balancers.js';
@@ -318,7 +319,7 @@ listen web
     // In TCP mode, no version is reloaded for this: blue moves from srv1 to srv0, and green to srv1.
     await succeeds('del', '--wait', '/web/blue/0');
     expect((await daemon.confetctl('render', 'why', `${balancer.directory}/config`)).stdout).toContain(
-      'servers without a reload',
+      SERVERS_UPDATED,
     );
     await succeeds('fleet', 'wait', `--drain=${green.address}`, '--timeout=20s');
     const drain = begin('put', '--drain', '/web/blue/a', `${blue.address} weight 0`);

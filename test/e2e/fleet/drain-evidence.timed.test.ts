@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { confetctl, RunningCommand } from '../../support/confetctl.js';
 import { Daemon, type DaemonOptions, eventually, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { DRAIN_UNVERIFIED } from '../../support/messages.js';
 import { peers } from '../../support/peers.js';
 import { CONFETD } from '../../support/programs.js';
 import { eachStore } from '../../support/stores.js';
@@ -222,9 +223,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('zero connections', () => {
         run('put', '--wait', '/web/b', server('127.0.0.2:1')).then(() =>
           run('del', `--drain=${address}`, ...flags, '/web/b'),
         );
-      const stderr = expect.stringContaining(
-        'warning: the drain of 127.0.0.2:2 is unverified, because no load',
-      );
+      const stderr = expect.stringContaining(`warning: the drain of 127.0.0.2:2 ${DRAIN_UNVERIFIED}`);
       expect(await drain('127.0.0.2:1', '--strict')).toMatchObject({ exitCode: 0, stderr: '' });
       expect(await drain('127.0.0.2:1,127.0.0.2:2')).toMatchObject({ exitCode: 0, stderr });
       expect(await drain('127.0.0.2:2', '--strict')).toMatchObject({ exitCode: 1, stderr });

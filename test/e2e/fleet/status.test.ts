@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
 import { eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
+import { STORE_FULL } from '../../support/messages.js';
 import { eachStore, type Store } from '../../support/stores.js';
 
 const TEST_TIMEOUT_MS = 120_000;
@@ -81,7 +82,7 @@ describe.each(eachStore({ cheap: true }))('fleet status on $name', { timeout: TE
         ),
       { timeoutMs: TEST_TIMEOUT_MS },
     );
-    expect(await statusWith(/^the store is full/m)).toMatchObject({ exitCode: 1 });
+    expect(await statusWith(new RegExp(`^${STORE_FULL}`, 'm'))).toMatchObject({ exitCode: 1 });
     writeFiles(directories.a, { 'templates/site.tmpl': 'third\n' });
     await waitForFile(join(directories.a, 'out/one.conf'), (text) => text === 'third\n');
     await eventually(

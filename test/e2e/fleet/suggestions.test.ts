@@ -3,6 +3,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { REASONS } from '../../../src/render/model/reasons/table.js';
 import { type Child, run } from '../../support/child.js';
 import { confetctl } from '../../support/confetctl.js';
 import { claimPort, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
@@ -159,7 +160,7 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
 
   test('an edit by hand is discarded', async () => {
     writeFiles(host.cwd, { 'my app.conf': 'edited' });
-    await host.type((await suggestionsFor(/edited by hand/))[0]);
+    await host.type((await suggestionsFor(new RegExp(REASONS.Modified.summary)))[0]);
     await isRepaired('81');
   });
 

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Child } from '../../support/child.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { ANY, reasonPattern } from '../../support/reasons.js';
 import { mainFile, serve, workersOf } from './nginx-host.js';
 import { Reader } from './reader.js';
 
@@ -94,7 +95,8 @@ test.skipIf(!nginx)('the site stays as it is while an upstream has no valid serv
   await run(reader.block('install'));
   await expect.poll(status).toMatch(/^BLOCKED .*shop/m);
   const [first = ''] = reader.block('change').split('\n');
-  const blocked = { code: 1, stderr: expect.stringContaining('no valid key in /shop/api/*') };
+  const noKeys = reasonPattern({ code: 'KeysMissing', kind: 'emptyList', keys: [`/shop/api/*${ANY}`] });
+  const blocked = { code: 1, stderr: expect.stringMatching(noKeys) };
   expect(await run(first)).toMatchObject(blocked);
   expect(await daemon.confetctl('put', '--wait', '/shop/api/a', 'no address')).toMatchObject(blocked);
   expect([content(), await get('/api/')]).toEqual([before, 'api']);

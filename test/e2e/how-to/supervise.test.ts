@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { claimPort, eventually, writeFiles } from '../../support/daemon.js';
+import { SUPERVISED_STARTED } from '../../support/messages.js';
 import { peers } from '../../support/peers.js';
 import { Reader } from './reader.js';
 
@@ -63,7 +64,7 @@ for (const [program, without] of [['nginx'], ['haproxy'], ['haproxy', /-S \S+ /]
     expect(await download.text()).toBe('a, complete');
 
     expect(await daemon.stop()).toEqual({ code: 0, signal: null });
-    expect(daemon.process.output.match(/started the supervised command/g)).toHaveLength(1);
+    expect(daemon.process.output.match(new RegExp(SUPERVISED_STARTED, 'g'))).toHaveLength(1);
     expect(daemon.process.output).not.toContain("wasn't running");
     await expect(get('/')).rejects.toThrow();
   });

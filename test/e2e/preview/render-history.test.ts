@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Result } from '../../support/child.js';
 import { Daemon, runConfetd, scratch } from '../../support/daemon.js';
+import { FUTURE_REVISION, NEEDS_REVISIONS } from '../../support/messages.js';
 import { confdir, render } from './confdir.js';
 
 /** Lists a directory tree with the metadata that would reveal any write. */
@@ -97,14 +98,11 @@ describe('confetd render, from a store', () => {
 
   test('reversed, future and compacted revisions are rejected with a clear error', async () => {
     const reversed = await from('--between', '6', '3');
-    expect([reversed.code, reversed.stderr]).toEqual([
-      1,
-      expect.stringContaining('the earlier revision comes first: write --between 3 6'),
-    ]);
+    expect([reversed.code, reversed.stderr]).toEqual([1, expect.stringContaining('--between 3 6')]);
     const future = await from('--at-revision', '99');
     expect([future.code, future.stderr]).toEqual([
       1,
-      expect.stringContaining('revision 99 is in the future: the newest is 6'),
+      expect.stringContaining(`revision 99 ${FUTURE_REVISION} 6`),
     ]);
     expect((await daemon.confetctl('compaction', '4')).code).toBe(0);
     const compacted = await from('--between', '3', '6');
@@ -119,7 +117,7 @@ describe('confetd render, from a store', () => {
     const { code, stderr } = await render(directory, 'env', '--at-revision', '2');
     expect([code, stderr]).toEqual([
       1,
-      'confetd: --at-revision needs a backend that keeps revisions, and env has none: use etcdv3 or embedded\n',
+      `confetd: --at-revision ${NEEDS_REVISIONS}, and env has none: use etcdv3 or embedded\n`,
     ]);
   });
 

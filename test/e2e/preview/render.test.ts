@@ -2,6 +2,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { NO_RESOURCES, UNKNOWN_SELECTOR } from '../../support/messages.js';
 import { reasonPattern } from '../../support/reasons.js';
 import { confdir, render } from './confdir.js';
 
@@ -25,7 +26,7 @@ describe('confetd render --mock', () => {
     expect((await render(directory, 'one.site', '--mock', 'keys.yaml')).stdout).toBe('one: first\n');
     const { code, stdout, stderr } = await render(directory, '--mock', 'keys.yaml', 'three.site');
     expect([code, stdout]).toEqual([1, '']);
-    expect(stderr).toContain(`three.site is neither a destination nor a file of conf.d: expected one of`);
+    expect(stderr).toContain(`three.site ${UNKNOWN_SELECTOR} conf.d: expected one of`);
     expect(stderr).toContain(`${directory}/one.site (sites.toml)`);
   });
 
@@ -92,7 +93,7 @@ describe('confetd render --mock', () => {
     expect([empty.code, empty.stdout]).toEqual([0, '']);
     expect(empty.stderr).toContain('Found no templates');
     const named = await render(directory, '--node', '127.0.0.1:1', 'x');
-    expect([named.code, named.stderr]).toEqual([1, expect.stringContaining('there are no resources')]);
+    expect([named.code, named.stderr]).toEqual([1, expect.stringContaining(NO_RESOURCES)]);
   });
 
   test('an invalid file in conf.d fails a full render, but not the render of a valid resource', async () => {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { OUTPUT_IS_TEMPLATE } from '../../support/messages.js';
 import { CONFETD, inShell } from '../../support/programs.js';
 
 function workspace() {
@@ -68,7 +69,7 @@ test('a link does not make the output replace its template', async () => {
   symlinkSync('b.tmpl', join(cwd, 'link'));
   expect(await render(['b.tmpl:link'])).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('would replace the template'),
+    stderr: expect.stringContaining(OUTPUT_IS_TEMPLATE),
   });
   expect(readFileSync(join(cwd, 'b.tmpl'), 'utf8')).toContain('getv');
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Result } from '../../support/child.js';
 import { eventually, runConfetd, scratch, spawnConfetd } from '../../support/daemon.js';
+import { DUPLICATE_IN_LINE, OUTSIDE_KEYS, RELATIVE_KEY, UNKNOWN_TEMPLATE } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 import { confdir } from './confdir.js';
 
@@ -21,7 +22,10 @@ describe('confetd validate', () => {
   test('--mock rejects a duplicate, as confetctl apply does', async () => {
     const directory = confdir({ 'twice.yaml': 'a: 1\na: 2\n' });
     const { code, stderr } = await validate(directory, '--mock', 'twice.yaml');
-    expect([code, stderr]).toEqual([1, expect.stringContaining('twice.yaml:2:1: "a" is already in line 1')]);
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringContaining(`twice.yaml:2:1: "a" ${DUPLICATE_IN_LINE} 1`),
+    ]);
   });
 
   test('finds undefined functions, partials, includes and {{template}}s, even in unreachable code', async () => {
@@ -46,7 +50,7 @@ describe('confetd validate', () => {
       expect.stringMatching(/^c\.tmpl:2:0: error: .*none\.tmpl can't be read: there is no such file$/),
       expect.stringMatching(/^d\.tmpl:1:0: error: .*function "nosuch" not defined$/),
       expect.stringMatching(/^parts\/unused\.hbs:1:\d+: error: unknown function upcase/),
-      expect.stringMatching(/^b\.tmpl:1:24: error: there is no template "none"/),
+      expect.stringMatching(String.raw`^b\.tmpl:1:24: error: ${UNKNOWN_TEMPLATE} "none"`),
       expect.stringMatching(
         /^opt\.tmpl.*warning: does not exist, so a render that reaches its include fails/,
       ),
@@ -89,12 +93,12 @@ describe('confetd validate', () => {
     const { code, stdout } = await validate(directory, '--resource', 'a.toml');
     expect(code).toBe(0);
     const at = `${directory}/templates/a.hbs`;
-    const outside = 'lies outside the keys that a sees (/p/app, /p/sites)';
+    const outside = `${OUTSIDE_KEYS} a sees (/p/app, /p/sites)`;
     expect(stdout.trimEnd().split('\n')).toEqual([
       `${at}:1:23: warning: getv "/other/x" finds nothing: /p/other/x ${outside}`,
       `${at}:2:40: warning: gets "/nowhere/*" finds nothing: /p/nowhere ${outside}`,
       `${at}:3:45: warning: lsdir "/site" finds nothing: /p/site ${outside}`,
-      `${at}:3:80: warning: getv "app/port" matches nothing: keys begin with a slash, so write "/app/port"`,
+      `${at}:3:80: warning: getv "app/port" ${RELATIVE_KEY} "/app/port"`,
       '1 file from 1 template: 0 errors, 4 warnings',
     ]);
     expect((await validate(directory, '--resource', 'a.toml', '--strict')).code).toBe(1);

@@ -8,6 +8,14 @@ import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
+import {
+  DEBOUNCE_AND_WAIT,
+  DEST_NOT_REGULAR,
+  FILE_TOO_LONG,
+  NOT_REGULAR,
+  OUTPUT_TOO_LONG,
+  SRC_OUTSIDE,
+} from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 
 interface BadInput {
@@ -66,7 +74,7 @@ async function badDirectory(directory: string): Promise<Readonly<Record<string, 
     },
     'src-outside': {
       lines: ['src = "../../etc/passwd"', out('src-outside')],
-      expected: /src-outside\.toml:2:7: src = "\.\.\/\.\.\/etc\/passwd" must be a file under/,
+      expected: new RegExp(String.raw`src-outside\.toml:2:7: src = "\.\./\.\./etc/passwd" ${SRC_OUTSIDE}`),
     },
     'include-outside': {
       lines: ['src = "io.tmpl"', out('include-outside')],
@@ -80,24 +88,23 @@ async function badDirectory(directory: string): Promise<Readonly<Record<string, 
     },
     'src-pipe': {
       lines: ['src = "pipe.tmpl"', out('src-pipe')],
-      expected: /pipe\.tmpl, can't be read: not a regular file/,
+      expected: new RegExp(String.raw`pipe\.tmpl, can't be read: ${NOT_REGULAR}`),
     },
     'dest-directory': {
       lines: ['src = "good.tmpl"', out('a-directory')],
-      expected:
-        /dest-directory\.toml:1: dest \S+a-directory is not a regular file but a directory, a device, a pipe or a socket/,
+      expected: new RegExp(String.raw`dest-directory\.toml:1: dest \S+a-directory ${DEST_NOT_REGULAR}`),
     },
     'dest-device': {
       lines: ['src = "good.tmpl"', 'dest = "/dev/null"'],
-      expected: /dest-device\.toml:1: dest \/dev\/null is not a regular file/,
+      expected: new RegExp(String.raw`dest-device\.toml:1: dest /dev/null is ${NOT_REGULAR}`),
     },
     'dest-pipe': {
       lines: ['src = "good.tmpl"', out('a-pipe')],
-      expected: /dest-pipe\.toml:1: dest \S+a-pipe is not a regular file/,
+      expected: new RegExp(String.raw`dest-pipe\.toml:1: dest \S+a-pipe is ${NOT_REGULAR}`),
     },
     'dest-socket': {
       lines: ['src = "good.tmpl"', out('a-socket')],
-      expected: /dest-socket\.toml:1: dest \S+a-socket is not a regular file/,
+      expected: new RegExp(String.raw`dest-socket\.toml:1: dest \S+a-socket is ${NOT_REGULAR}`),
     },
     'dest-twice': {
       lines: ['src = "good.tmpl"', `dest = "${directory}/real/one"`],
@@ -126,7 +133,7 @@ async function badDirectory(directory: string): Promise<Readonly<Record<string, 
     },
     huge: {
       file: Buffer.alloc(10 << 20, '# ten megabytes\n'),
-      expected: /huge\.toml: longer than the maximum of 1048576 bytes/,
+      expected: new RegExp(String.raw`huge\.toml: ${FILE_TOO_LONG} 1048576 bytes`),
     },
     'duplicate-key': {
       file: '[template]\nsrc = "good.tmpl"\nsrc = "good.tmpl"\ndest = "/tmp/x"\n',
@@ -134,7 +141,7 @@ async function badDirectory(directory: string): Promise<Readonly<Record<string, 
     },
     'wait-and-debounce': {
       lines: ['src = "good.tmpl"', out('wait'), 'wait = { min = "1s" }', 'debounce = "1s"'],
-      expected: /wait-and-debounce\.toml:5:12: debounce and wait both set the debounce window/,
+      expected: new RegExp(String.raw`wait-and-debounce\.toml:5:12: ${DEBOUNCE_AND_WAIT}`),
     },
   };
   writeFiles(directory, {
@@ -243,7 +250,9 @@ describe('a 100 MB value', () => {
     expect(stderr).toContain(
       'executing "big.tmpl" at <getv "/big">: error calling getv: the output exceeds its limit',
     );
-    expect(stderr).toMatch(/big\.hbs:2:3: getv: the output exceeds its limit of 67108864 bytes/);
+    expect(stderr).toMatch(
+      new RegExp(String.raw`big\.hbs:2:3: getv: the output ${OUTPUT_TOO_LONG} 67108864 bytes`),
+    );
     expect(stderr).toMatch(/file\.tmpl:2:2: .*larger than 4194304 bytes/);
     expect(readFileSync(join(directory, 'good.tmpl.out'), 'utf8')).toBe('fine');
     for (const name of ['big.tmpl', 'big.hbs', 'file.tmpl'])

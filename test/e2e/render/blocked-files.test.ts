@@ -2,6 +2,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { NOTHING_TO_ACCEPT } from '../../support/messages.js';
 import { reasonPattern } from '../../support/reasons.js';
 
 const NO_KEYS = reasonPattern({ code: 'KeysMissing', kind: 'emptyStore', keys: [] });
@@ -84,9 +85,7 @@ test('render accept --all and --accept-source release the blocked files', async 
   );
   expect((await daemon.confetctl('render', 'wait')).code).toBe(0);
   expect(file()).toBe('\n');
-  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toContain(
-    'no file is blocked because of its source\n',
-  );
+  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toContain(`${NOTHING_TO_ACCEPT}\n`);
   await daemon.stop();
 
   const other = await wipedHost();

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { NOT_REGULAR } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 
 /** Returns the errors of a one-shot that fails. */
@@ -47,7 +48,7 @@ describe('the error of a sensitive file', () => {
   });
 
   test("says why a file can't be read, unless its path is computed", async () => {
-    expect(await errorsOf('{{file "/etc"}}', SENSITIVE)).toContain('not a regular file');
+    expect(await errorsOf('{{file "/etc"}}', SENSITIVE)).toContain(NOT_REGULAR);
     expect(await errorsOf('{{file app.x}}', SENSITIVE)).not.toContain('hunter2');
   });
 });

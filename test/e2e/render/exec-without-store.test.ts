@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { STARTS_WITH_OLD_FILES } from '../../support/messages.js';
 
 const COMMAND = ['--', 'sh', '-c', 'echo "running with $(cat a.out)"; exec sleep 600'];
-const WARNING = 'starts with the last good files';
 
 function confdir(): string {
   const cwd = scratch();
@@ -44,7 +44,7 @@ test.each(['a host', 'a proxy'])(
 
     const second = start(cwd, flags);
     await second.printed('running with 1');
-    await second.printed(WARNING);
+    await second.printed(STARTS_WITH_OLD_FILES);
     await store.restart();
     await store.confetctl('put', '/a', '2');
     await second.printed('running with 2');

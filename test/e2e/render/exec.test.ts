@@ -13,6 +13,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { ROLLED_BACK, SUPERVISED_STARTED } from '../../support/messages.js';
 import { CONFETD, inShell } from '../../support/programs.js';
 
 /**
@@ -94,7 +95,7 @@ describe('a supervised command', () => {
     await daemon.confetctl('put', '/app/value', '1');
     await waitForFile(signalLog, (text) => text === 'start  1\n');
     const { code, stderr } = await daemon.confetctl('put', '--wait', '/app/value', '2');
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/it was rolled back.*exit 3/)]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(`${ROLLED_BACK}.*exit 3`)]);
     await waitForFile(signalLog, (text) => text === 'start  1\nend 2\nstart  1\n');
     expect((await daemon.stop()).code).toBe(0);
   });
@@ -118,7 +119,7 @@ describe('a supervised command', () => {
   test('is stopped if the daemon is killed', async () => {
     const { signalLog, args, command } = service();
     const daemon = spawnConfetd(['env', ...args, '--', ...command], { env: { APP_VALUE: '1' } });
-    await daemon.printed('started the supervised command');
+    await daemon.printed(SUPERVISED_STARTED);
     await waitForFile(signalLog, (text) => text === 'start  1\n');
     daemon.signal('SIGKILL');
     await waitForFile(signalLog, (text) => text === 'start  1\nend 1\n');

@@ -15,6 +15,7 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.js';
+import { SOURCE_LOST } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 
 interface SourceStatus {
@@ -171,7 +172,7 @@ min_reload_interval = "0s"
     // Each outage is logged once when it starts and once when it ends.
     const lines = daemon.output.split('\n');
     const count = (text: string): number => lines.filter((line) => line.includes(text)).length;
-    expect(count('the source is lost')).toBe(count('the source is back'));
-    expect(count('the source is lost')).toBeLessThanOrEqual(6);
+    expect(count(SOURCE_LOST)).toBe(count('the source is back'));
+    expect(count(SOURCE_LOST)).toBeLessThanOrEqual(6);
   });
 });

@@ -5,6 +5,7 @@ import { Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { Daemon, eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
 import { startEtcdProgram } from '../../support/etcd.js';
+import { HOOK_BLOCKED } from '../../support/messages.js';
 import { eachEtcd } from '../../support/stores.js';
 
 /**
@@ -103,7 +104,7 @@ describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
     expect((await logUntil('put /h/3')).slice(3)).toEqual(['gap compacted', 'put /h/3']);
 
     await etcd.restart({ token: 'another' });
-    await daemon.printed('a hook is blocked');
+    await daemon.printed(HOOK_BLOCKED);
     await put(etcd.endpoint, '/h/4');
     expect((await logUntil('put /h/4')).slice(5)).toEqual(['gap replaced', 'put /h/4']);
     await daemon.end('SIGTERM');

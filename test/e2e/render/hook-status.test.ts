@@ -10,6 +10,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { HIDDEN_FROM_USER } from '../../support/messages.js';
 
 describe('hooks are as visible as files', () => {
   const directory = scratch();
@@ -141,7 +142,7 @@ sleep 0.1; echo "$input" >> log
     const root = (...args: string[]) => ctl('--user', 'root:r', ...args);
     expect(await ann('put', '--wait', '/s/one', 'poison')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('secret#1: there is an error, which this user may not see'),
+      stderr: expect.stringContaining(`secret#1: there is an error, ${HIDDEN_FROM_USER}`),
     });
     expect((await root('put', '--wait', '/h/d', 'poison')).code).toBe(1);
     const { stdout } = await ann('render', 'status');

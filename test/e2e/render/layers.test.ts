@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Daemon, runConfetctl, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { FILES_STAY } from '../../support/messages.js';
 
 function project(template: string, settings = '') {
   const cwd = scratch();
@@ -36,7 +37,7 @@ test('a member renders from defaults, its store and secrets, and waits while one
   await waitForFile(out, (text) => text === 'db1 10 two');
 
   writeFiles(cwd, { 'defaults.yaml': 'app: {host: ' });
-  await daemon.process.printed(/files stay as they are: layer 1 \(file\): .*defaults.yaml:1/);
+  await daemon.process.printed(new RegExp(String.raw`${FILES_STAY}: layer 1 \(file\): .*defaults.yaml:1`));
   await daemon.process.printed('hooks are suspended');
   await ctl('put', '/app/other', '1');
   await ctl('del', '/app/host');

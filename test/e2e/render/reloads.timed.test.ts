@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { CONNECTIONS_CUT } from '../../support/messages.js';
 import { expectFasterThan } from '../../support/timing.js';
 
 /** Creates a resource whose reload logs its start, and then waits until the file `go` exists. */
@@ -114,7 +115,7 @@ describe('reloads', () => {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) {
       const startMs = Date.now();
       expect(await daemon.process.end(signal)).toEqual({ code: 0, signal: null });
-      expect(daemon.process.output).not.toContain('did not end in time');
+      expect(daemon.process.output).not.toContain(CONNECTIONS_CUT);
       expectFasterThan(2_000, Date.now() - startMs);
       await daemon.restart();
     }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { OUT_OF_MEMORY, RENDERER_DOWN } from '../../support/messages.js';
 import { NPM_CONFETD } from '../../support/programs.js';
 
 const resource = (name: string, src: string): string =>
@@ -22,7 +23,7 @@ const TEMPLATES = {
 describe('a template that needs more memory than the renderer has', () => {
   const cwd = scratch();
   const read = (name: string): string => readFileSync(join(cwd, `${name}.out`), 'utf8');
-  const crashes = (): number => daemon.process.output.split('the renderer is not running:').length - 1;
+  const crashes = (): number => daemon.process.output.split(`${RENDERER_DOWN}:`).length - 1;
   let daemon: Daemon;
   beforeAll(async () => {
     for (const [name, text] of Object.entries({ ...TEMPLATES, other: '{{getv "/other"}}' })) {
@@ -55,7 +56,7 @@ describe('a template that needs more memory than the renderer has', () => {
     await waitForFile(join(cwd, 'other.out'), (text) => text === 'new');
     await eventually(async () => {
       const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
-      expect(stdout).toContain("yaml.tmpl exceeded the renderer's memory limit");
+      expect(stdout).toContain(`yaml.tmpl ${OUT_OF_MEMORY}`);
     });
     expect([read('yaml'), crashes()]).toEqual(['old', 1]);
 

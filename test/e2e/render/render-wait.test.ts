@@ -10,6 +10,12 @@ import {
   spawnConfetd,
   writeFiles,
 } from '../../support/daemon.js';
+import {
+  NO_RENDERER,
+  NOTHING_CHANGED,
+  RENDERER_AT_REVISION,
+  REVISION_NOT_REACHED,
+} from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 
 /** Creates two resources: one for /wait/a, whose check waits for the file `go`, and one for /wait/b. */
@@ -40,7 +46,7 @@ test('render wait covers the latest and earlier revisions, failures and timeouts
   expect(readFileSync(dest, 'utf8')).toBe('none\n');
   await daemon.confetctl('put', '/wait/other', '1');
   expect((await daemon.confetctl('render', 'wait')).stdout).toMatch(
-    /^host \S+\nno file changed: all match the keys of revision 2\n$/,
+    new RegExp(String.raw`^host \S+\n${NOTHING_CHANGED} 2\n$`),
   );
 
   // The check of /wait/a's file hangs while a newer revision changes the other file.
@@ -67,16 +73,16 @@ test('render wait covers the latest and earlier revisions, failures and timeouts
   const failed = await daemon.confetctl('render', 'wait');
   expect(failed.code).toBe(1);
   expect(failed.stderr).toContain(`${dest}: ${checkFailed('exit 1')}`);
-  expect(failed.stderr).toContain('1 file could not be brought to revision 6');
+  expect(failed.stderr).toContain(`1 file ${REVISION_NOT_REACHED} 6`);
   expect((await daemon.confetctl('render', 'wait', '7', '--timeout', '50ms')).stderr).toContain(
-    'the renderer has the keys of revision 6',
+    `${RENDERER_AT_REVISION} 6`,
   );
   await daemon.stop();
 
   const store = await Daemon.start({ args: ['--no-render'] });
   expect(await store.confetctl('render', 'wait')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('this server renders no files'),
+    stderr: expect.stringContaining(NO_RENDERER),
   });
   await store.stop();
 });

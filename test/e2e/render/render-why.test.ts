@@ -10,6 +10,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { NO_RENDERER } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 
 function createConfdir(): string {
@@ -91,7 +92,7 @@ describe('confetctl render why', () => {
     const store = await Daemon.start({ args: ['--no-render'] });
     expect(await store.confetctl('render', 'why', 'other')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('this server renders no files'),
+      stderr: expect.stringContaining(NO_RENDERER),
     });
     await store.stop();
   });

@@ -10,6 +10,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { FILES_STAY, SOURCE_LOST } from '../../support/messages.js';
 
 function createConfdir(template = '{{getv "/app/a"}}\n'): string {
   const directory = scratch();
@@ -60,7 +61,7 @@ describe('a backend that is down', () => {
     const renderer = spawnConfetd([...source, ...listen, '--advertise-client-urls', listen[1] ?? ''], {
       cwd: directory,
     });
-    await renderer.printed(/the source is lost, files stay as they are: .*ECONNREFUSED/);
+    await renderer.printed(new RegExp(`${SOURCE_LOST}, ${FILES_STAY}: .*ECONNREFUSED`));
     expect(existsSync(out)).toBe(false);
     await store.restart();
     await waitForFile(out, (text) => text === '1\n', { timeoutMs: 20_000, what: () => renderer.output });

@@ -13,8 +13,9 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Result, run } from '../../support/child.js';
 import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { NOT_REGULAR, SRC_OUTSIDE, UNKNOWN_TARGET } from '../../support/messages.js';
 import { CONFETD } from '../../support/programs.js';
-import { ANY, reasonPattern } from '../../support/reasons.js';
+import { ANY, pausedBy, reasonPattern } from '../../support/reasons.js';
 
 const isRoot = process.getuid?.() === 0;
 
@@ -71,10 +72,18 @@ describe('a one-shot with resources of every kind', () => {
       directory: [
         `${directory}/a-directory`,
         'good.hbs',
-        /directory\.toml:1: dest \S+a-directory is not a regular file but a directory/,
+        new RegExp(String.raw`directory\.toml:1: dest \S+a-directory is ${NOT_REGULAR} but a directory`),
       ],
-      device: ['/dev/null', 'good.hbs', /device\.toml:1: dest \/dev\/null is not a regular file/],
-      pipe: [`${directory}/a-pipe`, 'good.hbs', /pipe\.toml:1: dest \S+a-pipe is not a regular file/],
+      device: [
+        '/dev/null',
+        'good.hbs',
+        new RegExp(String.raw`device\.toml:1: dest /dev/null is ${NOT_REGULAR}`),
+      ],
+      pipe: [
+        `${directory}/a-pipe`,
+        'good.hbs',
+        new RegExp(String.raw`pipe\.toml:1: dest \S+a-pipe is ${NOT_REGULAR}`),
+      ],
       loop: [`${directory}/loop`, 'good.hbs', /loop\.toml:1: dest \S+loop: ELOOP/],
       twice: [
         `${directory}/good.out`,
@@ -84,7 +93,7 @@ describe('a one-shot with resources of every kind', () => {
       outside: [
         `${directory}/outside.out`,
         '../keys.yaml',
-        /outside\.toml:2:7: src = "\.\.\/keys\.yaml" must be a file under/,
+        new RegExp(String.raw`outside\.toml:2:7: src = "\.\./keys\.yaml" ${SRC_OUTSIDE}`),
       ],
       cycle: [`${directory}/cycle.out`, 'one.hbs', /one\.hbs:\d+:\d+: .*(?:itself|nested partials)/],
       missing: [`${directory}/missing.out`, 'missing.hbs', /Missing template: \S+missing\.hbs/],
@@ -225,7 +234,7 @@ for_each = "/sites/*"
     await daemon.restart();
     const blocked = await daemon.confetctl('put', '--wait', '/app/a', 'second');
     expect(blocked.stderr).toContain(`confetctl render resume ${out} `);
-    expect(blocked.stderr).toMatch(/paused by account \S+ at/);
+    expect(blocked.stderr).toMatch(new RegExp(String.raw`${pausedBy('account')} \S+ at`));
     expect(readFileSync(out, 'utf8')).toBe('first\n');
     await daemon.confetctl('render', 'resume');
     await waitForFile(out, (text) => text === 'second\n');
@@ -237,7 +246,7 @@ for_each = "/sites/*"
     await waitForFile(out, (text) => text === 'first\n');
     const unknown = await daemon.confetctl('render', 'accept', '/no/such');
     expect(unknown.code).not.toBe(0);
-    expect(unknown.stderr).toContain('has no file or hook /no/such;');
+    expect(unknown.stderr).toContain(`${UNKNOWN_TARGET} /no/such;`);
     const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
     expect(metrics).toContain(`confetd_render_resource_ready{resource="a",dest="${out}"} 1`);
     await daemon.stop();

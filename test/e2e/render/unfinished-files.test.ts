@@ -2,8 +2,7 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Daemon, directoryWith, eventually, runConfetd } from '../../support/daemon.js';
-
-const REFUSAL = 'a process is still writing it';
+import { STILL_BEING_WRITTEN } from '../../support/messages.js';
 
 const resource = (name: string, src: string): string =>
   `[template]\nsrc = "${src}"\ndest = "${name}.out"\nmode = "0644"\n`;
@@ -57,12 +56,12 @@ describe.runIf(process.platform === 'linux')('a file that a process keeps open f
       await eventually(() => expect(outputs(cwd)).toBe('old old old old|old'));
 
       const close = writeAndKeepOpen(join(cwd, name), text);
-      await daemon.process.printed(REFUSAL, 30_000);
+      await daemon.process.printed(STILL_BEING_WRITTEN, 30_000);
       expect(outputs(cwd)).toBe('old old old old|old');
       const status = await daemon.confetctl('render', 'status');
       expect([status.code, status.stdout.replace(/\s+/g, ' ')]).toEqual([
         1,
-        expect.stringContaining(REFUSAL),
+        expect.stringContaining(STILL_BEING_WRITTEN),
       ]);
 
       close();
@@ -76,6 +75,10 @@ describe.runIf(process.platform === 'linux')('a file that a process keeps open f
     const cwd = directoryWith({ ...FILES, 'a.out': 'before', 'b.out': 'old' });
     onTestFinished(writeAndKeepOpen(join(cwd, 'templates/a.hbs'), 'half'));
     const { code, stderr } = await runConfetd(['--onetime', ...ARGS], { cwd });
-    expect([code, stderr, outputs(cwd)]).toEqual([1, expect.stringContaining(REFUSAL), 'before|old']);
+    expect([code, stderr, outputs(cwd)]).toEqual([
+      1,
+      expect.stringContaining(STILL_BEING_WRITTEN),
+      'before|old',
+    ]);
   });
 });

@@ -16,6 +16,7 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.js';
+import { NEEDS_CLIENT_CERTIFICATE, UNTRUSTED_CERTIFICATE } from '../../support/messages.js';
 import { etcdctlWithApi2, peer } from '../../support/peers.js';
 import { Certificates, type Pair } from '../../unit/server/certificates.js';
 
@@ -114,8 +115,8 @@ test('API 2 is served over TLS, also to clients that offer HTTP/2', async () => 
 test('confetctl explains why it can’t connect', async () => {
   const get = async (...flags: readonly string[]) =>
     (await runConfetctl(['--endpoints', url, ...flags, 'get', '/a'])).stderr;
-  expect(await get('--cacert', ca.certFile)).toContain('the server requires a client certificate');
-  expect(await get('--cacert', foreign.certFile)).toContain('is not signed by a trusted CA');
+  expect(await get('--cacert', ca.certFile)).toContain(`the server ${NEEDS_CLIENT_CERTIFICATE}`);
+  expect(await get('--cacert', foreign.certFile)).toContain(`is ${UNTRUSTED_CERTIFICATE}`);
   const own = ['--cert', client.certFile, '--key', client.keyFile];
   expect(await get('--insecure-skip-tls-verify', ...own)).toBe('');
 });

@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { issue } from '../../support/certificates.js';
 import { directoryWith, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
+import { REVEAL_FORBIDDEN } from '../../support/messages.js';
 import { CONFETCTL, CONFETD } from '../../support/programs.js';
 
 const [ROOT, STRANGER, ADMIN, SERVICE] = [0, 61_001, 61_002, 61_003];
@@ -61,7 +62,7 @@ describe.skipIf(!CAN_ISOLATE)('the socket of confetctl render', () => {
     for (const caller of new Set([ROOT, uid]))
       expect(await ctl(caller, `render why --reveal ${dest}`)).toMatchObject(shows(dest));
     expect(await ctl(ADMIN, 'render status')).toMatchObject(shows(dest));
-    expect(await ctl(ADMIN, `render why --reveal ${dest}`)).toMatchObject(failsWith('--reveal is for root'));
+    expect(await ctl(ADMIN, `render why --reveal ${dest}`)).toMatchObject(failsWith(REVEAL_FORBIDDEN));
     expect(await ctl(STRANGER, QUICK_STATUS)).toMatchObject(failsWith('sudo confetctl --endpoints unix://'));
     await host.sh(`chmod 666 ${root}/*/*.sock`);
     expect(await ctl(STRANGER, 'render status')).toMatchObject(failsWith("eve isn't one"));

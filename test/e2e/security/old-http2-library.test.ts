@@ -4,6 +4,7 @@ import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { claimPort, Daemon, directoryWith, eventually, spawnConfetd } from '../../support/daemon.js';
+import { EXPOSED_PORT } from '../../support/messages.js';
 import { HAS_OLD_NGHTTP2 } from '../../support/programs.js';
 
 const FILES = { 'conf.d/a.toml': '[template]\nsrc = "a"\ndest = "a"\n', 'templates/a': 'a' };
@@ -69,7 +70,7 @@ test.each(Object.entries(DAEMONS))('the metrics ports of %s speak only HTTP/1.1'
 test('the status shows the warning about a port on the network, as the log does', async () => {
   const port = await claimPort();
   const daemon = await startMember('--listen-client-http-urls', `http://0.0.0.0:${port}`);
-  await daemon.process.printed('open to the network');
+  await daemon.process.printed(EXPOSED_PORT);
   await daemon.confetctl('render', 'wait');
   const { stdout } = await daemon.confetctl('render', 'status');
   expect([daemon.process.output, stdout].map((text) => text.includes('CVE-2026-27135'))).toEqual([

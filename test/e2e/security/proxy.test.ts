@@ -16,6 +16,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { ROOT_ONLY } from '../../support/messages.js';
 import { eachStore } from '../../support/stores.js';
 import { freeLoopbackNetwork } from '../docs/terminal.js';
 
@@ -198,6 +199,6 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
     await eventually(async () => expect((await viaProxy('render status')).stdout).toContain('db.conf'));
     expect(JSON.parse(await post('render/status', {}, root))).toMatchObject({ hidden: 2 });
     expect(await post('render/check', proposal('/web/port', '1'), root)).toContain("can't ask its cluster");
-    expect(await post('render/pause', { dest: db }, root)).toContain('only root or its own account');
+    expect(await post('render/pause', { dest: db }, root)).toContain(ROOT_ONLY);
   });
 });

@@ -2,6 +2,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSyn
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ALIVE_PREFIX } from '../../../src/fleet/keys.js';
+import { REASONS } from '../../../src/render/model/reasons/table.js';
 import { Child, type Result, run } from '../../support/child.js';
 import {
   claimPort,
@@ -14,9 +15,17 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { REVEAL_FORBIDDEN } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
-import { checkFailed, exited, reasonText, reloadFailed } from '../../support/reasons.js';
+import {
+  checkFailed,
+  exited,
+  firstLineOf,
+  reasonText,
+  rejectedBy,
+  reloadFailed,
+} from '../../support/reasons.js';
 import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
 import { replayServer } from '../../unit/render/backends/replay-server.js';
 import { asUser } from '../recipes/as-user.js';
@@ -202,7 +211,7 @@ command = "cat; exit 3"
   });
 
   test('nothing is revealed through a proxy', async () => {
-    const rejection = '--reveal is for root';
+    const rejection = REVEAL_FORBIDDEN;
     expect(await post(`http://${proxyEndpoint}/v3/render/why`, { dest: file, reveal: true })).toContain(
       rejection,
     );
@@ -243,7 +252,7 @@ command = "cat; exit 3"
     );
     expect(failed).toContain(checkFailed('exit 1: nginx.conf:5: [redacted'));
     expect(failed).not.toContain(MARKER);
-    expect(await asNobody('render', 'why', '--reveal', file)).toContain('--reveal is for root');
+    expect(await asNobody('render', 'why', '--reveal', file)).toContain(REVEAL_FORBIDDEN);
   });
 
   test('a template error keeps its position and the name of the key', async () => {
@@ -270,8 +279,9 @@ command = "cat; exit 3"
     // The check can't detect that an existing shared zone is reused with a different key.
     await put('/secret/line', `limit_conn_zone $binary_remote_addr zone=${MARKER}:1m;`);
     const failed = await put('/secret/line', `limit_conn_zone $server_name zone=${MARKER}:1m;`);
-    expect(combinedOutput(failed)).toMatch(/nginx rejected the new file.*limit_conn_zone "hunter2" uses/s);
-    await reported('nginx rejected the new file');
+    const rejected = firstLineOf(rejectedBy('nginx'));
+    expect(combinedOutput(failed)).toMatch(new RegExp(`${rejected}.*limit_conn_zone "hunter2" uses`, 's'));
+    await reported('ServiceRejected');
     await expectNoLeak();
     expect(await why(file, '--reveal')).toContain(`limit_conn_zone "${MARKER}" uses`);
   }, 60_000);
@@ -294,7 +304,7 @@ command = "cat; exit 3"
     expect(good.stderr).not.toMatch(new RegExp(`app\\.json|${MARKER}`));
     writeFileSync(app, `${MARKER}-by-hand\n`);
     await eventually(async () =>
-      expect(combinedOutput(await daemon.confetctl('render', 'status'))).toContain('edited by hand'),
+      expect(combinedOutput(await daemon.confetctl('render', 'status'))).toContain(REASONS.Modified.summary),
     );
     // The diff comes with the next poll, since a request for the status starts no reconcile.
     await eventually(async () => expect(await why(app, '--reveal')).toContain(`-${MARKER}-by-hand`));
@@ -328,7 +338,7 @@ command = "cat; exit 3"
     ];
     for (const response of responses) expect(response).toContain('"sensitive":true');
     expect(responses.join()).not.toContain(MARKER);
-    expect(await as('narrow', 'render', 'why', '--reveal', file)).toContain('--reveal is for root');
+    expect(await as('narrow', 'render', 'why', '--reveal', file)).toContain(REVEAL_FORBIDDEN);
     expect(await as('root', 'render', 'why', '--reveal', file)).toContain(`${MARKER}-of-host`);
   }, 60_000);
 });

@@ -6,6 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
 import { eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
+import { NO_PRIVATE_KEY, NO_TLS, TLS_FILES_KEPT } from '../../support/messages.js';
 
 /** Sends invalid input to a TLS port, and corrupts its certificate files, while other clients use it. */
 let directory: string;
@@ -78,7 +79,7 @@ test.each([2379, 2380])(
     // At most one rejection is logged per second, and an earlier test may have used that up.
     await eventually(async () => {
       await connections(1, Buffer.from('GET / HTTP/1.1\r\n\r\n'), port);
-      expect(daemon.output.slice(before)).toContain('the client does not use TLS');
+      expect(daemon.output.slice(before)).toContain(`the client ${NO_TLS}`);
     });
     await connections(50, Buffer.alloc(20_000, 0x16), port);
     await put();
@@ -104,14 +105,16 @@ test('a corrupt certificate or key is not used; the log names the file without l
   await put();
   await eventually(() =>
     expect(daemon.output).toMatch(
-      /--cert-file \S+server.crt is truncated: .*the previous TLS files stay in use/,
+      new RegExp(String.raw`--cert-file \S+server.crt is truncated: .*${TLS_FILES_KEPT}`),
     ),
   );
   writeFileSync(cert, wholeCert);
   truncateSync(key, 100);
   await put();
   await eventually(() =>
-    expect(daemon.output).toMatch(/--key-file \S+server.key contains no private key .*stay in use/),
+    expect(daemon.output).toMatch(
+      new RegExp(String.raw`--key-file \S+server.key ${NO_PRIVATE_KEY} .*stay in use`),
+    ),
   );
   writeFileSync(key, wholeKey);
   await put();

@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { PROBE_STILL_FAILS } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
+import { ANY, firstLineOf, reasonPattern, rejectedBy } from '../../support/reasons.js';
 
 /** A daemon whose resource says `service = "nginx"`, and nothing about reloads. */
 describe.skipIf(peer('nginx') === undefined)('a resource with a service', () => {
@@ -75,7 +77,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     const { code, stderr } = await put('/web/status', '500');
     expect(code).toBe(1);
     expect(stderr).toContain(
-      'nginx was unhealthy with the new file, so it was rolled back: the probe failed',
+      firstLineOf({ ...rejectedBy('nginx', 'the probe failed'), hasFailedProbe: true }),
     );
     expect(await fetchPage()).toBe('200 second');
     const why = (await daemon.confetctl('render', 'why', join(directory, 'nginx.conf'))).stdout;
@@ -122,7 +124,9 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     await daemon.restart();
     expect(await put('/web/text', 'unproven')).toMatchObject({
       code: 0,
-      stderr: expect.stringMatching(/unverified: nginx: .* the probe fails as it did before/),
+      stderr: expect.stringMatching(
+        reasonPattern({ code: 'Unverified', service: 'nginx', detail: `${ANY} ${PROBE_STILL_FAILS}` }),
+      ),
     });
     expect(await fetchPage()).toBe('200 unproven');
     const { code, stdout } = await daemon.confetctl('render', 'status');

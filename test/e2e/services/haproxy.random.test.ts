@@ -14,6 +14,7 @@ import { Prng } from '../../../src/store/raft/prng.js';
 import { activate } from '../../support/activate.js';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { portUsedBy, SOCKET_IN_USE, UPDATE_FAILED } from '../../support/messages.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { peer } from '../../support/peers.js';
 import { Load } from './load.js';
@@ -154,13 +155,13 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     };
     const mine = `\\S+ \\(process ${process.pid}\\)`;
     expect(await findConflictFor(`127.0.0.1:${usedPort}`)).toMatch(
-      new RegExp(`^port ${usedPort} is in use by ${mine}$`),
+      new RegExp(`^${portUsedBy(usedPort, mine)}$`),
     );
     expect(await findConflictFor(`127.0.0.1:${usedPort - 1}-${usedPort}`)).toMatch(
       new RegExp(`^port ${usedPort} is in use`),
     );
     expect(await findConflictFor(socket)).toBe(
-      `another process listens on ${socket}, and HAProxy would take its place`,
+      `${SOCKET_IN_USE} ${socket}, and HAProxy would take its place`,
     );
     expect(await findConflictFor(`${directory}/new.sock`)).toBeUndefined();
     other.close();
@@ -184,7 +185,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     writeFileSync(join(directory, 'haproxy.pid'), `${haproxy.pid}`);
     const [result] = await change(configuration(['a', 1]));
     expect(result).toMatchObject({ status: 'rejected' });
-    expect(result.reason).toContain('start it with haproxy -W -S');
+    expect(result.reason).toContain('haproxy -W -S');
     expect(await fetchPage()).toBe('0');
   });
 
@@ -264,7 +265,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
 
     interrupt = () => {};
     await put(withSockets(['b', 1]));
-    expect(await why()).toContain("can't change the running process: it has a server web/first");
+    expect(await why()).toContain(`${UPDATE_FAILED}: it has a server web/first`);
     expect([await servers(), await fetchPage()]).toEqual([['b'], '1']);
 
     target = limited;

@@ -7,6 +7,7 @@ import { linuxHost } from '../../../src/render/service/linux/host.js';
 import { createServices } from '../../../src/render/service/services.js';
 import { Child } from '../../support/child.js';
 import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { SERVICE_RELOAD_FAILED } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { startManagedProxy } from './managed-proxy.js';
 import { NGINX, resourceFiles } from './proxies.js';
@@ -89,7 +90,12 @@ describe.skipIf(peer('nginx') === undefined)('nginx', () => {
       expect(await nginx.put('/site', after)).toMatchObject(
         allowsRestart
           ? { code: 0 }
-          : { code: 1, stderr: expect.stringMatching(/its reload failed.*set allow_restart = true/s) },
+          : {
+              code: 1,
+              stderr: expect.stringMatching(
+                new RegExp(`${SERVICE_RELOAD_FAILED}.*set allow_restart = true`, 's'),
+              ),
+            },
       );
       expect(await nginx.page('', port)).toBe(allowsRestart ? 'new' : 'old');
     });

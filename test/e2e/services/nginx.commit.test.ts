@@ -11,6 +11,7 @@ import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
 import { activate } from '../../support/activate.js';
 import { claimPort, eventually, scratch } from '../../support/daemon.js';
+import { portUsedBy } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 
 /** Drives the service layer against a real nginx, as the renderer does. */
@@ -145,7 +146,7 @@ http {
     const text = configuration('second', `listen 127.0.0.1:${usedPort};`);
     const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(text) }];
     expect((await service.prepare(files)).conflicts.get(file)).toMatch(
-      new RegExp(`^port ${usedPort} is in use by \\S+ \\(process ${process.pid}\\)$`),
+      new RegExp(`^${portUsedBy(usedPort, '\\S+')} \\(process ${process.pid}\\)$`),
     );
     const [result, restored] = await change(text);
     expect(result).toMatchObject({ status: 'rejected' });

@@ -21,6 +21,7 @@ import {
   withArguments,
   writeFiles,
 } from '../../support/daemon.js';
+import { DIRECTORY_LOCKED } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { CONFETD } from '../../support/programs.js';
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
@@ -100,10 +101,10 @@ describe.skipIf(peer('nginx') === undefined)('with a running nginx', () => {
       symlinkSync('state', at('alias'));
       const second = start('banana;', ['--state-dir', at('alias')]);
       expect((await second.exited).code).toBe(1);
-      expect(second.output).toContain(`is in use by another confetd (pid ${first.pid})`);
+      expect(second.output).toContain(`${DIRECTORY_LOCKED} (pid ${first.pid})`);
       expect(await once('banana;', ['--state-dir', at('state'), '--timeout', '1'])).toMatchObject({
         code: 1,
-        output: expect.stringContaining(`is in use by another confetd (pid ${first.pid})`),
+        output: expect.stringContaining(`${DIRECTORY_LOCKED} (pid ${first.pid})`),
       });
       expect(site()).toBe(good('one'));
     });

@@ -2,6 +2,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { PROBE_STILL_FAILS } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { ANY, reasonPattern } from '../../support/reasons.js';
 import { NGINX, resourceFiles } from './proxies.js';
@@ -50,7 +51,9 @@ describe.skipIf(peer('nginx') === undefined)('a rollout whose probe already fail
     await until(async () => expect((await ctl('m1', 'render', 'status')).stdout).toContain(NGINX.file));
     expect(await ctl('m1', 'put', '--wait', '--hosts=@endpoint', '/text', 'new')).toMatchObject({
       exitCode: 0,
-      stderr: expect.stringMatching(/unverified: nginx: .* the probe fails as it did before/),
+      stderr: expect.stringMatching(
+        reasonPattern({ code: 'Unverified', service: 'nginx', detail: `${ANY} ${PROBE_STILL_FAILS}` }),
+      ),
     });
     for (const name of ['m2', 'm3'])
       expect(await ctl(name, 'render', 'resume', NGINX.file)).toMatchObject({ exitCode: 0 });

@@ -1,5 +1,6 @@
 import { chmodSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { SERVICE_RELOAD_FAILED } from '../../support/messages.js';
 import { nginxModules, peer } from '../../support/peers.js';
 import { startManagedProxy } from './managed-proxy.js';
 import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
@@ -95,7 +96,9 @@ describe.skipIf(peer('nginx') === undefined || modules === undefined)('a script 
     const { stdout } = await nginx.daemon.confetctl('render', 'status');
     expect(code).toBe(1);
     for (const text of [stderr, stdout]) {
-      expect(text.replace(/\s+/g, ' ')).toMatch(/its reload failed.*module 'absent' not found/);
+      expect(text.replace(/\s+/g, ' ')).toMatch(
+        new RegExp(`${SERVICE_RELOAD_FAILED}.*module 'absent' not found`),
+      );
       expect(text).not.toContain('\ufffd');
     }
   });

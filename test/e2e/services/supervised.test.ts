@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { SUPERVISED_STARTED } from '../../support/messages.js';
 import { peer, peers } from '../../support/peers.js';
 import { NGINX, resourceFiles } from './proxies.js';
 
@@ -39,7 +40,7 @@ async function supervise({ directory, args, serves }: Awaited<ReturnType<typeof 
   return daemon;
 }
 
-const starts = ({ process }: Daemon) => process.output.match(/started the supervised command/g)?.length;
+const starts = ({ process }: Daemon) => process.output.match(new RegExp(SUPERVISED_STARTED, 'g'))?.length;
 
 describe.skipIf(!peers('nginx'))('nginx behind a supervised start script', () => {
   test('is reloaded for its service, and restarted with the script for allow_restart and for other files', async () => {
@@ -71,7 +72,7 @@ describe.skipIf(!peers('nginx'))('nginx behind a supervised start script', () =>
     const nginx = await host();
     writeFiles(nginx.directory, { 'run/nginx.pid': '4194303\n' });
     const daemon = await supervise(nginx);
-    await daemon.process.printed('started the supervised command');
+    await daemon.process.printed(SUPERVISED_STARTED);
     expect(readFileSync(`/proc/${nginx.pid().trim()}/cmdline`, 'utf8')).toContain('daemon off');
   });
 

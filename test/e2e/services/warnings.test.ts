@@ -5,10 +5,13 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
+import { reasonText } from '../../support/reasons.js';
 import { mainFile } from '../how-to/nginx-host.js';
 import { HAPROXY, resourceFiles } from './proxies.js';
 
-const CONFLICT = 'nginx warns: conflicting server name "shop.test"';
+const warns = (service: string, output: string): string =>
+  reasonText({ code: 'ServiceWarning', service, output, since: 0 });
+const CONFLICT = warns('nginx', 'conflicting server name "shop.test"');
 
 /** A daemon that can be restarted with the same data. */
 async function startDaemon(directory: string) {
@@ -79,7 +82,7 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
     const warned = await put('/b', second);
     expect([warned.code, warned.stderr.split('\n').length]).toEqual([0, 2]);
     expect(warned.stderr).toContain(`enabled/b: ${CONFLICT}`);
-    expect(log()).toContain('nginx warns: conflicting server name');
+    expect(log()).toContain(warns('nginx', 'conflicting server name'));
     const why = await confetctl('render', 'why', `${directory}/enabled/b`);
     expect(why.stdout.replace(/\s+/g, ' ')).toContain(CONFLICT);
 
@@ -136,7 +139,7 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
     const { directory, site } = await nginxHost('enabled', 'sensitive = true');
     const { confetctl, put, status, log } = await startDaemon(directory);
     const { stdout, stderr } = await put('/a', site('shop.test') + site('shop.test'), '--check');
-    expect(stderr).toContain('nginx warns: [redacted');
+    expect(stderr).toContain(warns('nginx', '[redacted'));
     expect(stdout + stderr + (await status()) + log()).not.toContain('shop.test');
     const state = readdirSync(join(directory, 'data/render'), { recursive: true, withFileTypes: true })
       .filter(({ name }) => name.endsWith('.json'))
@@ -158,7 +161,7 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
       const { code, stdout, stderr } = await run();
       expect([code, stdout + stderr]).toEqual([
         0,
-        expect.stringContaining('nginx warns: conflicting server name'),
+        expect.stringContaining(warns('nginx', 'conflicting server name')),
       ]);
       expect(stdout + stderr).not.toContain('MIME');
       expect((await run('--strict')).code).toBe(1);
@@ -221,7 +224,9 @@ backend web
 `,
     });
     const { put, status, restart } = await startDaemon(directory);
-    const warning = /haproxy warns: parsing \[\S+\/haproxy.cfg:\d+\] : a 'http-request' rule placed after/;
+    const warning = new RegExp(
+      warns('haproxy', String.raw`parsing \[\S+/haproxy.cfg:\d+\] : a 'http-request' rule placed after`),
+    );
     await put('/rule', '');
     expect((await put('/rule', '  http-request deny')).stderr).toMatch(warning);
     expect(await status()).toMatch(warning);

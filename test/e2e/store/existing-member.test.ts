@@ -2,6 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Daemon, scratch, spawnConfetd } from '../../support/daemon.js';
+import { PROXY_IGNORED } from '../../support/messages.js';
 
 const PROXY = ['--proxy=on', '--initial-cluster=b=http://127.0.0.1:1'];
 const WAIT_MS = 60_000;
@@ -48,7 +49,7 @@ test.each([
   [['user add alice --no-password'], 'kill'],
 ] as const)('after %j and %s, the member is kept, and the conflict is reported', async (commands, end) => {
   const data = await dataAfter(commands, end);
-  expect(await logOfStart(data, PROXY)).toContain('--proxy has no effect');
+  expect(await logOfStart(data, PROXY)).toContain(PROXY_IGNORED);
   expect(existsSync(join(data, 'member.unused'))).toBe(false);
 });
 

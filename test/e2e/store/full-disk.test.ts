@@ -5,6 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
 import { put, Rpc } from '../../compat/etcd/rpc.js';
 import { Daemon, eventually } from '../../support/daemon.js';
+import { DISK_FULL } from '../../support/messages.js';
 import { smallDisk } from '../../support/small-disk.js';
 
 const disk = smallDisk(300);
@@ -47,7 +48,7 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     let number = 1;
     while (number < 600 && (await write(number))) number++;
     expect(number, 'the disk was never full').toBeLessThan(600);
-    expect(daemon.process.output).toMatch(/the disk is too full for the state/);
+    expect(daemon.process.output).toMatch(new RegExp(`${DISK_FULL} for the state`));
     // The log has only complete lines, and no stack traces from lmdb.
     expect(daemon.process.output).toMatch(/^(?:(?:\{.*\}|Write error: .*)?\n)+$/);
     const [kv] = (await rpc.range('k0', { serializable: true })).kvs;

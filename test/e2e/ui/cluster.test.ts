@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { allUpToDate } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
 
@@ -37,7 +38,7 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
     async () => {
       const { endpoint } = cluster.member('m1');
       await using first = await openPage(`http://${endpoint}/ui`);
-      await first.page.getByRole('heading', { name: 'All 3 files are up to date on 3 hosts' }).waitFor();
+      await first.page.getByRole('heading', { name: allUpToDate(3, 3) }).waitFor();
       expect(await confetctl(['--endpoints', endpoint, 'put', '/web', 'odd'])).toMatchObject({ exitCode: 0 });
       await first.page.getByRole('heading', { name: '1 file failed on m3' }).waitFor();
       const problem = await first.page.getByRole('article').textContent();

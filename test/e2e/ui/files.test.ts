@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
 import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { allUpToDate } from '../../support/messages.js';
 import { CONFETCTL, inShell } from '../../support/programs.js';
+import { reasonText } from '../../support/reasons.js';
 import { CHROMIUM, LONG_TIMEOUT_FLAGS, openPage, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
 import { put } from './fleet.js';
 
@@ -85,7 +87,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
   test('files of the serving host are explained, retried, restored and resumed on the page', async () => {
     await using opened = await openSignedIn(daemon, 'root', 'secret');
     const { page } = opened;
-    await page.getByRole('heading', { name: 'All 4 files are up to date on 2 hosts' }).waitFor();
+    await page.getByRole('heading', { name: allUpToDate(4, 2) }).waitFor();
     expect(await asRoot('put', '/web', '<i>odd</i>')).toMatchObject({ code: 0 });
     await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
 
@@ -130,7 +132,10 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     const edit = page.getByLabel('Manual edit');
     await edit.waitFor();
     expect(await edit.locator('del, ins').allTextContents()).toEqual(['note 1', 'mine']);
-    await page.getByRole('article').getByText('edited by hand, and left unchanged').waitFor();
+    await page
+      .getByRole('article')
+      .getByText(reasonText({ code: 'Modified', detail: '' }))
+      .waitFor();
     await page.goBack();
     await page.getByRole('button', { name: `Accept on ${serving}…` }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Accept' }).click();

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { allUpToDate } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { CHROMIUM, openPage, useBrowser } from './browser.js';
 
@@ -40,7 +41,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('after a 
         confetctl(['--endpoints', cluster.member('m1').endpoint, 'put', '/web', value]);
       await using opened = await openPage(await linkOf('m1'));
       const { page } = opened;
-      await page.getByRole('heading', { name: 'All 3 files are up to date on 3 hosts' }).waitFor();
+      await page.getByRole('heading', { name: allUpToDate(3, 3) }).waitFor();
       expect(await put('bad')).toMatchObject({ exitCode: 0 });
       for (const name of ['m2', 'm3', 'm1']) {
         await page.goto(await linkOf(name));
@@ -50,7 +51,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('after a 
         await page.getByRole('heading', { name: 'No file changes' }).waitFor();
       }
       await page.getByRole('button', { name: 'Undo', exact: true }).click();
-      await page.getByRole('heading', { name: 'All 3 files are up to date on 3 hosts' }).waitFor();
+      await page.getByRole('heading', { name: allUpToDate(3, 3) }).waitFor();
       await page.getByText(/^Rollout of .* halted at/).waitFor({ state: 'detached' });
     },
     CLUSTER_TEST_TIMEOUT_MS,

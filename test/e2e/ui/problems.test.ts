@@ -4,6 +4,7 @@ import { run } from '../../support/child.js';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { allUpToDate } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { CHROMIUM, expectAccessible, openPage, useBrowser } from './browser.js';
 
@@ -75,7 +76,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)(
         const card = (name: RegExp) =>
           page.getByRole('article').filter({ has: page.getByRole('heading', { name }) });
         const change = (text: RegExp) => page.getByRole('row').filter({ hasText: text });
-        const upToDate = page.getByRole('heading', { name: 'All 12 files are up to date on 3 hosts' });
+        const upToDate = page.getByRole('heading', { name: allUpToDate(12, 3) });
         await upToDate.waitFor();
         expect(await nginx()).toMatchObject([{ code: 0 }, { code: 0 }, { code: 0 }]);
         await ctl('put', '/motd/text', 'hello');

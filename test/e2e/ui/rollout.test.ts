@@ -3,6 +3,7 @@ import { run } from '../../support/child.js';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { allUpToDate } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
 import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
 
@@ -58,7 +59,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('during a
       const { endpoint } = cluster.member('m1');
       await using opened = await openPage(`http://${endpoint}/ui`);
       const { page } = opened;
-      await page.getByRole('heading', { name: 'All 6 files are up to date on 3 hosts' }).waitFor();
+      await page.getByRole('heading', { name: allUpToDate(6, 3) }).waitFor();
       expect(await nginx()).toMatchObject([{ code: 0 }, { code: 0 }, { code: 0 }]);
       await confetctl(['--endpoints', endpoint, 'put', '/web/connections', '20']);
       await page.getByRole('region', { name: /^Rollout of/ }).waitFor();

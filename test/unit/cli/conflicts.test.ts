@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { nodeDns } from '../../../src/lib/net/dns.js';
 import { confetctl, RunningCommand } from '../../support/confetctl.js';
+import { REPEATED_FLAG } from '../../support/messages.js';
 import { event, serveV2 } from './etcdctl-v2/fake-server.js';
 
 test('a flag that is given twice, or that contradicts its variable, gets a warning', async () => {
@@ -8,7 +9,7 @@ test('a flag that is given twice, or that contradicts its variable, gets a warni
   const argv = ['version', '--endpoints', 'b:1', '-w', 'json', '--write-out', 'simple'];
   const { exitCode, stderr } = await confetctl(argv, '', env);
   expect(exitCode).toBe(0);
-  expect(stderr).toContain('warning: --write-out is given more than once');
+  expect(stderr).toContain(`warning: --write-out ${REPEATED_FLAG}`);
   expect(stderr).toContain('warning: ETCDCTL_ENDPOINTS is ignored, because --endpoints');
 });
 
@@ -17,7 +18,7 @@ test('so it does in API 2, also if it is the command’s own', async () => {
   const argv = ['set', 'k', 'v', '--ttl', '1', '--ttl', '2', '-C', server.url];
   const { stderr } = await confetctl(argv, '', { ETCDCTL_PEERS: 'a:1' });
   expect(server.requests).toEqual(['PUT /v2/keys/k ttl=2&value=v']);
-  expect(stderr).toContain('warning: --ttl is given more than once');
+  expect(stderr).toContain(`warning: --ttl ${REPEATED_FLAG}`);
   expect(stderr).toContain('warning: ETCDCTL_PEERS is ignored, because --endpoints');
 });
 
@@ -32,5 +33,5 @@ test.each(['version', 'ls'])('%s says that --discovery-srv replaces the endpoint
 test('a request on standard input is refused if it has a flag twice', async () => {
   const stdin = '\nget a --rev 1 --rev 2\n\n\n';
   const { exitCode, stderr } = await confetctl(['txn', '--endpoints', '127.0.0.1:1'], stdin);
-  expect([exitCode, stderr]).toEqual([1, expect.stringContaining('--rev is given more than once')]);
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining(`--rev ${REPEATED_FLAG}`)]);
 });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { DaemonProgress, OnetimeProgress } from '../../../src/cli/status-lines.js';
 import { ManualClock } from '../../support/clocks.js';
+import { WAITING_FOR_BACKEND, WAITING_FOR_KEYS } from '../../support/messages.js';
 
 /** The line as it is last drawn; '' where it was cleared. */
 class Line {
@@ -26,7 +27,7 @@ describe('a one-shot', () => {
     const { clock, line, progress } = setup();
     progress.loading({ type: 'etcdv3', endpoints: ['http://10.0.0.1:2379'] });
     clock.advance(3_000);
-    expect(line.text).toBe('waiting for the backend at http://10.0.0.1:2379 for 3 s');
+    expect(line.text).toBe(`${WAITING_FOR_BACKEND} at http://10.0.0.1:2379 for 3 s`);
     progress.onActivity({ type: 'files', count: 20 });
     for (const dest of ['/a', '/b', '/etc/nginx.conf'])
       progress.onActivity({ type: 'rendering', dest, revision: 5 });
@@ -76,7 +77,7 @@ describe('a one-shot', () => {
       watch: true,
     });
     clock.advance(500);
-    expect(line.text).toBe('waiting for the backend at http://h:8500 for 0 s');
+    expect(line.text).toBe(`${WAITING_FOR_BACKEND} at http://h:8500 for 0 s`);
     progress.done();
   });
 
@@ -131,7 +132,7 @@ describe('a daemon', () => {
     const remote = setup();
     remote.progress.serving(undefined, { type: 'etcdv3', endpoints: ['http://h:2379'] });
     remote.clock.advance(1_000);
-    expect(remote.line.text).toBe('waiting for the keys from http://h:2379 for 1 s');
+    expect(remote.line.text).toBe(`${WAITING_FOR_KEYS} from http://h:2379 for 1 s`);
     remote.progress.done();
     expect(remote.clock.timers).toBe(0);
   });

@@ -14,6 +14,7 @@ import {
   LeaseService,
   PutResponse,
 } from '../../../src/proto/generated/etcd_rpc.js';
+import { NO_RESPONSE } from '../../support/messages.js';
 import { closeLater, createClient, KEY, serve } from './servers.js';
 
 test('a login may take longer than a connection', async () => {
@@ -121,5 +122,5 @@ test('a call that had no time left after the login names its whole time limit', 
   closeLater(server);
   const credentials = { username: 'root', password: 'pw' };
   const client = createClient([server.endpoint], { requestTimeoutMs: 1_500, credentials });
-  await expect(client.put({ key: KEY })).rejects.toThrow(`${server.endpoint} did not respond within 1.5s`);
+  await expect(client.put({ key: KEY })).rejects.toThrow(`${server.endpoint} ${NO_RESPONSE} 1.5s`);
 });

@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { diagnoseTlsFailure } from '../../../src/client/tls-diagnosis.js';
 import type { TlsOptions } from '../../../src/client/tls-options.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
+import { NEEDS_CLIENT_CERTIFICATE, NO_TLS, UNTRUSTED_CERTIFICATE } from '../../support/messages.js';
 import { Certificates, type Pair } from '../server/certificates.js';
 
 const names = { cert: '--cert c.crt', ca: '--cacert ca.crt' };
@@ -44,7 +45,7 @@ async function diagnose(serving: Pair | undefined, own?: Pair, more: Partial<Tls
 test('explains an untrusted, mismatched or expired server certificate', async () => {
   const other = await files.authority('other');
   expect(await diagnose(await files.issue('a', other, 'IP:127.0.0.1'))).toBe(
-    "the server's certificate is not signed by a trusted CA, but by CN=other: --cacert ca.crt must contain its certificate",
+    `the server's certificate is ${UNTRUSTED_CERTIFICATE}, but by CN=other: --cacert ca.crt must contain its certificate`,
   );
   expect(await diagnose(await files.issue('b', ca, 'DNS:db.example'))).toContain(
     "the server's certificate is for DNS:db.example, not for 127.0.0.1",
@@ -55,7 +56,7 @@ test('explains an untrusted, mismatched or expired server certificate', async ()
 });
 
 test('explains a missing, expired or untrusted client certificate', async () => {
-  expect(await diagnose(good)).toBe('the server requires a client certificate: set --cert c.crt and its key');
+  expect(await diagnose(good)).toBe(`the server ${NEEDS_CLIENT_CERTIFICATE}: set --cert c.crt and its key`);
   expect(await diagnose(good, await files.issue('d', ca, 'DNS:d', true))).toMatch(
     /^--cert c.crt has expired/,
   );
@@ -64,6 +65,6 @@ test('explains a missing, expired or untrusted client certificate', async () => 
 });
 
 test('detects a server without TLS, and reports nothing for a valid handshake', async () => {
-  expect(await diagnose(undefined)).toContain('the server does not use TLS');
+  expect(await diagnose(undefined)).toContain(`the server ${NO_TLS}`);
   expect(await diagnose(good, good)).toBeUndefined();
 });

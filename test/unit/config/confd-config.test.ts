@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.js';
 import { withSrvNodes } from '../../../src/config/srv.js';
 import { rfc3339, textLog } from '../../../src/lib/log/text-log.js';
+import { NOT_REGULAR } from '../../support/messages.js';
 import { read } from './read.js';
 
 let directory: string;
@@ -127,7 +128,7 @@ role_id = "r"
   });
 
   test('a path that isn’t a regular file is rejected by name', () => {
-    expect(() => read(['-config-file', directory])).toThrow(`${directory} can't be read: not a regular file`);
+    expect(() => read(['-config-file', directory])).toThrow(`${directory} can't be read: ${NOT_REGULAR}`);
   });
 });
 

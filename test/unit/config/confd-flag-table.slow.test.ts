@@ -9,6 +9,7 @@ import { sourceSpec } from '../../../src/config/source-spec.js';
 import { flagLines } from '../../../src/lib/flags/usage.js';
 import { layersOf } from '../../../src/render/backends/registry.js';
 import { defaultDirectory } from '../../../src/render/confdir/default-directory.js';
+import { EXPECTED_DURATION } from '../../support/messages.js';
 import { read } from './read.js';
 
 /**
@@ -203,7 +204,7 @@ test('--mock-data and --resource are accepted with the checking flags; --backend
 
 test('an unknown flag stays an error, and so does a negative duration', () => {
   expect(() => read(['--template-cache-size=5'])).toThrow('unknown flag: --template-cache-size');
-  expect(() => read(['--debounce=-1s'])).toThrow('--debounce is negative: expected a duration such as 10s');
+  expect(() => read(['--debounce=-1s'])).toThrow(`--debounce is negative: ${EXPECTED_DURATION} 10s`);
 });
 
 test.each([

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { readConfig } from '../../../src/config/config.js';
 import { parsePreviewCommandLine, RENDER_FLAGS } from '../../../src/config/preview-flags.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { REPEATED_FLAG } from '../../support/messages.js';
 
 function read(line: string, env: Record<string, string> = {}) {
   const config = readConfig(line.split(' ').filter(Boolean), env);
@@ -24,7 +25,7 @@ describe('a setting that loses against another', () => {
       { CONFETD_DATA_DIR: '/a', ETCD_DATA_DIR: '/b' },
       'ETCD_DATA_DIR is ignored, because CONFETD_DATA_DIR',
     ],
-    ['--data-dir /b --data-dir /a', {}, '--data-dir is given more than once'],
+    ['--data-dir /b --data-dir /a', {}, `--data-dir ${REPEATED_FLAG}`],
     ['--data-dir /a --interval 1', { ETCD_INTERVAL: 'often' }, 'ETCD_INTERVAL is ignored'],
     ['--data-dir /a --addr a:1 --advertise-client-urls b:1', {}, '--advertise-client-urls is given more'],
     ['--data-dir /a --debug --log-level error', {}, '--log-level is ignored, because --debug'],
@@ -63,7 +64,7 @@ describe('a setting that loses against another', () => {
 
   test('gets a warning from confetd render, also for its own flags', () => {
     expect(parsePreviewCommandLine(RENDER_FLAGS, ['--resource=a', '--resource=b'], {})?.warnings).toEqual([
-      expect.stringContaining('--resource is given more than once'),
+      expect.stringContaining(`--resource ${REPEATED_FLAG}`),
     ]);
   });
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readConfig } from '../../../src/config/config.js';
 import { commandWithOtherPorts } from '../../../src/config/other-ports.js';
+import { BAD_SIGNAL } from '../../support/messages.js';
 
 let directory: string;
 beforeAll(() => {
@@ -63,7 +64,7 @@ test.each([
   [
     [],
     '\n[exec]\ncommand = "x"\nreload_signal = "HOP"\n',
-    /confd\.toml:4:\d+: reload_signal = "HOP" is not a signal/,
+    new RegExp(String.raw`confd\.toml:4:\d+: reload_signal = "HOP" ${BAD_SIGNAL}`),
   ],
   [
     [],

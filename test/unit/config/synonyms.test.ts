@@ -11,6 +11,7 @@ import { flagNames, parseFlags } from '../../../src/lib/flags/parse.js';
 import type { FlagSet } from '../../../src/lib/flags/spec.js';
 import { confetctl } from '../../support/confetctl.js';
 import { scratch } from '../../support/daemon.js';
+import { UNKNOWN_VARIABLE } from '../../support/messages.js';
 
 function expectSame(flagSets: readonly FlagSet[], first: string, ...others: string[]): void {
   for (const flags of flagSets)
@@ -57,7 +58,7 @@ test('a synonym is neither a variable nor a key of the configuration file', asyn
     expect.stringContaining('unknown key "user"'),
   ]);
   const { stderr } = await confetctl(['version'], '', { ETCDCTL_NODE: 'a:1' });
-  expect(stderr).toContain('ETCDCTL_NODE in the environment is not a known setting');
+  expect(stderr).toContain(`ETCDCTL_NODE ${UNKNOWN_VARIABLE}`);
 });
 
 test.each([

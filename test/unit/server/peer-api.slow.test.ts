@@ -13,6 +13,7 @@ import { GrpcNetwork } from '../../../src/server/peers/grpc-network.js';
 import type { PeerTls } from '../../../src/store/transport/calls/dial.js';
 import type { Transport } from '../../../src/store/transport/types.js';
 import { eventually } from '../../support/daemon.js';
+import { KEY_MISMATCH, NEEDS_CLIENT_CERTIFICATE, NO_PRIVATE_KEY, NO_TLS } from '../../support/messages.js';
 import { append, createHello, FakeHost, QUICK } from '../store/transport/harness.js';
 import { Certificates, type Pair } from './certificates.js';
 import { FakeMember } from './fake-member.js';
@@ -213,7 +214,7 @@ describe('TLS', () => {
         const { ca } = await load(good, authority);
         return [await load(good, authority, true), ca === undefined ? {} : { ca }];
       },
-      /requires a client certificate/,
+      new RegExp(NEEDS_CLIENT_CERTIFICATE),
       /sent no certificate/,
     ],
     [
@@ -268,11 +269,11 @@ describe('TLS', () => {
       code: 'unavailable',
     });
     await eventually(() => assert(secure.log.warnings.length > 0));
-    expect(secure.log.warnings[0]).toMatch(/does not use TLS/);
+    expect(secure.log.warnings[0]).toMatch(NO_TLS);
     await expect(
       plain.network.call(plain.url.replace('http', 'https'), DESCRIBE, 1_000),
     ).rejects.toMatchObject({
-      message: expect.stringMatching(/does not use TLS/) as string,
+      message: expect.stringMatching(NO_TLS) as string,
     });
   });
 
@@ -315,7 +316,7 @@ describe('TLS', () => {
     [
       'the key of another certificate',
       async () => ({ certFile: good.certFile, keyFile: authority.keyFile }),
-      /^--peer-key-file .*authority\.key is not the key of --peer-cert-file .*good\.crt$/,
+      new RegExp(String.raw`^--peer-key-file .*authority\.key ${KEY_MISMATCH} --peer-cert-file .*good\.crt$`),
     ],
     [
       'a file without a certificate',
@@ -328,7 +329,7 @@ describe('TLS', () => {
     [
       'a file without a key',
       async () => ({ certFile: good.certFile, keyFile: good.certFile }),
-      /^--peer-key-file .*good\.crt contains no private key/,
+      new RegExp(String.raw`^--peer-key-file .*good\.crt ${NO_PRIVATE_KEY}`),
     ],
   ])('is rejected with %s, naming flag and file', async (_what, make, message) => {
     await expect(loadTls(await make(), 'peer-', { clock, log: new Lines() })).rejects.toMatchObject({

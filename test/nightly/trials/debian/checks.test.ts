@@ -4,6 +4,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { wholeFiles } from '../../../e2e/debian/whole-files.js';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../../support/booted-host.js';
+import { portUsedBy } from '../../../support/messages.js';
 
 describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
   let host: BootedHost;
@@ -38,7 +39,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       ),
     ).toBe('');
     await host.sh('systemctl stop caddy');
-    expect(await put('caddy', `${text}\n:8104 {\n}`)).toContain('port 8104 is in use by haproxy');
+    expect(await put('caddy', `${text}\n:8104 {\n}`)).toContain(portUsedBy(8104, 'haproxy'));
     await put('caddy', text);
     await host.sh('systemctl start caddy');
     expect(await put('caddy', `${text}\n# started`)).toBe('');

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { guideSteps, page } from '../../../e2e/debian/systemd-guide.js';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../../support/booted-host.js';
+import { ADD_POLKIT_RULE, NEW_MEMBER } from '../../../support/messages.js';
 
 const HAPROXY = `defaults
   mode http
@@ -28,7 +29,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
     [
       'a new member has no peers',
       'ETCD_NAME=a\nETCD_LISTEN_PEER_URLS=http://127.0.0.1:2380\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.0.1:2380\nETCD_INITIAL_CLUSTER=a=http://127.0.0.1:2380,b=http://127.0.0.1:9',
-      'this member is new',
+      NEW_MEMBER,
     ],
   ])('the boot finishes although %s', async (_name, settings, expected) => {
     await declare('late', '{{getv "/greeting"}}', 'dest = "/run/late.conf"');
@@ -77,7 +78,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
     await host.sh('rm /etc/polkit-1/rules.d/confetd.rules; systemctl restart polkit');
     expect(await bind('127.0.0.1:8103')).toMatchObject({
       code: 1,
-      stdout: expect.stringContaining('add a polkit rule'),
+      stdout: expect.stringContaining(ADD_POLKIT_RULE),
     });
     expect(await host.sh('cat /etc/haproxy/haproxy.cfg')).toContain(':8102');
     await declareHaproxy('reload_cmd = "sudo systemctl reload haproxy"');

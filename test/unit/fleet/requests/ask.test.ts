@@ -8,6 +8,7 @@ import { ConfetdError } from '../../../../src/lib/errors.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { logTo } from '../../../../src/lib/io/log.js';
 import { DeleteRangeRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { STORE_AT_REVISION } from '../../../support/messages.js';
 import { bytes, put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
 
@@ -228,7 +229,7 @@ test('fails for a revision of another history, which no host is asked about', as
   const { clock, start, ask } = await fleet();
   let calls = 0;
   await start('a', async () => void calls++);
-  await expect(clock.until(ask({ revision: 1_000 }))).rejects.toThrow('the store is only at revision');
+  await expect(clock.until(ask({ revision: 1_000 }))).rejects.toThrow(STORE_AT_REVISION);
   expect(calls).toBe(0);
 });
 

@@ -5,6 +5,7 @@ import { parseFlags } from '../../../../src/lib/flags/parse.js';
 import { resolveSettings } from '../../../../src/lib/flags/settings.js';
 import type { FlagSet } from '../../../../src/lib/flags/spec.js';
 import { flagLines } from '../../../../src/lib/flags/usage.js';
+import { EXPECTED_DURATION, UNKNOWN_VARIABLE } from '../../../support/messages.js';
 
 const FLAGS = {
   name: { kind: 'string', default: 'default', usage: 'a name' },
@@ -84,7 +85,7 @@ describe('Go-style flags', () => {
     [['-onetime=yes'], 'invalid value "yes" for flag -onetime: expected true or false'],
     [['-snapshot-count', '1.5'], 'invalid value "1.5" for flag -snapshot-count: expected a whole number'],
     [['-snapshot-count', '0'], 'expected at least 1'],
-    [['-command-timeout', '5'], 'expected a duration such as 500ms, 10s or 1m30s'],
+    [['-command-timeout', '5'], `${EXPECTED_DURATION} 500ms, 10s or 1m30s`],
   ])('%j is refused: %s', (argv, message) => {
     expect(() => parseFlags(FLAGS, argv)).toThrow(
       expect.objectContaining({ code: 'usage', message: expect.stringContaining(message) }),
@@ -169,8 +170,8 @@ describe('precedence', () => {
     expect(
       settled([], { CONFETD_PORT: 'tcp://10.0.0.1', ETCD_SNAPSHOTCOUNT: '1', OTHER: 'x' }).warnings,
     ).toEqual([
-      'CONFETD_PORT in the environment is not a known setting; it is ignored',
-      'ETCD_SNAPSHOTCOUNT in the environment is not a known setting; it is ignored: did you mean ETCD_SNAPSHOT_COUNT?',
+      `CONFETD_PORT ${UNKNOWN_VARIABLE}; it is ignored`,
+      `ETCD_SNAPSHOTCOUNT ${UNKNOWN_VARIABLE}; it is ignored: did you mean ETCD_SNAPSHOT_COUNT?`,
     ]);
     expect(() => settled([], { ETCD_SNAPSHOT_COUNT: 'many' })).toThrow(
       'invalid value "many" in ETCD_SNAPSHOT_COUNT',

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CompleteFiles } from '../../../../src/lib/fs/complete-files.js';
 import * as lease from '../../../../src/lib/linux/open-for-writing.js';
 import { directoryWith, removeScratch } from '../../../support/daemon.js';
+import { STILL_BEING_WRITTEN } from '../../../support/messages.js';
 
 afterEach(removeScratch);
 
@@ -50,7 +51,7 @@ describe.runIf(process.platform === 'linux')('reading only complete files', () =
   test('gives up after the wait, and reports when the file has been closed', async () => {
     const { files, read, a } = setUp(1);
     const finish = beginWriting(a);
-    await expect(read(a)).rejects.toThrow('a process is still writing it');
+    await expect(read(a)).rejects.toThrow(STILL_BEING_WRITTEN);
     const closed = new Promise<void>((resolve) => onTestFinished(files.onComplete(resolve)));
     finish();
     await closed;

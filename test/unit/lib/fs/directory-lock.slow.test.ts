@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { build } from 'rolldown';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { lockDirectory } from '../../../../src/lib/fs/directory-lock.js';
+import { DIRECTORY_LOCKED } from '../../../support/messages.js';
 
 /** What a contender says once it knows: `locked`, or the error. It ends, releasing, when its input does. */
 const CONTENDER = `
@@ -70,7 +71,7 @@ describe('the lock of a data directory', () => {
     expect(holder.said).toBe('locked');
     const other = await contend();
     expect(other.said).toBe(
-      `data_dir_in_use data directory ${directory} is in use by another confetd (pid ${holder.child.pid}): stop it, or set ` +
+      `data_dir_in_use data directory ${directory} ${DIRECTORY_LOCKED} (pid ${holder.child.pid}): stop it, or set ` +
         '--data-dir to another directory',
     );
     await expect(lockDirectory(directory)).rejects.toMatchObject({ code: 'data_dir_in_use' });
@@ -101,7 +102,7 @@ describe('the lock of a data directory', () => {
       const winners = all.filter(({ said }) => said === 'locked');
       expect(winners).toHaveLength(1);
       for (const { said } of all)
-        expect(said).toMatch(/^(locked$|data_dir_in_use .* is in use by another confetd)/);
+        expect(said).toMatch(new RegExp(`^(locked$|data_dir_in_use .* ${DIRECTORY_LOCKED})`));
     });
   }
 

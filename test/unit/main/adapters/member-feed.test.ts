@@ -13,6 +13,7 @@ import { formatId } from '../../../../src/store/cluster/identity.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
 import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';
 import { MemoryBackend } from '../../../support/memory-backend.js';
+import { UNTIL_CAUGHT_UP } from '../../../support/messages.js';
 import { entry, openStore, query } from '../../store/mvcc/harness.js';
 
 const clock = new NodeClock();
@@ -137,7 +138,7 @@ describe('boot', () => {
     while (asked < 3) await new Promise((wake) => setTimeout(wake, 5));
     expect(follower.snapshots).toEqual([]);
     expect(follower.losses).toEqual([
-      'nothing is rendered until this member has caught up with its cluster: etcdserver: request timed out',
+      `nothing is rendered ${UNTIL_CAUGHT_UP}: etcdserver: request timed out`,
     ]);
     led = true;
     while (follower.snapshots.length === 0) await new Promise((wake) => setTimeout(wake, 5));

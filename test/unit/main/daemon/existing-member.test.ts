@@ -3,6 +3,7 @@ import { readConfig } from '../../../../src/config/config.js';
 import { settingsConflicts } from '../../../../src/main/daemon/existing-member.js';
 import { hashClusterToken, memberId } from '../../../../src/store/cluster/identity.js';
 import type { StoredCluster } from '../../../../src/store/member/member-service.js';
+import { BAD_INITIAL_CLUSTER, PROXY_IGNORED } from '../../../support/messages.js';
 
 const url = (name: string): string => `http://${name}:2380`;
 const initial = (...names: string[]): string =>
@@ -64,11 +65,11 @@ test.each<[string[], Partial<StoredCluster>, RegExp]>([
   [[initial('a', 'b', 'c')], { isRestored: true }, /b, c never joined/],
   [[initial('a', 'x', 'y')], { members: [a, b, d], removed: 1 }, /x, y never joined/],
   [[initial('a', 'x', 'y')], { members: [a, b], identity: joinedIdentity }, /x, y never joined/],
-  [['--initial-cluster=a'], {}, /is not of the form/],
+  [['--initial-cluster=a'], {}, new RegExp(`is ${BAD_INITIAL_CLUSTER}`)],
   [[`--discovery=${DISCOVERY}`], {}, /^--discovery has no effect/],
   [['--discovery-srv=example.com'], {}, /^--discovery-srv has no effect/],
-  [['--proxy=on'], {}, /^--proxy has no effect.*proxy, stop confetd and move \/data\/member away/],
-  [['--proxy=readonly'], { members: [a, b] }, /^--proxy has no effect.*member remove/],
+  [['--proxy=on'], {}, new RegExp(`^${PROXY_IGNORED}.*proxy, stop confetd and move /data/member away`)],
+  [['--proxy=readonly'], { members: [a, b] }, new RegExp(`^${PROXY_IGNORED}.*member remove`)],
   [['--name=b'], { members: [a, b] }, /^--name b is also the name of member/],
   [['--name=x', initial('a', 'b')], { members: [a, b] }, /^--name x is not in --initial-cluster/],
   [

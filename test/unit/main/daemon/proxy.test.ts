@@ -6,6 +6,7 @@ import type { DiscoveryNetwork } from '../../../../src/main/daemon/discovery.js'
 import { findPeerUrls, flagsForRenderer, otherClusterWarning } from '../../../../src/main/daemon/proxy.js';
 import { proxyConfig } from '../../../../src/main/daemon/proxy-config.js';
 import { ManualClock } from '../../../support/clocks.js';
+import { BAD_INITIAL_CLUSTER, STILL_A_PROXY } from '../../../support/messages.js';
 import { FakeService } from '../../store/cluster/discovery/fake-service.js';
 
 function config(...argv: readonly string[]): Config {
@@ -25,7 +26,7 @@ test('existing data decides whether a daemon is a member or a proxy', () => {
   expect(proxyConfigFor(['--proxy=on'])).toEqual({ directory: resolve('d'), warnings: [] });
   expect(proxyConfigFor(['--proxy=readonly'], 'proxy')).toEqual({ directory: resolve('d'), warnings: [] });
   expect(proxyConfigFor(['--proxy=on'], 'member')).toBeUndefined();
-  expect(proxyConfigFor([], 'proxy')?.warnings.join()).toContain('continues as a proxy');
+  expect(proxyConfigFor([], 'proxy')?.warnings.join()).toContain(STILL_A_PROXY);
   expect(proxyConfigFor(['--backend=etcdv3'], 'proxy')).toBeUndefined();
 });
 
@@ -62,7 +63,7 @@ test('the members come from --initial-cluster, DNS or a discovery service, where
     findPeerUrls(config('--proxy=on', ...argv).flags, network, new AbortController().signal);
   expect(await find()).toEqual(['http://localhost:2380']);
   expect(await find('--initial-cluster=a=http://a:1,b=http://b:1')).toEqual(['http://a:1', 'http://b:1']);
-  await expect(find('--initial-cluster=a')).rejects.toThrow('not of the form name=http://host:port');
+  await expect(find('--initial-cluster=a')).rejects.toThrow(`${BAD_INITIAL_CLUSTER} name=http://host:port`);
   expect(await find('--discovery-srv=example.com')).toEqual(['http://a:2380']);
 
   service.put('1', 'a=http://a:2380');

@@ -5,6 +5,7 @@ import tls from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openSource, type SourceSpec } from '../../../../src/render/backends/registry.js';
 import { openTls } from '../../../../src/render/backends/tls.js';
+import { KEY_MISMATCH } from '../../../support/messages.js';
 import { Certificates, type Pair } from '../../server/certificates.js';
 import { deps } from './deps.js';
 
@@ -82,7 +83,7 @@ test('files that can’t be used are reported with their flag and path', async (
     `--client-ca-keys ${text} contains no certificate`,
   );
   await expect(openTls({ certFile, keyFile: authority.keyFile }, deps)).rejects.toThrow(
-    `--client-key ${authority.keyFile} is not the key of --client-cert ${certFile}`,
+    `--client-key ${authority.keyFile} ${KEY_MISMATCH} --client-cert ${certFile}`,
   );
   await truncate(certFile, 400);
   await expect(openTls({ certFile, keyFile }, deps)).rejects.toThrow(

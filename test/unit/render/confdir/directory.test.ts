@@ -2,6 +2,7 @@ import { chmod, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { formatProblem, load } from '../../../../src/render/confdir/load.js';
+import { DANGLING_LINK, FILE_TOO_LONG, NOT_REGULAR, NOT_UTF8 } from '../../../support/messages.js';
 import { root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
@@ -53,8 +54,8 @@ describe('the directory', () => {
     await symlink('/dev/null', join(root, 'conf.d/b.toml'));
     const { problems } = await load(root);
     expect(problems.map(({ message }) => message)).toEqual([
-      'no such file, or a link to a file that does not exist',
-      'not a regular file: remove it from this directory',
+      `no such file, or ${DANGLING_LINK}`,
+      `${NOT_REGULAR}: remove it from this directory`,
     ]);
   });
 
@@ -76,8 +77,8 @@ describe('the directory', () => {
     const { resources, problems } = await load(root);
     expect(resources.map(({ name }) => name)).toEqual(['good']);
     expect(problems.map(formatProblem).map((problem) => problem.replace(`${root}/conf.d/`, ''))).toEqual([
-      'garbage.toml:1:2: not UTF-8 text: save the file in that encoding',
-      'huge.toml: longer than the maximum of 1048576 bytes',
+      `garbage.toml:1:2: ${NOT_UTF8}`,
+      `huge.toml: ${FILE_TOO_LONG} 1048576 bytes`,
       "twice.toml:5:14: not valid TOML: Can't redefine existing key",
     ]);
   });

@@ -4,6 +4,7 @@ import { Fields } from '../../../../src/render/confdir/toml/fields.js';
 import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
 import { Positions } from '../../../../src/render/confdir/toml/positions.js';
 import type { Problem } from '../../../../src/render/confdir/types.js';
+import { BAD_SIGNAL } from '../../../support/messages.js';
 
 function read(text: string, command?: readonly string[]) {
   const problems: Problem[] = [];
@@ -39,7 +40,7 @@ it('reads every key, and the command line takes precedence', () => {
 it.each([
   [
     'reload_signal = "SIGFOO"',
-    '1:17 reload_signal = "SIGFOO" is not a signal: expected a name such as "SIGHUP"',
+    `1:17 reload_signal = "SIGFOO" ${BAD_SIGNAL}: expected a name such as "SIGHUP"`,
   ],
   ['kill_signal = "KILL"', `1:15 kill_signal = "KILL" can't be handled by any command: use another signal`],
   [

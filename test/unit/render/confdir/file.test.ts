@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { formatProblem, load } from '../../../../src/render/confdir/load.js';
+import { BAD_HEADER } from '../../../support/messages.js';
 import { problems, root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
@@ -81,7 +82,7 @@ describe('a hook', () => {
     ['command = ["printenv", "ETCD_WATCH_VALUE"]\nbatch = true', 'command uses ETCD_WATCH_VALUE'],
     ['url = "ftp://a/hunter2"', 'url is not valid'],
     ['url = "http://u:hunter2%@a/"', 'url is not valid'],
-    ['url = "http://a"\nheaders = ["hunter2"]', 'headers[0] is not a header'],
+    ['url = "http://a"\nheaders = ["hunter2"]', `headers[0] ${BAD_HEADER}`],
     ['url = "http://a"\nheaders = ["Content-Length: 1"]', "can't be set"],
   ])('with %j has an error that quotes no secret', async (settings, message) => {
     await write('w.toml', `[[hook]]\n${settings}`);

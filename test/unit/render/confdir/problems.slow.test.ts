@@ -1,5 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { formatProblem, load } from '../../../../src/render/confdir/load.js';
+import {
+  DEBOUNCE_AND_WAIT,
+  DOUBLE_STAR,
+  EMPTY_FILE,
+  EXPECTED_DURATION,
+  EXPECTED_STRINGS,
+  EXPECTED_TABLES,
+  EXPECTED_TEXT,
+  NOT_UTF8,
+  SRC_OUTSIDE,
+} from '../../../support/messages.js';
 import { problems, root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
@@ -16,12 +27,9 @@ describe('a problem', () => {
     ['permissions = "x"', /^4:1 error unknown key permissions: known keys are src, dest, prefix, keys, /],
     ['check_cmmd = "x"', '4:1 error unknown key check_cmmd: did you mean check_cmd?'],
     ['  "é\\n" = 1', /^4:3 error unknown key é\\n: /],
-    [
-      'keys = "/a"',
-      '4:8 error keys is the text "/a": expected a list of strings, such as keys = ["/a", "/b"]',
-    ],
+    ['keys = "/a"', `4:8 error keys is the text "/a": ${EXPECTED_STRINGS}, such as keys = ["/a", "/b"]`],
     ['keys = [\n  "/a", # one\n  2]', '6:3 error keys[1] is 2: expected text in quotes'],
-    ['prefix = 3', '4:10 error prefix is 3: expected text in quotes, such as prefix = "…"'],
+    ['prefix = 3', `4:10 error prefix is 3: ${EXPECTED_TEXT} prefix = "…"`],
     ['check_cmd = "test {{.src"', /^4:13 error check_cmd contains "\{\{\.src", but only \{\{\.src\}\} and /],
     ['check_cmd = "a {{.src}} {{nope}} {{b}}"', /^4:13 error check_cmd contains "\{\{nope\}\}", but only /],
     ['[[hook]]\ncommand = ""', '5:11 error command is empty: write a command'],
@@ -41,7 +49,7 @@ describe('a problem', () => {
     ['on_drift = "fix"', '4:12 error on_drift is the text "fix": expected "repair" or "report"'],
     [
       'check_cmd_timeout = "10"',
-      /^4:21 error check_cmd_timeout is the text "10": expected a duration such as/,
+      new RegExp(`^4:21 error check_cmd_timeout is the text "10": ${EXPECTED_DURATION}`),
     ],
     ['render_timeout = 0', /^4:18 error render_timeout is 0: expected a duration/],
     [
@@ -53,14 +61,14 @@ describe('a problem', () => {
     ['wait = "5s"', /^4:8 error wait is the text "5s": expected a table such as wait = \{ min/],
     ['wait = { max = "5s" }', /^4:1 error min is missing: write wait = /],
     ['wait = { min = "5s", max = "1s" }', '4:28 error max is shorter than min: raise max or lower min'],
-    ['debounce = "soon"', /^4:12 error debounce is the text "soon": expected a duration such as/],
+    ['debounce = "soon"', new RegExp(`^4:12 error debounce is the text "soon": ${EXPECTED_DURATION}`)],
     [
       'wait = { min = "1s" }\ndebounce = "1s"',
-      '5:12 error debounce and wait both set the debounce window: keep one (debounce = "1s" is wait = { min = "1s" })',
+      `5:12 error ${DEBOUNCE_AND_WAIT}: keep one (debounce = "1s" is wait = { min = "1s" })`,
     ],
     ['min_reload_interval = "1m"', '4:23 error min_reload_interval requires a reload_cmd'],
     ['wait = { min = "5s", mix = "1s" }', '4:22 error unknown key mix: did you mean min?'],
-    ['[hook]\ncommand = "x"', '4:1 error hook must be a list of tables: write [[hook]]'],
+    ['[hook]\ncommand = "x"', `4:1 error hook ${EXPECTED_TABLES}: write [[hook]]`],
     [
       '[[hook]]\ntimeout = "1s"',
       '4:1 error command is missing: write command = "…" or url = "https://…" under [[hook]]',
@@ -74,8 +82,14 @@ describe('a problem', () => {
     ['prefix_mode = "join"', /^4:1 error unknown key prefix_mode: /],
     ['prune = true', '4:9 error prune requires a for_each: add one, or remove prune'],
     ['for_each = "/sites/*"', /^3:8 error dest is the same for every item of for_each: write \{\{name\}\}/],
-    ['for_each = "/sites/**"', /^4:12 error for_each = "\/sites\/\*\*": \*\* matches only one level/],
-    ['[[hook]]\ncommand = "x"\nkeys = ["/a/**/b"]', /^6:8 error keys: \*\* matches only one level/],
+    [
+      'for_each = "/sites/**"',
+      new RegExp(String.raw`^4:12 error for_each = "/sites/\*\*": \*\* ${DOUBLE_STAR}`),
+    ],
+    [
+      '[[hook]]\ncommand = "x"\nkeys = ["/a/**/b"]',
+      new RegExp(String.raw`^6:8 error keys: \*\* ${DOUBLE_STAR}`),
+    ],
     ['for_each = "/sites"', /^4:12 error for_each = "\/sites" matches one key at most: write a glob/],
   ])('names line, column and key: %s', async (line, expected) => {
     const found = await problems(template(line));
@@ -87,7 +101,7 @@ describe('a problem', () => {
     ['[template]\ndest = "/tmp/x"', '1:1 error src is missing: write src = "nginx.hbs" under [template]'],
     ['[template]\nsrc = "x.hbs"', '1:1 error dest is missing: write dest = "/etc/app.conf" under [template]'],
     ['[template]\nsrc = ""\ndest = "/x"', '2:7 error src is empty: leave it out, or write a value'],
-    ['[template]\nsrc = "../x.hbs"\ndest = "/x"', /^2:7 error src = "..\/x.hbs" must be a file under /],
+    ['[template]\nsrc = "../x.hbs"\ndest = "/x"', new RegExp(`^2:7 error src = "../x.hbs" ${SRC_OUTSIDE} `)],
     [
       '[template]\nsrc = "x.hbs"\ndest = "/etc/"',
       '3:8 error dest = "/etc/" names a directory: add the file\'s name',
@@ -122,7 +136,7 @@ describe('a problem', () => {
       '[template]\nsrc = "x"\ndest = "/x"\n[backend]\nbackend = "vault"',
       '4:1 error unknown key backend: all resources use the same backend: run a second confetd for another one',
     ],
-    ['', /^1:1 error the file is empty/],
+    ['', new RegExp(`^1:1 error ${EMPTY_FILE}`)],
     ['# nothing\n', /^1:1 warning the file defines nothing/],
     ['[template\nsrc = 1', /^1:10 error not valid TOML: /],
     ['[template]\nsrc = nginx', '2:8 error src: text needs quotes: write src = "nginx"'],
@@ -138,7 +152,7 @@ describe('a problem', () => {
       Buffer.from([0xe9]),
       Buffer.from('"\n'),
     ]);
-    expect(await problems(bytes)).toEqual(['3:8 error not UTF-8 text: save the file in that encoding']);
+    expect(await problems(bytes)).toEqual([`3:8 error ${NOT_UTF8}`]);
   });
 
   it('disables its whole file, but no other', async () => {

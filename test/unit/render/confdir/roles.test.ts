@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { readRecipe } from '../../../../src/render/confdir/recipes/read-recipe.js';
 import { inRole } from '../../../../src/render/confdir/roles.js';
+import { BAD_REGEXP, DOUBLE_STAR, SIGNAL_WITHOUT_PROOF } from '../../../support/messages.js';
 import { loadResource, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
@@ -126,13 +127,13 @@ roles.keys = { reload_cmd = "dnsctl load {{dest}}", reload_as_service = false }`
   });
 
   it.each([
-    ['[roles.a]\nfiles = ["/etc/**/*.map"]', '** matches only one level'],
+    ['[roles.a]\nfiles = ["/etc/**/*.map"]', `** ${DOUBLE_STAR}`],
     ['[roles.a]\nfiles = ["["]', 'syntax error in pattern'],
-    ['[roles.a]\ncontent = "("', 'not a valid regular expression'],
+    ['[roles.a]\ncontent = "("', BAD_REGEXP],
     ['[roles.a]\nstart_cmd = "x"', 'unknown key start_cmd'],
     ['[roles.a]\ncheck_cmd = "x {{dest}}"', "check_cmd doesn't name {{src}}"],
     ['[roles.a]\ncheck_cmd = "x {{previous}}"', 'only compare_cmd has {{previous}}'],
-    ['[roles.a]\nreload_signal = "SIGHUP"', 'a signal has no exit code'],
+    ['[roles.a]\nreload_signal = "SIGHUP"', SIGNAL_WITHOUT_PROOF],
     ['[roles.a]\nreload = false\nrestart = true', 'write either reload = false'],
     ['[roles.main]\nfiles = ["*"]', 'the setting config decides'],
     ['[roles."a b"]', "can't be the name of a role"],

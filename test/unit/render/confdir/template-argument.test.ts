@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { isPrinted, resourcesFromArguments } from '../../../../src/render/confdir/template-argument.js';
+import { OUTPUT_IS_TEMPLATE } from '../../../support/messages.js';
 
 const OPTIONS = { cwd: '/srv', stdinPath: '/srv/<stdin>.hbs', umask: 0o22, includesOf: async () => [] };
 const make = (...args: readonly string[]) => resourcesFromArguments(args, OPTIONS);
@@ -37,9 +38,9 @@ test.each([
   [['a:'], /expected IN or IN:OUT/],
   [['a:b:nginx -s reload'], /expected IN or IN:OUT/],
   [['a:b/'], /b\/ is a directory/],
-  [['a:./a'], /would replace the template/],
+  [['a:./a'], new RegExp(OUTPUT_IS_TEMPLATE)],
   [['a:out', 'b:out'], /names \/srv\/out twice/],
-  [['a:b', 'b:out'], /\/srv\/b would replace the template/],
+  [['a:b', 'b:out'], new RegExp(`/srv/b ${OUTPUT_IS_TEMPLATE}`)],
   [['/'], /is a directory: add the directory to write to/],
 ])('%j is rejected', async (args, message) => {
   await expect(make(...args)).rejects.toThrow(message);

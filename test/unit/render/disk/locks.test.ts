@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { HostLocks } from '../../../../src/render/disk/locks.js';
 import { type OnceSettings, renderOnce } from '../../../../src/render/once.js';
+import { DIRECTORY_LOCKED } from '../../../support/messages.js';
 import type { MemoryFiles } from '../scenarios/support/memory-files.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
@@ -29,7 +30,7 @@ describe('a daemon', () => {
     const rig = rigOf(new Map([['/state', OTHER]]));
     rig.files.put('/state/a.tmp', '');
     await expect(rig.renderer.start()).rejects.toThrow(
-      'the state directory /state is in use by another confetd (pid 4711): stop it, or set --state-dir',
+      `the state directory /state ${DIRECTORY_LOCKED} (pid 4711): stop it, or set --state-dir`,
     );
     expect(rig.files.paths('/state')).toEqual(['/state/a.tmp']);
   });

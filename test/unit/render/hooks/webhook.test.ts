@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { HttpRequest } from '../../../../src/lib/io/http.js';
 import { httpClient } from '../../../../src/lib/net/http.js';
 import type { Hook, Webhook } from '../../../../src/render/confdir/types.js';
+import { BAD_HEADER } from '../../../support/messages.js';
 import { HistorySource, Host, hook } from './rig.js';
 
 const TARGET: Webhook = {
@@ -109,7 +110,9 @@ test('headers_file is read for each request, and its errors quote nothing of it'
   });
   disk.set('/h', '\nhunter2\n');
   await source.put('/a/x');
-  expect(host.runs[0]?.result.outcome).toMatch(/^can't post to https:\/\/example.com: \/h:2 is not a header/);
+  expect(host.runs[0]?.result.outcome).toMatch(
+    new RegExp(`^can't post to https://example.com: /h:2 ${BAD_HEADER}`),
+  );
   disk.set('/h', 'X-Token: hunter2\r\n');
   await clock.advance(2_000);
   expect(receiver.requests).toMatchObject([{ headers: { 'x-token': 'hunter2' } }]);

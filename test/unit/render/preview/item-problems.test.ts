@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { REASONS } from '../../../../src/render/model/reasons/table.js';
 import { abridgeItems } from '../../../../src/render/preview/item-problems.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
 import type { Sandbox } from '../../../../src/render/preview/sandbox/types.js';
@@ -34,6 +35,6 @@ test('equal errors name their items, in a few lines', async () => {
 
 test('a command that examines all items is reported with the one that it names', async () => {
   expect(await validate('ok')).toEqual([
-    expect.stringContaining('item "/sites/250", /out/250: verify failed'),
+    expect.stringContaining(`item "/sites/250", /out/250: ${REASONS.VerifyFailed.summary}`),
   ]);
 });

@@ -5,6 +5,7 @@ import {
   requireHistory,
   withDeletionRevisions,
 } from '../../../../src/render/preview/key-changes.js';
+import { NEEDS_REVISIONS } from '../../../support/messages.js';
 import { sourceOf } from '../scenarios/support/rig.js';
 
 const snapshot = (revision: number, pairs: Readonly<Record<string, number>>): Snapshot => ({
@@ -47,7 +48,7 @@ describe('changed keys', () => {
 
   it('require a source with a history', () => {
     expect(() => requireHistory(sourceOf({}), '--between')).toThrow(
-      '--between needs a backend that keeps revisions, and manual has none: use etcdv3 or embedded',
+      `--between ${NEEDS_REVISIONS}, and manual has none: use etcdv3 or embedded`,
     );
   });
 });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { goReferences } from '../../../../src/render/preview/go-references.js';
 import { handlebarsReferences } from '../../../../src/render/preview/handlebars-references.js';
 import { checkKeyPath, checkReference } from '../../../../src/render/preview/references.js';
+import { NEVER_MATCHES, OUTSIDE_KEYS, RELATIVE_KEY } from '../../../support/messages.js';
 
 describe('literal keys of a template', () => {
   it('.tmpl: as an argument of a function, or piped into it, at any depth', () => {
@@ -47,7 +48,7 @@ describe('a literal key', () => {
     const problems = (key: string) =>
       checkKeyPath({ file: 'a.hbs', line: 1, column: 1, text: 'x', key }, restricted);
     expect(['/app/x', '/sites'].flatMap(problems)).toEqual([]);
-    expect(problems('/site')[0]?.message).toContain("x can't match any key: /p/site lies outside");
+    expect(problems('/site')[0]?.message).toContain(`x ${NEVER_MATCHES}: /p/site lies outside`);
   });
 
   it('with braces in it is a warning', () => {
@@ -80,14 +81,12 @@ describe('a literal key', () => {
   ])('outside of the resource’s keys is a warning: %s %s', (name, key, full) => {
     expect(check(name, key)).toEqual({
       severity: 'warning',
-      message: `${name} "${key}" finds nothing: ${full} lies outside the keys that r sees (/p/app, /p/sites/main)`,
+      message: `${name} "${key}" finds nothing: ${full} ${OUTSIDE_KEYS} r sees (/p/app, /p/sites/main)`,
     });
   });
 
   it('without a leading slash is a warning, and an invalid pattern is an error', () => {
-    expect(check('getv', 'app/x')?.message).toBe(
-      'getv "app/x" matches nothing: keys begin with a slash, so write "/app/x"',
-    );
+    expect(check('getv', 'app/x')?.message).toBe(`getv "app/x" ${RELATIVE_KEY} "/app/x"`);
     expect(check('gets', '/app/[')).toMatchObject({
       severity: 'error',
       message: expect.stringContaining('syntax error in pattern'),

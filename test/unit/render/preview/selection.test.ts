@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { selectResources } from '../../../../src/render/preview/selection.js';
+import { NO_RESOURCES, UNKNOWN_SELECTOR } from '../../../support/messages.js';
 import { resource } from '../scenarios/support/rig.js';
 
 const item = resource('sites[/a]', {
@@ -36,8 +37,10 @@ describe('selectResources', () => {
 
   it('rejects a selector that matches nothing, and lists the candidates', () => {
     expect(() => selected('x', 'nope')).toThrow(
-      /^nope is neither a destination nor a file of conf\.d: expected one of \/out\/x \(x\.toml\), \/out\/a \(sites\.toml\)/,
+      new RegExp(
+        String.raw`^nope ${UNKNOWN_SELECTOR} conf\.d: expected one of /out/x \(x\.toml\), /out/a \(sites\.toml\)`,
+      ),
     );
-    expect(() => selectResources(['x'], [], '/')).toThrow('there are no resources');
+    expect(() => selectResources(['x'], [], '/')).toThrow(NO_RESOURCES);
   });
 });

@@ -1,5 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
 import { beforeEach, describe, expect, it } from 'vitest';
+import { portUsedBy } from '../../../support/messages.js';
 import { filesWith, host, newHost, services, setSpec, spec, web } from './service-fixture.js';
 
 const conflictsOf = async (text: string) => [
@@ -20,7 +21,7 @@ describe('a stopped service', () => {
 
   it('gets no port that another program listens on', async () => {
     host.listen(host.start('other', { pid: 7 }), 9999);
-    expect(await conflictsOf('listen 9999')).toEqual(['port 9999 is in use by other (process 7)']);
+    expect(await conflictsOf('listen 9999')).toEqual([portUsedBy(9999, 'other (process 7)')]);
   });
 
   it('gets no address that the host lacks', async () => {

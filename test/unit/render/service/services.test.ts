@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { UNIT_PROPERTIES } from '../../../../src/render/service/process/systemd.js';
 import type { Proof } from '../../../../src/render/service/types.js';
+import { PROBE_STILL_FAILS, portUsedBy, STOPPED_AT_CHANGE } from '../../../support/messages.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
 import {
   apply,
@@ -138,7 +139,7 @@ describe('a change of a running service', () => {
     });
     expect(await prepareAndApply('second')).toMatchObject({
       status: 'unverified',
-      reason: expect.stringMatching(/^2 new workers after .* s, but the probe fails as it did before: http:/),
+      reason: expect.stringMatching(`^2 new workers after .* s, but ${PROBE_STILL_FAILS}: http:`),
     });
     expect(await prepareAndApply('third', { requiresProbe: true })).toMatchObject({
       status: 'rejected',
@@ -326,12 +327,12 @@ describe('a unit without a process', () => {
     state = 'inactive';
     expect(await apply('second')).toMatchObject({
       status: 'stopped',
-      reason: "it wasn't running when the file changed: rules.service is inactive",
+      reason: `${STOPPED_AT_CHANGE}: rules.service is inactive`,
     });
     host.commands.set(show, () => ({ output: 'LoadState=not-found\n' }));
     expect(await apply('third')).toMatchObject({
       status: 'stopped',
-      reason: "it wasn't running when the file changed: systemd has no unit rules.service",
+      reason: `${STOPPED_AT_CHANGE}: systemd has no unit rules.service`,
     });
   });
 });
@@ -362,7 +363,7 @@ describe('a port in use', () => {
     host.listen(other, 8080);
     host.listen(other, 53, { protocol: 'udp' });
     expect(await findConflict('listen 80\nlisten 8080')).toBe(
-      `port 8080 is in use by python3 (process ${other.pid})`,
+      portUsedBy(8080, `python3 (process ${other.pid})`),
     );
     expect(await findConflict('listen 127.0.0.1:8080')).toContain('port 8080');
     expect(await findConflict('listen 53')).toBeUndefined();

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { systemError } from '../../../../src/lib/errors.js';
 import { UNIT_PROPERTIES } from '../../../../src/render/service/process/systemd.js';
 import { activate } from '../../../support/activate.js';
+import { NO_PID_FILE, STOPPED_AT_CHANGE } from '../../../support/messages.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
 import {
   apply,
@@ -24,7 +25,7 @@ describe('a service that isn’t running', () => {
     expect(await apply('second')).toEqual({
       status: 'stopped',
       notInEffect: new Map(),
-      reason: "it wasn't running when the file changed: no process has written the PID file /run/web.pid",
+      reason: `${STOPPED_AT_CHANGE}: ${NO_PID_FILE} /run/web.pid`,
       output: '',
       notified: false,
       steps: [],
@@ -91,7 +92,7 @@ describe('a service that isn’t running', () => {
     });
     const expected = {
       status: 'stopped',
-      reason: "it wasn't running when the file changed: web.service is inactive",
+      reason: `${STOPPED_AT_CHANGE}: web.service is inactive`,
     };
     expect(await apply('broken')).toMatchObject(expected);
     expect(await apply('first', { purpose: 'rollback' })).toMatchObject(expected);

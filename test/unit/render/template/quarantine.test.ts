@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { CurrentTemplate, Quarantine } from '../../../../src/render/template/quarantine.js';
+import { OUT_OF_MEMORY } from '../../../support/messages.js';
 import { renderContext } from '../../render/template/support.js';
 
 test('a template stays in quarantine until it is compiled again, and others record that they run', async () => {
@@ -15,7 +16,7 @@ test('a template stays in quarantine until it is compiled again, and others reco
   const render = async (path: string): Promise<string> =>
     (await engine.compile(path, '/t')).render(renderContext({})).text;
 
-  await expect(render('/t/bad')).rejects.toThrow("/t/bad exceeded the renderer's memory limit");
+  await expect(render('/t/bad')).rejects.toThrow(`/t/bad ${OUT_OF_MEMORY}`);
   expect([await render('/t/größer'), current.path, released]).toEqual(['/t/größer', '', []]);
   expect([await render('/t/bad'), released]).toEqual(['/t/bad', ['/t/bad']]);
 });

@@ -4,6 +4,7 @@ import { formatRenderReadiness } from '../../../../src/server/http/render-readin
 import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { blocked, failed, pending, upToDate } from '../../../support/file-status.js';
+import { KEYS_NOT_LOADED, UNKNOWN_DEST } from '../../../support/messages.js';
 
 const file = (dest: string, status: Status, more: Partial<ResourceStatus> = {}) =>
   ResourceStatus.fromPartial({ dest, status, ...more });
@@ -69,7 +70,7 @@ test('?dest checks only one file; 404 if no resource has that destination', asyn
   const { get } = withFiles([file('/a b', upToDate()), file('/c', failed('bad'))]);
   expect(await get('/readyz/render?dest=%2Fa+b')).toEqual([200, 'ok\n']);
   expect(await get('/readyz/render?dest=/c')).toEqual([503, '/c\tfailed\tCheckFailed\n']);
-  expect(await get('/readyz/render?dest=/none')).toEqual([404, 'no resource has dest /none\n']);
+  expect(await get('/readyz/render?dest=/none')).toEqual([404, `${UNKNOWN_DEST} /none\n`]);
 });
 
 test('503 before the files are known, and if the renderer is busy or has stopped', async () => {
@@ -79,7 +80,7 @@ test('503 before the files are known, and if the renderer is busy or has stopped
   });
   expect(await starting.get('/readyz/render')).toEqual([
     503,
-    'the keys are not loaded yet: see confetctl render status\n',
+    `${KEYS_NOT_LOADED}: see confetctl render status\n`,
   ]);
   expect(await starting.get('/readyz/render?dest=/a')).toEqual([200, 'ok\n']);
   expect((await starting.get('/readyz/render?dest=/b'))[0]).toBe(503);

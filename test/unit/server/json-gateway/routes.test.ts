@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { Registry } from '../../../../src/server/metrics/registry.js';
+import { BODY_TOO_LONG } from '../../../support/messages.js';
 import { until } from '../../../support/until.js';
 import { Harness } from '../harness.js';
 
@@ -51,7 +52,7 @@ describe('the JSON gateway', () => {
     ]);
     expect(await message('YWFh'.repeat(400_000))).toEqual([
       400,
-      expect.objectContaining({ code: 3, message: "the request's body is longer than 1248576 bytes" }),
+      expect.objectContaining({ code: 3, message: `${BODY_TOO_LONG} 1248576 bytes` }),
     ]);
     expect(await post('/kv/txn', `{"compare":[${'{},'.repeat(20_000)}{}]}`)).toEqual([
       400,

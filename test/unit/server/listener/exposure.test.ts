@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { readConfig } from '../../../../src/config/config.js';
 import { createExposure } from '../../../../src/main/daemon/listeners.js';
 import { Exposure } from '../../../../src/server/listener/exposure.js';
+import { EXPOSED_PORT } from '../../../support/messages.js';
 
 // The tests of access would otherwise also get the warning about an old Node.js.
 beforeEach(() => {
@@ -28,7 +29,7 @@ const CA = ['--trusted-ca-file=/ca', '--cert-file=/c', '--key-file=/k'];
 test('ports on the network are warned about once, with what to do; loopback is not', () => {
   expect(warnings(['http://127.0.0.1:2379', 'http://[::1]:2379'])).toEqual([]);
   expect(warnings([OPEN, 'http://127.0.0.1:2379', 'http://[::]:2379'])).toEqual([
-    '10.0.0.5:2379, [::]:2379: open to the network without authentication: whoever connects can read and change all keys, and so the files made from them; run `confetctl certs init` for TLS with certificates, or listen on this machine only: --listen-client-urls http://127.0.0.1:2379; if a firewall protects this port, --insecure-listen ends this warning',
+    `10.0.0.5:2379, [::]:2379: ${EXPOSED_PORT} without authentication: whoever connects can read and change all keys, and so the files made from them; run \`confetctl certs init\` for TLS with certificates, or listen on this machine only: --listen-client-urls http://127.0.0.1:2379; if a firewall protects this port, --insecure-listen ends this warning`,
   ]);
 });
 

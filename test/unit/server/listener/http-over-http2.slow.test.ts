@@ -12,6 +12,7 @@ import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import { Listener, type ListenerLimits } from '../../../../src/server/listener/listener.js';
 import type { ListenerTls } from '../../../../src/server/listener/tls-files.js';
+import { BODY_TOO_LONG } from '../../../support/messages.js';
 import { Certificates } from '../certificates.js';
 import { Harness } from '../harness.js';
 import { resetCode, roundTrips } from '../http2/rig.js';
@@ -127,7 +128,7 @@ describe('the HTTP API over HTTP/2', () => {
     const { session } = await startApi({ limits: { maxRequestBytes: 1_000 } });
     const stream = session.request(PUT);
     stream.write(Buffer.alloc(4_000_000, ' '));
-    expect(await text(stream)).toContain("the request's body is longer than");
+    expect(await text(stream)).toContain(BODY_TOO_LONG);
   });
 
   it('ends a rejection without an error, although the request is incomplete', async () => {

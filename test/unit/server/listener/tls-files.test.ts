@@ -8,6 +8,7 @@ import { type ListenerTls, renewableTls } from '../../../../src/server/listener/
 import { PeerApi } from '../../../../src/server/peer-api.js';
 import { GrpcNetwork } from '../../../../src/server/peers/grpc-network.js';
 import { ManualClock } from '../../../support/clocks.js';
+import { KEY_MISMATCH, TLS_FILES_KEPT } from '../../../support/messages.js';
 import { Certificates, type Pair } from '../certificates.js';
 
 const clock = new NodeClock();
@@ -87,7 +88,7 @@ describe('renewed TLS files', () => {
     expect(await latest()).toBe(before);
     expect(await latest()).toBe(before);
     expect(lines).toEqual([
-      `--peer-cert-file ${pair.certFile} is truncated: its last certificate has no end; the previous TLS files stay in use`,
+      `--peer-cert-file ${pair.certFile} is truncated: its last certificate has no end; ${TLS_FILES_KEPT}`,
     ]);
     // The certificate has been replaced, but its key hasn't yet.
     const key = await readFile(pair.keyFile);
@@ -95,7 +96,7 @@ describe('renewed TLS files', () => {
     const newKey = await readFile(pair.keyFile);
     await writeFile(pair.keyFile, key);
     expect(await latest()).toBe(before);
-    expect(lines[1]).toMatch(/is not the key of .*; the previous TLS files stay in use$/);
+    expect(lines[1]).toMatch(new RegExp(`${KEY_MISMATCH} .*; ${TLS_FILES_KEPT}$`));
     await writeFile(pair.keyFile, newKey);
     expect(new X509Certificate((await latest()).cert).serialNumber).toBe(await serial());
     expect(lines[2]).toBe('reloaded the TLS files after a change');

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NO_TLS } from '../../../support/messages.js';
 import { Certificates } from '../certificates.js';
 import { Harness } from '../harness.js';
 import { LogLines } from '../proxy/harness.js';
@@ -22,5 +23,5 @@ test('a client that cancels its connection attempt is no reason for a warning, b
   expect(log.lines).toEqual([]);
 
   await expect(fetch(`http://127.0.0.1:${port}/version`)).rejects.toThrow();
-  await expect.poll(() => log.lines).toEqual([expect.stringContaining('the client does not use TLS')]);
+  await expect.poll(() => log.lines).toEqual([expect.stringContaining(`the client ${NO_TLS}`)]);
 });

@@ -20,6 +20,7 @@ import { type RenderMethods, renderMethods } from '../../../../src/server/method
 import type { RenderControl } from '../../../../src/server/methods/render-control.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../../src/store/auth/types.js';
 import { failed } from '../../../support/file-status.js';
+import { HIDDEN_FROM_USER, ROOT_ONLY } from '../../../support/messages.js';
 import { FakeMember } from '../fake-member.js';
 
 const FILES = { '/etc/web': ['/web'], '/etc/db': ['/db'], '/etc/all': [''], '/etc/none': [] };
@@ -136,14 +137,14 @@ describe('in a cluster with users', () => {
           reason: {
             code: '',
             output: '',
-            message: 'there is an error, which this user may not see',
+            message: `there is an error, ${HIDDEN_FROM_USER}`,
           },
         },
         {
           dest: '',
           reason: {
             code: '',
-            message: 'conf.d or a template has an error, which this user may not see',
+            message: `conf.d or a template has an error, ${HIDDEN_FROM_USER}`,
           },
         },
       ],
@@ -274,7 +275,7 @@ describe('in a cluster with users', () => {
     expect(await methods.check(proposal(...many), as('web'))).toMatchObject({
       host: 'web',
       files: [{ dest: '/etc/web', check: { detail: 'secret' } }],
-      errors: [expect.stringContaining('which this user may not see')],
+      errors: [expect.stringContaining(HIDDEN_FROM_USER)],
     });
     for (const other of ['/db', '/web'])
       await expect(methods.check(proposal('/web/a', other), as('web'))).rejects.toThrow(DENIED);
@@ -425,9 +426,7 @@ test('a daemon that logs in to its store shows its files only to root and its ow
   });
   for (const caller of [local(54_321), local(undefined), { ...local(0), address: '10.0.0.1' }]) {
     expect((await status({}, caller)).resources).toEqual([]);
-    await expect(pause({ dest: '/etc/web', forMs: 0 }, caller)).rejects.toThrow(
-      'only root or its own account',
-    );
+    await expect(pause({ dest: '/etc/web', forMs: 0 }, caller)).rejects.toThrow(ROOT_ONLY);
   }
   for (const account of [0, process.geteuid?.()])
     expect((await status({}, local(account))).resources).toHaveLength(4);
@@ -494,5 +493,5 @@ test('without a member, only root and the daemon’s account may run checks', as
   });
   expect((await check(request, from('127.0.0.1', 0))).files).toHaveLength(4);
   for (const caller of [from('127.0.0.1', 61_001), from('127.0.0.1'), from('10.0.0.1')])
-    await expect(check(request, caller)).rejects.toThrow('only root or its own account');
+    await expect(check(request, caller)).rejects.toThrow(ROOT_ONLY);
 });

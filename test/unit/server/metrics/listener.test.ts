@@ -12,6 +12,7 @@ import {
 } from '../../../../src/server/metrics/listener.js';
 import { Registry } from '../../../../src/server/metrics/registry.js';
 import { failed, pending, upToDate } from '../../../support/file-status.js';
+import { KEYS_NOT_LOADED, PORT_IN_USE } from '../../../support/messages.js';
 import { FakeMember } from '../../server/fake-member.js';
 
 const clock = new NodeClock();
@@ -98,7 +99,7 @@ describe('--metrics-addr', () => {
   it('is not ready before the keys were loaded, nor with a renderer that has ended', async () => {
     let status = () => Promise.resolve({ ...healthy, filesKnown: false });
     const get = await open(renderer(() => status()));
-    expect(await get('/readyz/render')).toEqual([503, 'the keys are not loaded yet\n']);
+    expect(await get('/readyz/render')).toEqual([503, `${KEYS_NOT_LOADED}\n`]);
     status = () => Promise.reject(new Error('the renderer is not running'));
     expect(await get('/readyz/render')).toEqual([503, 'see confetctl render status\n']);
     expect(await get('/ready')).toEqual([503, 'backend unhealthy: the renderer is not running']);
@@ -145,7 +146,7 @@ describe('--metrics-addr', () => {
     };
     await expect(openMetricsListener(`127.0.0.1:${port}`, options)).rejects.toMatchObject({
       code: 'port_in_use',
-      message: `--metrics-addr 127.0.0.1:${port}: the port is in use: choose another port, or stop the process that uses it`,
+      message: `--metrics-addr 127.0.0.1:${port}: ${PORT_IN_USE}: choose another port, or stop the process that uses it`,
     });
     await expect(openMetricsListener('192.0.2.1:1', options)).rejects.toMatchObject({ code: 'unavailable' });
     other.close();
@@ -204,7 +205,7 @@ describe('--metrics-addr', () => {
     const [free = '', taken = ''] = opened.map(({ address }) => address);
     await opened[0]?.close();
     await expect(openMetricsListeners(free, [`http://${taken}`], options)).rejects.toThrow(
-      `--listen-metrics-urls ${taken}: the port is in use`,
+      `--listen-metrics-urls ${taken}: ${PORT_IN_USE}`,
     );
     await expect(openMetricsListeners('', ['ftp://a:1'], options)).rejects.toThrow(
       '--listen-metrics-urls ftp://a:1: expected http://HOST:PORT or https://HOST:PORT',

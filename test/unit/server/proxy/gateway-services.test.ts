@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
+import { READ_ONLY } from '../../../../src/server/proxy/read-only.js';
 import { postForChunks } from '../../../support/http-chunks.js';
 import { Harness } from '../harness.js';
 import { ProxyHarness } from './harness.js';
@@ -41,7 +42,7 @@ test('JSON is translated to gRPC, with the member’s errors, and each message o
 test('a read-only proxy serves the reads of the gateway, and no writes', async () => {
   const { post } = await start({ readOnly: true });
   expect(await post('/v3/kv/txn', { success: [{ request_range: { key } }] })).toMatchObject([200, {}]);
-  const refused = { message: expect.stringContaining('this proxy is read-only') };
+  const refused = { message: expect.stringContaining(READ_ONLY) };
   expect(await post('/v3/kv/put', { key })).toMatchObject([403, refused]);
   expect(await post('/v3/kv/txn', { failure: [{ request_put: { key } }] })).toMatchObject([403, refused]);
   expect(await post('/v3/render/pause', {})).toMatchObject([403, refused]);

@@ -17,6 +17,7 @@ import {
   WatchService,
 } from '../../../../src/proto/generated/etcd_rpc.js';
 import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
+import { PROXY_CUT_OFF } from '../../../support/messages.js';
 import { Harness } from '../harness.js';
 import { post, roundTrips } from '../http2/rig.js';
 import { ProxyHarness, TcpRelay } from './harness.js';
@@ -202,7 +203,7 @@ test('a member that closes each connection at once, as after rejecting a certifi
   expect(harness.log.lines).toContain(
     `proxy: ${url}: the peer closed the connection; not using this member for 5 s`,
   );
-  expect(await sendRange()).toMatchObject({ details: `confetd: this proxy can't reach any member: ${url}` });
+  expect(await sendRange()).toMatchObject({ details: `confetd: ${PROXY_CUT_OFF}: ${url}` });
 });
 
 test('without a member, calls fail at once with UNAVAILABLE', async () => {
@@ -210,7 +211,7 @@ test('without a member, calls fail at once with UNAVAILABLE', async () => {
   for (let tries = 0; tries < 2; tries++) {
     await expect(harness.client.put({ key, value: key })).rejects.toMatchObject({
       code: 'unavailable',
-      message: "confetd: this proxy can't reach any member: http://127.0.0.1:1",
+      message: `confetd: ${PROXY_CUT_OFF}: http://127.0.0.1:1`,
     });
   }
 });

@@ -12,6 +12,8 @@ import type { ConfetdError } from '../../../../src/lib/errors.js';
 import { httpClient } from '../../../../src/lib/net/http.js';
 import { responseHeaders } from '../../../../src/server/proxy/headers.js';
 import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
+import { READ_ONLY } from '../../../../src/server/proxy/read-only.js';
+import { PROXY_CUT_OFF } from '../../../support/messages.js';
 import { FakeHttpMember, ProxyHarness } from './harness.js';
 
 const running: { stop(): Promise<void> }[] = [];
@@ -108,7 +110,7 @@ test('without a member it responds with 503 immediately, and recovers by itself'
   for (let tries = 0; tries < 2; tries++) {
     const rejected = await getVersion();
     expect(rejected.status).toBe(503);
-    expect(await rejected.json()).toEqual({ message: `confetd: this proxy can't reach any member: ${url}` });
+    expect(await rejected.json()).toEqual({ message: `confetd: ${PROXY_CUT_OFF}: ${url}` });
   }
   running.push(await FakeHttpMember.start((_, response) => response.end('ok'), Number(port)));
   harness.clock.advance(5_000);
@@ -334,7 +336,7 @@ test('a read-only proxy forwards only reads', async () => {
   for (const method of ['PUT', 'POST', 'DELETE']) {
     const rejected = await fetch(`${harness.url}/v2/keys/a`, { method });
     expect(rejected.status).toBe(501);
-    expect(await rejected.text()).toContain('this proxy is read-only (--proxy readonly)');
+    expect(await rejected.text()).toContain(READ_ONLY);
   }
 });
 

@@ -4,6 +4,7 @@ import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import type { V2Request } from '../../../../src/proto/generated/member.js';
 import { V2Error } from '../../../../src/store/v2/errors.js';
 import type { V2Event } from '../../../../src/store/v2/types.js';
+import { BODY_TOO_LONG } from '../../../support/messages.js';
 import { Harness } from '../harness.js';
 
 const JSON_TYPE = { 'Content-Type': 'application/json' };
@@ -58,7 +59,7 @@ describe("etcd's v2 API", () => {
     const invalidField = { errorCode: 209, message: 'Invalid field', index: 0 };
     expect(
       await request('/keys/a', { method: 'PUT', body: new URLSearchParams({ value: 'x'.repeat(3_000) }) }),
-    ).toEqual([400, { ...invalidField, cause: "the request's body is longer than 3000 bytes" }]);
+    ).toEqual([400, { ...invalidField, cause: `${BODY_TOO_LONG} 3000 bytes` }]);
     expect(await request(`/keys/${'k'.repeat(2_000)}`, put)).toEqual([
       400,
       { ...invalidField, cause: expect.stringContaining('key is too long') },

@@ -3,6 +3,7 @@ import { MemberChange, MemberChange_Kind } from '../../../../src/proto/generated
 import { ConfChange } from '../../../../src/proto/generated/raft.js';
 import { formatId } from '../../../../src/store/cluster/identity.js';
 import { bootstrapEntries, parseInitialCluster } from '../../../../src/store/cluster/initial-cluster.js';
+import { BAD_INITIAL_CLUSTER } from '../../../support/messages.js';
 
 const three = 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380';
 
@@ -98,5 +99,5 @@ test.each([
   'a=ftp://x:1',
   'a=http://:1',
 ])('"%s" is rejected as malformed', (text) => {
-  expect(() => parse('a', 'http://x:1', text)).toThrow('is not of the form name=http://host:port');
+  expect(() => parse('a', 'http://x:1', text)).toThrow(`is ${BAD_INITIAL_CLUSTER} name=http://host:port`);
 });

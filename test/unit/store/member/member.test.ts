@@ -16,6 +16,7 @@ import { Proposer } from '../../../../src/store/member/consensus/proposer.js';
 import type { RequestKind } from '../../../../src/store/member/log/entry-codec.js';
 import type { WatchBatch } from '../../../../src/store/mvcc/types.js';
 import { wrap } from '../../../sim/wrap.js';
+import { STORE_FROZEN } from '../../../support/messages.js';
 import { bytes, get, put, started, textAt } from './single-member.js';
 
 describe('a new cluster of one', () => {
@@ -298,7 +299,7 @@ test('a frozen store refuses changes and expires no lease, also after a restart,
     () => member.leaseRevoke({ ID }),
   ];
   for (const change of changes)
-    await expect(clock.until(Promise.resolve(change()))).rejects.toThrow('the store is frozen');
+    await expect(clock.until(Promise.resolve(change()))).rejects.toThrow(STORE_FROZEN);
   await clock.advance(20_000);
   expect([await textAt(clock, member, 'a'), member.revision]).toEqual(['leased', 2]);
   expect(member.status().errors).toEqual(['memberID:0 alarm:FROZEN ']);

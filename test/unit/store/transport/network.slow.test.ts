@@ -3,6 +3,7 @@ import { assert, describe, expect, it, onTestFinished } from 'vitest';
 import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { eventually } from '../../../support/daemon.js';
+import { NO_RESPONSE } from '../../../support/messages.js';
 import { append, createHello, message, PeerNode, Port } from './harness.js';
 import { pair, start } from './nodes.js';
 
@@ -367,10 +368,10 @@ describe('calls', () => {
       unavailable(/nothing is listening there/),
     );
     await expect(one.network.call(silent.url, describeRequest, 100)).rejects.toMatchObject(
-      unavailable(/did not respond within/),
+      unavailable(new RegExp(NO_RESPONSE)),
     );
     await expect(one.network.call(slow.port.url, describeRequest, 100)).rejects.toMatchObject(
-      unavailable(/did not respond within 0\.\d+s/),
+      unavailable(new RegExp(String.raw`${NO_RESPONSE} 0\.\d+s`)),
     );
     await expect(one.network.call(starting.port.url, describeRequest, 500)).rejects.toMatchObject(
       unavailable(/is starting/),

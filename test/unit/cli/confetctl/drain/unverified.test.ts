@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { whyUnverified } from '../../../../../src/cli/confetctl/drain/unverified.js';
 import type { FleetAnswer } from '../../../../../src/fleet/index.js';
+import { DRAIN_UNVERIFIED } from '../../../../support/messages.js';
 
 const addresses = ['a:1', 'b:1'];
 const change = { keys: [], since: 1 };
@@ -15,7 +16,7 @@ test('an address is doubtful only if no host with a load balancer has had it, an
     { state: 'unconcerned' },
   );
   expect(whyUnverified(hosts, { addresses, change })).toEqual([
-    expect.stringContaining('the drain of b:1 is unverified, because no load balancer had'),
+    expect.stringContaining(`the drain of b:1 ${DRAIN_UNVERIFIED}`),
   ]);
   expect(whyUnverified(hosts, { addresses })).toEqual([]);
 });

@@ -2,6 +2,7 @@ import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { RenderService, RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
 import { confetctl, RunningCommand } from '../../../../support/confetctl.js';
+import { UNKNOWN_TARGET } from '../../../../support/messages.js';
 import { serve, UNREACHABLE } from '../../../client/servers.js';
 
 const LOCAL = `${process.cwd()}/out/lb.cfg`;
@@ -42,7 +43,9 @@ test.each(['accept', 'retry', 'pause', 'resume'])(
     expect(await render([verb, 'sites'])).toMatchObject({ exitCode: 0, dests: ['/etc/a', '/etc/b'] });
     expect(await render([verb, 'nginx'])).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringMatching(/lb1 +has no file or hook nginx; there are:\s+\S+lb.cfg,\s+\/etc\/a/),
+      stderr: expect.stringMatching(
+        String.raw`lb1 +${UNKNOWN_TARGET} nginx; there are:\s+\S+lb.cfg,\s+/etc/a`,
+      ),
       dests: [],
     });
   },

@@ -9,6 +9,7 @@ import {
 import { confetctl } from '../../../../support/confetctl.js';
 import { blocked, failed, paused, pending, UNVERIFIED, upToDate } from '../../../../support/file-status.js';
 import { freezeDate } from '../../../../support/frozen-date.js';
+import { NO_RENDERER, UNKNOWN_DEST } from '../../../../support/messages.js';
 import { type FakeServer, serve, UNREACHABLE } from '../../../client/servers.js';
 
 const NOW = freezeDate();
@@ -95,7 +96,7 @@ test('shows only the files that are named, by path or resource, and says which t
   server.stop();
   expect(run).toMatchObject({
     exitCode: 1,
-    stderr: 'Error: no resource has dest /etc/x; there are: /etc/a, /etc/b, /etc/c\n',
+    stderr: `Error: ${UNKNOWN_DEST} /etc/x; there are: /etc/a, /etc/b, /etc/c\n`,
   });
 });
 
@@ -108,7 +109,7 @@ test('shows every host in --endpoints, and fails if one doesn’t respond', asyn
     const { exitCode, stdout } = await status();
     expect(stdout).toMatch(
       new RegExp(
-        `^${a}\nsource etcdv3 at revision 3,.*\n\n${UNREACHABLE}\n.*ECONNREFUSED.*\n\n${b}\nsource etcdv3 at revision 4,.*\n\n${etcd}\nthis server renders no files: .*\n$`,
+        `^${a}\nsource etcdv3 at revision 3,.*\n\n${UNREACHABLE}\n.*ECONNREFUSED.*\n\n${b}\nsource etcdv3 at revision 4,.*\n\n${etcd}\n${NO_RENDERER}: .*\n$`,
         's',
       ),
     );

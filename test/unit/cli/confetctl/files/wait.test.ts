@@ -9,6 +9,7 @@ import {
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { blocked, failed, paused, pending, upToDate } from '../../../../support/file-status.js';
+import { NOTHING_CHANGED, RENDERER_AT_REVISION, REVISION_NOT_REACHED } from '../../../../support/messages.js';
 import { serve } from '../../../client/servers.js';
 
 /** A file that is up to date at revision 7. */
@@ -62,7 +63,7 @@ describe('render wait', () => {
     const run = await wait(unchanged);
     expect(run).toMatchObject({
       exitCode: 0,
-      stdout: 'no file changed: all match the keys of revision 7\n',
+      stdout: `${NOTHING_CHANGED} 7\n`,
       stderr: '',
       requests: [{ revision: 7 }],
     });
@@ -156,7 +157,7 @@ describe('render wait', () => {
     expect(run.stderr).toContain(
       '/etc/a: check failed: exit 1\n/etc/c: reload failed: exit 2\n/etc/b: paused\n',
     );
-    expect(run.stderr).toContain('3 files could not be brought to revision 7\n');
+    expect(run.stderr).toContain(`3 files ${REVISION_NOT_REACHED} 7\n`);
   });
 
   test('a failure after the revision, or one that is resolved, is ignored', async () => {
@@ -184,7 +185,7 @@ describe('render wait', () => {
       exitCode: 1,
       stdout: '',
       stderr: expect.stringContaining(
-        'revision 7 was not rendered within 50ms, the renderer has the keys of revision 6, still pending: /etc/b: see confetctl render status --endpoints=',
+        `revision 7 was not rendered within 50ms, ${RENDERER_AT_REVISION} 6, still pending: /etc/b: see confetctl render status --endpoints=`,
       ),
     });
     expect(JSON.parse((await wait(daemon, '-w', 'json')).stdout)).toMatchObject({

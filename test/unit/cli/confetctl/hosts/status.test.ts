@@ -18,6 +18,7 @@ import { putOp } from '../../../../../src/proto/index.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { reportedFile } from '../../../../support/file-status.js';
 import { type FakeHost, fakeKeys } from '../../../../support/fleet-records.js';
+import { STORE_FULL } from '../../../../support/messages.js';
 import { serve } from '../../../client/servers.js';
 import { fleetStore } from '../../../fleet/support.js';
 import { put } from '../../../store/member/single-member.js';
@@ -195,7 +196,7 @@ DIFFERENT: the hosts have 2 configurations
     store.isFull = true;
     expect(await ctl('fleet', 'status')).toMatchObject({
       exitCode: 1,
-      stdout: expect.stringMatching(/^1 host: 1 up to date\nthe store is full/),
+      stdout: expect.stringMatching(String.raw`^1 host: 1 up to date\n${STORE_FULL}`),
     });
   });
 });

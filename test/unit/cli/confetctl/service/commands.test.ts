@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import type { Host } from '../../../../../src/render/service/host.js';
 import { type Run, RunningCommand } from '../../../../support/confetctl.js';
+import { UNKNOWN_RECIPE } from '../../../../support/messages.js';
 import { SimulatedHost } from '../../../render/service/simulated-host.js';
 
 let confdir: string;
@@ -69,7 +70,7 @@ describe('service list and show', () => {
     );
     expect(await service('show', 'ngnix')).toMatchObject({
       exitCode: 128,
-      stderr: 'Error: there is no recipe for the service "ngnix": did you mean "nginx"?\n',
+      stderr: `Error: ${UNKNOWN_RECIPE} "ngnix": did you mean "nginx"?\n`,
     });
   });
 });

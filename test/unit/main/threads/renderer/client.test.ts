@@ -7,6 +7,7 @@ import { RendererClient } from '../../../../../src/main/threads/renderer/client.
 import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.js';
 import { RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
 import { ManualClock } from '../../../../support/clocks.js';
+import { RENDERER_DOWN } from '../../../../support/messages.js';
 import { FeedStore } from '../../../render/backends/embedded/feed-store.js';
 
 /** A worker thread that starts, unless `startError` says why it can't. */
@@ -86,7 +87,7 @@ test('a renderer that fails to restart is retried with exponential backoff until
 
   threads.startError = 'EACCES: the state directory';
   await threads.started[0]?.terminate();
-  await expect(renderer.status()).rejects.toThrow('the renderer is not running: its thread exited');
+  await expect(renderer.status()).rejects.toThrow(`${RENDERER_DOWN}: its thread exited`);
   const attemptsAfter: number[] = [];
   for (const ms of [1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000]) {
     await threads.advance(ms - 1);
@@ -99,7 +100,7 @@ test('a renderer that fails to restart is retried with exponential backoff until
   expect(threads.started.every(({ terminated }) => terminated)).toBe(true);
   await expect(renderer.status()).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'confetd: the renderer is not running: EACCES: the state directory',
+    message: `confetd: ${RENDERER_DOWN}: EACCES: the state directory`,
   });
 
   threads.startError = '';
@@ -117,7 +118,7 @@ test('an exception of a helper that has returned is reported by its line, since 
   threads.started[0]?.emit('error', Object.assign(new Error('secret'), { stack }));
   await threads.started[0]?.terminate();
   await expect(renderer.status()).rejects.toMatchObject({
-    message: `confetd: the renderer is not running: ${place}: a helper has thrown an exception in a callback or a promise, but must be synchronous`,
+    message: `confetd: ${RENDERER_DOWN}: ${place}: a helper has thrown an exception in a callback or a promise, but must be synchronous`,
   });
   await renderer.close();
 });

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { openSource } from '../../../../../src/render/backends/registry.js';
+import { KEYS_FORBIDDEN } from '../../../../support/messages.js';
 import { deps } from '../deps.js';
 import { Recorder } from '../recorder.js';
 import { type Exchange, type ReplayServer, replayServer } from '../replay-server.js';
@@ -206,6 +207,6 @@ test('a 404 that is filtered by ACLs is not an empty prefix', async () => {
   const headers = { 'x-consul-results-filtered-by-acls': 'true' };
   const server = await replayServer([{ request: 'GET /v1/kv/app?recurse=true', status: 404, headers }]);
   const source = await open([server.node]);
-  await expect(source.load(['/app'], signal)).rejects.toThrow('may not read the keys under "/app"');
+  await expect(source.load(['/app'], signal)).rejects.toThrow(`${KEYS_FORBIDDEN} "/app"`);
   await source.close();
 });

@@ -16,6 +16,7 @@ import { bytesOf } from '../../../../../src/lib/text/byte-text.js';
 import { readDirectory } from '../../../../../src/render/backends/directory/read.js';
 import { openSource } from '../../../../../src/render/backends/registry.js';
 import { directoryWith, removeScratch, scratch, writeFiles } from '../../../../support/daemon.js';
+import { DANGLING_LINK } from '../../../../support/messages.js';
 import { deps } from '../deps.js';
 import { Recorder } from '../recorder.js';
 
@@ -130,7 +131,7 @@ describe('is an error', () => {
     symlinkSync('.', join(directory, 'loop'));
     await expect(load(directory, ['/loop'])).rejects.toThrow('nested deeper than 32 directories');
     symlinkSync('none', join(directory, 'dangling'));
-    await expect(load(directory, ['/dangling'])).rejects.toThrow('a link to a file that does not exist');
+    await expect(load(directory, ['/dangling'])).rejects.toThrow(DANGLING_LINK);
   });
 });
 

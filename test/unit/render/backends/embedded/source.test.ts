@@ -7,6 +7,7 @@ import { EmbeddedSource } from '../../../../../src/render/backends/embedded/sour
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import type { ChangeBatch, Snapshot } from '../../../../../src/render/backends/source.js';
 import { VirtualClock } from '../../../../sim/clock.js';
+import { UNTIL_CAUGHT_UP } from '../../../../support/messages.js';
 import { FeedStore } from './feed-store.js';
 
 /**
@@ -297,9 +298,7 @@ describe('the embedded source', () => {
     await runEventLoop(30);
     expect([channel.snapshots, channel.store.pages]).toEqual([[], 0]);
     expect(channel.connectionEvents).toHaveLength(1);
-    expect(channel.connectionEvents[0]).toContain(
-      'until this member has caught up with its cluster: etcdserver: request',
-    );
+    expect(channel.connectionEvents[0]).toContain(`${UNTIL_CAUGHT_UP}: etcdserver: request`);
     channel.store.put({ '/s/a': 'new' });
     channel.store.unready = '';
     await runEventLoop(30);

@@ -4,6 +4,7 @@ import { byteText } from '../../../../../src/lib/text/byte-text.js';
 import { formatKeysFile } from '../../../../../src/render/backends/file/format.js';
 import { parseKeysFile } from '../../../../../src/render/backends/file/keys-file.js';
 import { anyText } from '../../../../support/any-text.js';
+import { VALUE_AND_CHILDREN } from '../../../../support/messages.js';
 
 const format = (keys: Record<string, string>) => formatKeysFile(new Map(Object.entries(keys)), 'yaml');
 
@@ -42,7 +43,7 @@ test.each([
   [{ '/a': '\udcff' }, `the value of "/a" isn't UTF-8`, '- key: /a\n  value_base64: "/w=="\n'],
   [
     { '/a': '1', '/a/b': '2' },
-    'the key "/a" has both a value and children',
+    `the key "/a" ${VALUE_AND_CHILDREN}`,
     '- key: /a\n  value: 1\n- key: /a/b\n  value: 2\n',
   ],
 ])('%j needs the flat form', async (keys, flatBecause, text) => {

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { bytesOf } from '../../../../../src/lib/text/byte-text.js';
 import { parseKeysFile } from '../../../../../src/render/backends/file/keys-file.js';
 import { Page } from '../../../../e2e/operations/lan.js';
+import { BAD_LIST_ITEM, DUPLICATE_IN_LINE, VALUE_AND_CHILDREN } from '../../../../support/messages.js';
 
 async function read(text: string, strict: boolean, name = 'k.yaml') {
   const { keys, error } = await parseKeysFile(text, { name, isJson: name.endsWith('.json'), strict });
@@ -18,12 +19,15 @@ test('the examples of docs/reference/key-files.md', async () => {
 });
 
 describe('what confd accepts, but is probably a mistake', () => {
-  const besideChildren =
-    'k.yaml: the key "/a" has both a value and children, such as "/a/b": remove one, or write the file as a list of {key, value}';
+  const besideChildren = `k.yaml: the key "/a" ${VALUE_AND_CHILDREN}, such as "/a/b": remove one, or write the file as a list of {key, value}`;
   const twice = 'k.yaml: the key "/a/b" occurs twice: remove one';
   test.each([
-    ['a:\n  b: 1\n  b: 2\n', { '/a/b': '2' }, 'k.yaml:3:3: "b" is already in line 2: remove or merge one'],
-    ['a: {b: 1}\na: {c: 2}\n', { '/a/c': '2' }, 'k.yaml:2:1: "a" is already in line 1: remove or merge one'],
+    ['a:\n  b: 1\n  b: 2\n', { '/a/b': '2' }, `k.yaml:3:3: "b" ${DUPLICATE_IN_LINE} 2: remove or merge one`],
+    [
+      'a: {b: 1}\na: {c: 2}\n',
+      { '/a/c': '2' },
+      `k.yaml:2:1: "a" ${DUPLICATE_IN_LINE} 1: remove or merge one`,
+    ],
     ['a: {b: 1}\n/a/b: 2\n', { '/a/b': '2' }, twice],
     ['- {key: /a/b, value: 1}\n- {key_base64: L2EvYg==, value: 2}\n', { '/a/b': '2' }, twice],
     ['a/b: 1\na: 2\n', { '/a': '2', '/a/b': '1' }, besideChildren],
@@ -36,7 +40,7 @@ describe('what confd accepts, but is probably a mistake', () => {
 
   test('a duplicate is also found in JSON', async () => {
     expect(await read('{\n\t"a": 1,\n\t"\\u0061": 2\n}', true, 'k.json')).toBe(
-      'k.json:3:2: "a" is already in line 2: remove or merge one',
+      `k.json:3:2: "a" ${DUPLICATE_IN_LINE} 2: remove or merge one`,
     );
   });
 
@@ -57,10 +61,7 @@ describe('the flat form', () => {
   });
 
   test.each([
-    [
-      '- {key: a, valeu: secret}',
-      'item 1 of the list: expected the fields key and value, or a map of keys at the top',
-    ],
+    ['- {key: a, valeu: secret}', `item 1 of the list: ${BAD_LIST_ITEM}`],
     ['- {key: a, value: b}\n- {value: secret}', 'item 2 of the list: expected either key or key_base64'],
     ['- {key: "", value: secret}', 'item 1 of the list: the key is empty'],
     ['- {key: a, value: secret, value_base64: YQ==}', 'the key "a": expected either value or value_base64'],

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FileSource, type WatchPaths } from '../../../../../src/render/backends/file/source.js';
 import { formatNumber } from '../../../../../src/render/backends/flatten.js';
 import type { ChangeBatch, Snapshot, SourceListener } from '../../../../../src/render/backends/source.js';
+import { BAD_LIST_ITEM } from '../../../../support/messages.js';
 
 let directory: string;
 beforeEach(async () => {
@@ -170,9 +171,7 @@ describe('a broken file', () => {
     expect(await json('{"a": tru}')).toMatch(/^source \/a\.json:1:10: not valid JSON: \S/);
     expect(await json('{"a": 1} x')).toMatch(/^source \/a\.json:1:10: not valid JSON: \S/);
     expect(await failure({ 'a.yaml': 'a\n' })).toBe('source /a.yaml: expected a map of keys at the top');
-    expect(await failure({ 'a.yaml': '- a\n' })).toBe(
-      'source /a.yaml: item 1 of the list: expected the fields key and value, or a map of keys at the top',
-    );
+    expect(await failure({ 'a.yaml': '- a\n' })).toBe(`source /a.yaml: item 1 of the list: ${BAD_LIST_ITEM}`);
     expect(await failure({ 'a.yaml': Buffer.from([0x61, 0x3a, 0x20, 0xff]) })).toMatch(/not UTF-8/);
     expect(await failure({ 'a.yaml': '? {x: 1}\n: y\n' })).toMatch(/expected keys that are text or numbers/);
     const deep = `a: ${'['.repeat(5000)}${']'.repeat(5000)}`;

@@ -10,6 +10,7 @@ import {
 import { resolveConfiguration } from '../../../../../src/render/confdir/resolve.js';
 import type { ConfdFile, Configuration } from '../../../../../src/render/confdir/types.js';
 import { Page } from '../../../../e2e/operations/lan.js';
+import { UNKNOWN_RECIPE } from '../../../../support/messages.js';
 import { root, template, useDirectory, write } from '../temporary-confdir.js';
 
 useDirectory();
@@ -104,9 +105,7 @@ describe('a recipe in CONFDIR/services', () => {
     const first = await read();
     await rename(join(root, 'services'), join(root, 'moved'));
     const second = await read(first.files);
-    expect(messages(second)).toEqual([
-      expect.stringContaining('there is no recipe for the service "billing"'),
-    ]);
+    expect(messages(second)).toEqual([expect.stringContaining(`${UNKNOWN_RECIPE} "billing"`)]);
     expect(reloads(await read(restored(second)))).toEqual([{ command: 'one' }]);
     await rm(join(root, 'conf.d/a.toml'));
     await write('b.toml', '# nothing');

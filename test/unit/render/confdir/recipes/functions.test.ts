@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { commandText, commandTitle, substituteDest } from '../../../../../src/lib/subprocess/index.js';
 import { fillRecipe } from '../../../../../src/render/confdir/recipes/fill.js';
 import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
+import { UNKNOWN_PLACEHOLDER } from '../../../../support/messages.js';
 
 const read = (functions: string) =>
   readRecipe(
@@ -34,7 +35,7 @@ describe('the functions of a recipe', () => {
     ['"two words" = "true"', /can't be the name of a function/],
     ['twice = "cat {{dest}}"', /pass the file as an argument/],
     ['twice = "cat {{previous}}"', /pass the file as an argument/],
-    ['twice = "cat {{config}}"', /is not a setting/],
+    ['twice = "cat {{config}}"', new RegExp(UNKNOWN_PLACEHOLDER)],
   ])('refuse %s', (line, message) => {
     expect(read(line).problems).toMatchObject([{ line: 6, message: expect.stringMatching(message) }]);
   });

@@ -1,6 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
 import type { Recipe } from '../../../../../src/render/confdir/recipes/types.js';
+import {
+  BAD_REGEXP,
+  BAD_SIGNAL,
+  EMPTY_FILE,
+  RELOAD_CMD_PER_FILE,
+  SIGNAL_WITHOUT_PROOF,
+  UNKNOWN_PLACEHOLDER,
+} from '../../../../support/messages.js';
 
 function read(lines: readonly string[], base?: Recipe) {
   return readRecipe(Buffer.from(lines.join('\n')), 'web.toml', 'web', base);
@@ -132,11 +140,14 @@ describe('an error in a recipe', () => {
     [['', 'proof = {}'], /^2:9 proof needs exactly one of exit, workers/],
     [['proof = { exit = true, sockets = true }'], /^1:9 proof needs exactly one of exit, workers/],
     [['proof = { exit = false }'], /^1:18 exit = false proves nothing: write exit = true/],
-    [['proof = { workers = "(" }'], /^1:21 "\(" is not a valid regular expression: /],
+    [['proof = { workers = "(" }'], new RegExp(String.raw`^1:21 "\(" is ${BAD_REGEXP}: `)],
     [['proof = { http = "http://a" }'], /^1:1 changes is missing: write a regular expression/],
     [['proof = { socket = "/s", changes = "a" }'], /^1:1 send is missing: write send = "…"/],
     [['proof = { sockets = true, tiemout = 1 }'], /^1:27 unknown key tiemout: did you mean timeout\?/],
-    [[EXIT, 'reload_signal = "HUP"'], /^1:9 a signal has no exit code: use reload_cmd, or another proof/],
+    [
+      [EXIT, 'reload_signal = "HUP"'],
+      new RegExp(`^1:9 ${SIGNAL_WITHOUT_PROOF}: use reload_cmd, or another proof`),
+    ],
     [[EXIT, 'check = "a"'], /^2:1 unknown key check: /],
     [
       ['proof = { sockets = true }', 'reload_cmd = "a"', 'reload_signal = "HUP"'],
@@ -144,23 +155,27 @@ describe('an error in a recipe', () => {
     ],
     [
       ['proof = { sockets = true }', 'reload_signal = "SIGFOO"'],
-      /^2:17 reload_signal = "SIGFOO" is not a signal/,
+      new RegExp(`^2:17 reload_signal = "SIGFOO" ${BAD_SIGNAL}`),
     ],
-    [[EXIT, 'reload_cmd = "a {{src}}"'], /^2:14 reload_cmd applies to the whole service, not to one file/],
+    [[EXIT, 'reload_cmd = "a {{src}}"'], new RegExp(`^2:14 ${RELOAD_CMD_PER_FILE}`)],
     [[EXIT, 'restart = true', 'reload_cmd = "a"'], /^2:11 reload_cmd and restart both reload the service/],
     [[EXIT, 'listen = ["^listen"]'], /^2:10 "\^listen" has no group: put the part/],
     [
       [EXIT, 'check_cmd = "web {{{optons}}}"', '[settings]', 'options = ""'],
-      /^2:13 check_cmd: \{\{optons\}\} is not a setting of this recipe: did you mean \{\{options\}\}\?/,
+      new RegExp(
+        String.raw`^2:13 check_cmd: \{\{optons\}\} ${UNKNOWN_PLACEHOLDER} of this recipe: did you mean \{\{options\}\}\?`,
+      ),
     ],
     [
       [EXIT, 'start_cmd = "web {{x}}"'],
-      /^2:13 start_cmd: \{\{x\}\} is not a setting .* write x = "…" under \[set/,
+      new RegExp(String.raw`^2:13 start_cmd: \{\{x\}\} ${UNKNOWN_PLACEHOLDER} .* write x = "…" under \[set`),
     ],
     [[EXIT, '[settings]', 'src = "a"'], /^3:7 "src" can't be the name of a setting/],
     [
       [EXIT, '[settings]', 'config = "/etc/{{version}}"'],
-      /^3:10 the default of config contains \{\{version\}\}, which is not a setting above it/,
+      new RegExp(
+        String.raw`^3:10 the default of config contains \{\{version\}\}, which ${UNKNOWN_PLACEHOLDER} above it`,
+      ),
     ],
     [[EXIT, '[settings]', 'port = 80'], /^3:8 port is 80: expected text in quotes/],
     [[EXIT, '[settings]', 'port = { defalt = "80" }'], /^3:10 unknown key defalt: did you mean default\?/],
@@ -169,7 +184,7 @@ describe('an error in a recipe', () => {
       /^3:\d+ find needs an absolute path with one \*/,
     ],
     [['a = '], /^1:5 not valid TOML/],
-    [[''], /^1:1 the file is empty/],
+    [[''], new RegExp(`^1:1 ${EMPTY_FILE}`)],
   ])('names its position and what to write: %j', (lines, expected) => {
     const { recipe, problems } = read(lines);
     expect(recipe).toBeUndefined();

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { load } from '../../../../../src/render/confdir/load.js';
+import { EXPECTED_TEXT, RELOAD_CMD_PER_FILE, UNKNOWN_RECIPE } from '../../../../support/messages.js';
 import { loadResource, problems, root, template, useDirectory, write } from '../temporary-confdir.js';
 
 useDirectory();
@@ -181,13 +182,13 @@ describe('service', () => {
 
 describe('a problem with a service', () => {
   it.each([
-    ['service = "ngnix"', '4:11 error there is no recipe for the service "ngnix": did you mean "nginx"?'],
-    ['service = "../nginx"', /^4:11 error there is no recipe for the service "\.\.\/nginx": /],
+    ['service = "ngnix"', `4:11 error ${UNKNOWN_RECIPE} "ngnix": did you mean "nginx"?`],
+    ['service = "../nginx"', new RegExp(String.raw`^4:11 error ${UNKNOWN_RECIPE} "\.\./nginx": `)],
     [
       'service = "billing"',
-      '4:11 error there is no recipe for the service "billing": name a systemd unit such as "billing.service", or write the recipe services/billing.toml next to conf.d',
+      `4:11 error ${UNKNOWN_RECIPE} "billing": name a systemd unit such as "billing.service", or write the recipe services/billing.toml next to conf.d`,
     ],
-    ['service = 1', '4:11 error service is 1: expected text in quotes, such as service = "…"'],
+    ['service = 1', `4:11 error service is 1: ${EXPECTED_TEXT} service = "…"`],
     ['service = { config = "a" }', /^4:1 error name is missing: write service = \{ name = "nginx", … \}/],
     ['service = { name = "nginx", optoins = "" }', '4:29 error unknown key optoins: did you mean options?'],
     ['service = { name = "nginx", config = 1 }', /^4:38 error config is 1: expected text in quotes/],
@@ -203,10 +204,7 @@ describe('a problem with a service', () => {
       'service = "nginx"\nrollback_on_reload_failure = true',
       /^5:30 error a service always gets its previous file back/,
     ],
-    [
-      'service = "nginx"\nreload_cmd = "a {{.dest}}"',
-      /^5:14 error reload_cmd applies to the whole service, not to one file/,
-    ],
+    ['service = "nginx"\nreload_cmd = "a {{.dest}}"', new RegExp(`^5:14 error ${RELOAD_CMD_PER_FILE}`)],
   ])('names line, column and key: %s', async (line, expected) => {
     const found = await problems(template(line));
     expect(found).toHaveLength(1);

@@ -100,7 +100,7 @@ describe.each(SURVIVORS)('when %s', (_name, survivors) => {
       expect(['old', 'bad'], `after step ${step}`).toContain(survived.text('/out/x'));
       const rig = await rigOf(survived, source, reloads).start(resource('x', more));
       expect(rig.out('x'), `after step ${step}`).toBe('old');
-      expect(rig.status('x').lastError, `after step ${step}`).toContain('verify failed');
+      expect(rig.status('x').status?.reason?.code, `after step ${step}`).toBe('VerifyFailed');
       expect(reloads, `after step ${step}`).not.toContain('bad');
       if (finished) break;
     }

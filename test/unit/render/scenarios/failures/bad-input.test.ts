@@ -8,6 +8,7 @@ import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../../../src/main/adapters/render-deps.js';
 import { Templates } from '../../../../../src/render/desired/definitions/templates.js';
 import { nodeResolver } from '../../../../../src/render/template/resolver.js';
+import { NOT_REGULAR, OUTPUT_TOO_LONG, UNKNOWN_TEMPLATE } from '../../../../support/messages.js';
 import { renderContext } from '../../template/support.js';
 
 const SECRET = 'a secret';
@@ -63,7 +64,7 @@ describe('a link in the templates directory', () => {
       /^template: t\.tmpl:2:2: .*: include out: \/templates\/out is a link to .*, which is outside/,
     );
     expect(await outcome('t.tmpl', { keys: { '/n': 'out/secret' } })).toContain(
-      'there is no template "out/secret"',
+      `${UNKNOWN_TEMPLATE} "out/secret"`,
     );
   });
 
@@ -79,14 +80,10 @@ describe('a link in the templates directory', () => {
 describe('a template that is no file', () => {
   it.each(['t.tmpl', 't.hbs'])('a pipe or a directory is refused at once: %s', async (name) => {
     execFileSync('mkfifo', [join(directory, 'templates', name)]);
-    expect(await outcome(name)).toMatch(
-      new RegExp(`/templates/${name}.* can't be read: not a regular file$`),
-    );
+    expect(await outcome(name)).toMatch(new RegExp(`/templates/${name}.* can't be read: ${NOT_REGULAR}$`));
     rmSync(join(directory, 'templates', name));
     mkdirSync(join(directory, 'templates', name));
-    expect(await outcome(name)).toMatch(
-      new RegExp(`/templates/${name}.* can't be read: not a regular file$`),
-    );
+    expect(await outcome(name)).toMatch(new RegExp(`/templates/${name}.* can't be read: ${NOT_REGULAR}$`));
   });
 });
 
@@ -95,9 +92,14 @@ describe('a variable of 100 MB', () => {
   it.each([
     [
       't.tmpl',
-      /^template: t\.tmpl:2:2: executing "t\.tmpl" at <getenv "BIG">: .*exceeds its limit of 1000000 bytes$/,
+      new RegExp(
+        String.raw`^template: t\.tmpl:2:2: executing "t\.tmpl" at <getenv "BIG">: .*${OUTPUT_TOO_LONG} 1000000 bytes$`,
+      ),
     ],
-    ['t.hbs', /^\/templates\/t\.hbs:2:3: getenv: the output exceeds its limit of 1000000 bytes$/],
+    [
+      't.hbs',
+      new RegExp(String.raw`^/templates/t\.hbs:2:3: getenv: the output ${OUTPUT_TOO_LONG} 1000000 bytes$`),
+    ],
   ])('is refused at its place: %s', async (name, told) => {
     put(name, '\n{{getenv "BIG"}}');
     expect(await outcome(name, { env })).toMatch(told);
@@ -112,7 +114,7 @@ describe('a file that a template reads', () => {
     execFileSync('mkfifo', [join(directory, 'pipe')]);
     writeFileSync(join(directory, 'large'), Buffer.alloc((4 << 20) + 1));
     for (const path of [join(directory, 'pipe'), '/dev/zero', directory])
-      await expect(contents(path), path).rejects.toThrow('not a regular file');
+      await expect(contents(path), path).rejects.toThrow(NOT_REGULAR);
     await expect(contents(join(directory, 'large'))).rejects.toThrow('larger than 4194304 bytes');
     expect(await contents(join(directory, 'secret'))).toBe('a secret');
   });

@@ -7,6 +7,7 @@ import { HandlebarsEngine } from '../../../../../src/render/template/engines/han
 import { isFailure } from '../../../../../src/success/findings.js';
 import { outcomeOfChange } from '../../../../../src/success/wait-outcome.js';
 import { scratch } from '../../../../support/daemon.js';
+import { DNS_UNANSWERED, FILE_KEPT } from '../../../../support/messages.js';
 import { eachReadFailing, MemoryFiles } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -86,7 +87,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     expect(rig.out('x')).toBe('old');
     expect(rig.status('x')).toMatchObject({
       state: 'failed',
-      lastError: expect.stringContaining('SERVFAIL; the existing file is kept'),
+      lastError: expect.stringContaining(`SERVFAIL; ${FILE_KEPT}`),
     });
     dns.set('app', ['10.0.0.1']);
     await rig.advance(3_000);
@@ -118,7 +119,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     await rig.start(file('x'));
     dns.clear();
     await rig.put({ '/a': '2' });
-    expect(rig.status('x').warning).toContain('no answer from DNS: [redacted');
+    expect(rig.status('x').warning).toContain(`${DNS_UNANSWERED}: [redacted`);
     expect(rig.log.join('\n')).not.toContain('addresses of app');
   });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { UNKNOWN_DEST } from '../../../../support/messages.js';
 import { ANY, reasonPattern } from '../../../../support/reasons.js';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -65,7 +66,7 @@ describe('contents that a service has rejected', () => {
     await rig.renderer.idle();
     expect(both(rig)).toEqual(['bad', 'bad too']);
     expect(rig.renderer.retry('')).toEqual([]);
-    expect(() => rig.renderer.retry('/out/z')).toThrow('no resource has dest /out/z');
+    expect(() => rig.renderer.retry('/out/z')).toThrow(`${UNKNOWN_DEST} /out/z`);
   });
 
   it('neither delay another file nor miss its change', async () => {

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../../src/render/once.js';
+import { KEPT_UNTIL_START } from '../../../../support/messages.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
 
 const POLL_MS = 5_000;
-const KEPT = 'The file stays as it is until web runs';
+const KEPT = `${KEPT_UNTIL_START} until web runs`;
 
 /** The service has rejected x, and still runs with the previous one. */
 async function rejected(more: Partial<Resource> = {}): Promise<Rig> {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { UNKNOWN_DEST } from '../../../../support/messages.js';
 import type { MemoryFiles } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -137,7 +138,7 @@ describe('guards', () => {
     await again.start(resource('x'));
     expect(again.out('x')).toBe('1');
     expect(again.status('x').lastError).toContain('the keys of another cluster, c1, and this one is c2');
-    await expect(again.renderer.accept('/out/y')).rejects.toThrow('no resource has dest /out/y');
+    await expect(again.renderer.accept('/out/y')).rejects.toThrow(`${UNKNOWN_DEST} /out/y`);
     await again.renderer.accept('/out/x');
     await again.renderer.idle();
     expect(again.out('x')).toBe('2');

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { OutputFormat } from '../../../../../src/render/confdir/types.js';
+import { DEST_NOT_REGULAR } from '../../../../support/messages.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 describe('output_format', () => {
@@ -111,7 +112,7 @@ describe('a destination that is no file', () => {
         : undefined;
     await rig.start(resource('x'), resource('y'));
     expect(rig.status('x').lastError).toBe(
-      '/c/conf.d/x.toml:1: dest /out/x is not a regular file but a directory, a device, a pipe or a socket: name a file',
+      `/c/conf.d/x.toml:1: dest /out/x ${DEST_NOT_REGULAR}: name a file`,
     );
     expect(rig.out('y')).toBe('1');
   });

@@ -1,5 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { describe, expect, it } from 'vitest';
+import { UNKNOWN_DEST } from '../../../../support/messages.js';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -148,7 +149,7 @@ describe('a paused destination', () => {
   it('must exist, and must be paused to be resumed', async () => {
     const rig = await rigOf();
     await expect(rig.renderer.pause('/out/z', 0)).rejects.toThrow(
-      'no resource has dest /out/z; there are: /out/x',
+      `${UNKNOWN_DEST} /out/z; there are: /out/x`,
     );
     await expect(rig.renderer.resume('/out/x')).rejects.toThrow('/out/x is not paused');
     await expect(rig.renderer.resume('')).rejects.toThrow('nothing is paused');

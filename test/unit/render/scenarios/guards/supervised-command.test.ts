@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
+import { STARTS_WITH_OLD_FILES } from '../../../../support/messages.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { WEB } from '../support/service-pair.js';
 
@@ -33,7 +34,7 @@ describe('a supervised command whose keys don’t arrive', () => {
     const rig = await withoutKeys(await rendered(resource('x')), resource('x'));
     await rig.advance(TIMEOUT_MS - 1);
     expect(isComplete(rig)).toBe(false);
-    expect(await verdictOf(rig)).toContain('starts with the last good files');
+    expect(await verdictOf(rig)).toContain(STARTS_WITH_OLD_FILES);
     expect(isComplete(rig)).toBe(true);
     rig.source.sendSnapshot();
     await rig.renderer.idle();

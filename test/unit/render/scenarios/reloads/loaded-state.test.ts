@@ -1,6 +1,8 @@
 // What a service is known to have loaded, where that meets changes of conf.d, operators and the clock.
 
 import { describe, expect, it } from 'vitest';
+import { REASONS } from '../../../../../src/render/model/reasons/table.js';
+import { ANY, reasonPattern } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { pair, started, WEB } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -155,7 +157,9 @@ it.each([undefined, 'sites'])(
     rig.files.put('/out/a', 'by hand');
     const revision = await rig.put({ '/s/a/port': null, '/s/b/port': '2' });
     expect((await rig.wait(revision, 1)).errors).toEqual([
-      expect.stringMatching(/\/out\/a: .*edited by hand/),
+      expect.stringMatching(
+        reasonPattern({ code: 'NotPruned', detail: `${ANY}${REASONS.Modified.summary}` }, '/out/a'),
+      ),
     ]);
     expect([rig.service.running, rig.statuses().map(({ dest }) => dest)]).toEqual([
       { a: 'by hand', b: '2' },

@@ -3,6 +3,7 @@ import { ServiceStatus_Result, ServiceStep_Kind } from '../../../../../src/proto
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type { RenderOptions } from '../../../../../src/render/model/options.js';
 import { renderOnce } from '../../../../../src/render/once.js';
+import { firstLineOf, rejectedBy } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -156,7 +157,7 @@ describe('a run that only renders once', () => {
   it('restores what the service rejects, and fails; it tries the same contents each time', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'bad', '/b': '1' }) });
     rig.template('x', '$/a').template('y', '$/b').files.put('/out/x', 'old');
-    const why = 'web rejected the new file, so it was rolled back: no new workers';
+    const why = firstLineOf(rejectedBy('web', 'no new workers'));
     expect(await once(rig)).toEqual([false, `failed ${why}`, `failed ${why}`]);
     expect(both(rig)).toEqual(['old', undefined]);
     await once(rig);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { FILES_STAY, SOURCE_LOST } from '../../../../support/messages.js';
 import { reloadFailed } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -112,10 +113,7 @@ describe('answers', () => {
       sourceError: '',
     });
     const told = rig.log.filter((line) => line.includes('the source is'));
-    expect(told).toEqual([
-      'the source is lost, files stay as they are: cut off from the leader',
-      'the source is back',
-    ]);
+    expect(told).toEqual([`${SOURCE_LOST}, ${FILES_STAY}: cut off from the leader`, 'the source is back']);
     expect(rig.events.filter(({ type }) => type.startsWith('source'))).toMatchObject([
       { type: 'source lost', reason: 'cut off from the leader' },
       { type: 'source back', revision: 2 },

@@ -6,6 +6,7 @@ import {
 } from '../../../../../src/proto/generated/render.js';
 import { type Lookup, MissingLookups } from '../../../../../src/render/template/lookups.js';
 import type { RenderContext } from '../../../../../src/render/template/types.js';
+import { UNKNOWN_DEST } from '../../../../support/messages.js';
 import { compile } from '../../template/support.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -244,7 +245,7 @@ describe('what caused the last render', () => {
     expect(failed.status).toMatchObject({ status: { state: State.FAILED } });
     expect(failed.caused).toMatchObject({
       state: State.FAILED,
-      problem: { message: expect.stringContaining('check failed') },
+      problem: { code: 'CheckFailed' },
     });
     rig.onRun = () => 0;
     rig.clock.advance(2_000);
@@ -319,7 +320,7 @@ describe('which file', () => {
   it('names the candidates where none matches, and the files where a for_each has several', async () => {
     const rig = await new Rig({ source: sourceOf({}) }).template('x', 'v').start(resource('x'));
     await expect(rig.renderer.why('/out/y', 'y', 1)).rejects.toThrow(
-      'no resource has dest /out/y; there are: /out/x',
+      `${UNKNOWN_DEST} /out/y; there are: /out/x`,
     );
     const items = ['a', 'b'].map((name) =>
       resource('x', {

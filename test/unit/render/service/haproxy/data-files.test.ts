@@ -7,6 +7,7 @@ import { createServices } from '../../../../../src/render/service/services.js';
 import type { FileChange } from '../../../../../src/render/service/types.js';
 import { issueKeyPair, type KeyPair } from '../../../../e2e/services/tls.js';
 import { activate } from '../../../../support/activate.js';
+import { NO_PRIVATE_KEY, SOCKET_FORBIDDEN, UPDATE_TIMED_OUT } from '../../../../support/messages.js';
 import { SimulatedHost, systemError } from '../simulated-host.js';
 import { DriverRig, haproxySpec, STATS as SOCKET } from './driver-rig.js';
 
@@ -197,7 +198,7 @@ describe('maps', () => {
     expect(result.steps[0]).toMatchObject({
       type: 'update',
       ok: false,
-      text: "changing the running process didn't finish within 5 s",
+      text: `${UPDATE_TIMED_OUT} 5 s`,
     });
   });
 
@@ -210,7 +211,7 @@ describe('maps', () => {
     responses = [[/./, systemError('EACCES')]];
     expect(await update(change())).toEqual({
       ok: false,
-      text: "it takes a reload: confetd has no permission to use HAProxy's socket",
+      text: `it takes a reload: confetd has ${SOCKET_FORBIDDEN}`,
     });
   });
 
@@ -325,7 +326,7 @@ describe('certificates', () => {
 
   test('a key that HAProxy wouldn’t read at its start isn’t sent', async () => {
     host.texts.set('/haproxy.cfg', 'global\n ssl-load-extra-files none\n').set('/a.pem.key', pair.key);
-    expect((await update(change(pair.crt)))?.text).toContain('contains no private key');
+    expect((await update(change(pair.crt)))?.text).toContain(NO_PRIVATE_KEY);
   });
 
   test('a failed commit is aborted', async () => {

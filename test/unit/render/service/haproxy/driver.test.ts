@@ -2,6 +2,12 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { createServices } from '../../../../../src/render/service/services.js';
 import type { FileChange } from '../../../../../src/render/service/types.js';
 import { activate } from '../../../../support/activate.js';
+import {
+  SERVERS_UPDATED,
+  SOCKET_FORBIDDEN,
+  SOCKET_IN_USE,
+  UPDATE_TIMED_OUT,
+} from '../../../../support/messages.js';
 import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.js';
 import { DriverRig, haproxySpec, STATS } from './driver-rig.js';
 import { FakeHaproxy } from './fake-haproxy.js';
@@ -47,7 +53,7 @@ describe('an update', () => {
   test('goes through the socket of the resource, and needs no check', async () => {
     const { update } = await rig.analyze(heavier(), main);
     expect(update).toMatchObject({ needsCheck: false, isLikelyToFail: false });
-    expect(await update?.run(forever)).toEqual({ ok: true, text: 'servers without a reload: 1 changed' });
+    expect(await update?.run(forever)).toEqual({ ok: true, text: `${SERVERS_UPDATED}: 1 changed` });
     expect(haproxy.servers.get('a')?.weight).toBe(2);
   });
 
@@ -116,7 +122,7 @@ describe('an update', () => {
     expect(await host.finish(result)).toMatchObject({
       status: 'rejected',
       notified: true,
-      steps: [{ type: 'update', ok: false, text: "changing the running process didn't finish within 5 s" }],
+      steps: [{ type: 'update', ok: false, text: `${UPDATE_TIMED_OUT} 5 s` }],
     });
   });
 });
@@ -143,7 +149,7 @@ describe('without permission to use the socket', () => {
   beforeEach(() => {
     host.sockets.request = () => Promise.reject(systemError('EACCES'));
   });
-  const refusal = { ok: false, text: expect.stringContaining("no permission to use HAProxy's socket") };
+  const refusal = { ok: false, text: expect.stringContaining(SOCKET_FORBIDDEN) };
 
   test('that is the cause of a reload', async () => {
     expect(await rig.update(heavier(), main)).toEqual(refusal);
@@ -194,11 +200,9 @@ test('a Unix socket that another process listens on is a conflict', async () => 
     host.texts.set(`/proc/${main.pid}/net/unix`, table);
     return (await rig.analyze(files, main)).conflicts?.get(CONFIG);
   };
-  expect(await findConflict('/run/other.sock')).toContain('another process listens on /run/other.sock');
+  expect(await findConflict('/run/other.sock')).toContain(`${SOCKET_IN_USE} /run/other.sock`);
   // Another HAProxy's socket still has its temporary name there.
-  expect(await findConflict('/run/other.sock.123.tmp')).toContain(
-    'another process listens on /run/other.sock',
-  );
+  expect(await findConflict('/run/other.sock.123.tmp')).toContain(`${SOCKET_IN_USE} /run/other.sock`);
   expect(await findConflict('/run/another.sock')).toBeUndefined();
 });
 

@@ -6,6 +6,7 @@ import { DrainingServers } from '../../../../../src/render/service/haproxy/drain
 import { ServerUpdate } from '../../../../../src/render/service/haproxy/update.js';
 import type { StepResult } from '../../../../../src/render/service/steps.js';
 import { VirtualClock } from '../../../../sim/clock.js';
+import { SERVERS_UPDATED, UPDATE_FAILED } from '../../../../support/messages.js';
 import { FakeHaproxy, type FakeServer } from './fake-haproxy.js';
 import { changesBetween } from './sources.js';
 
@@ -142,7 +143,7 @@ test('an idle server is deleted at once, and a busy one when it has drained', as
   if (busy !== undefined) busy.connections = 1;
   expect(await rig.change({ a })).toEqual({
     ok: true,
-    text: 'servers without a reload: 2 removed; 1 still draining',
+    text: `${SERVERS_UPDATED}: 2 removed; 1 still draining`,
   });
   expect([...rig.haproxy.servers.keys()]).toEqual(['a', 'b']);
   expect(busy?.maintenance).toBe(true);
@@ -240,7 +241,7 @@ test('a process with other servers than the old file is reloaded without touchin
   rig.haproxy.servers.set('x', { ...expectedState({ x: a }).x, connections: 0 } as FakeServer);
   expect(await rig.change({ a, b: a })).toEqual({
     ok: false,
-    text: "can't change the running process: it has a server web/x, which isn't in the file",
+    text: `${UPDATE_FAILED}: it has a server web/x, which isn't in the file`,
   });
   expect(rig.haproxy.commands).toEqual(['show servers state web']);
 });
@@ -254,7 +255,7 @@ test.each([
   rig.haproxy.injectedError = { command, response };
   const update = await rig.change({ b: { ...a, port: 2 }, c: a });
   expect(update?.ok).toBe(false);
-  expect(update?.text).toMatch(/^can't change the running process: /);
+  expect(update?.text).toMatch(new RegExp(`^${UPDATE_FAILED}: `));
 });
 
 test('a name from the file never becomes a command of its own', async () => {

@@ -19,6 +19,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'v
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { linuxHost } from '../../../../../src/render/service/linux/host.js';
 import { eventually, waitForFile } from '../../../../support/daemon.js';
+import { NOT_REGULAR } from '../../../../support/messages.js';
 
 const host = linuxHost(new NodeClock());
 const forever = new AbortController().signal;
@@ -126,7 +127,7 @@ describe('a file that the user of a service has replaced', () => {
   test('by a named pipe blocks nothing', async () => {
     const pipe = join(directory, 'pipe');
     execFileSync('mkfifo', [pipe]);
-    await expect(host.files.read(pipe)).rejects.toThrow('not a regular file');
+    await expect(host.files.read(pipe)).rejects.toThrow(NOT_REGULAR);
     expect(await host.files.tail(pipe, 0)).toBe('');
   });
 

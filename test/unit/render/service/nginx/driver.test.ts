@@ -5,6 +5,7 @@ import type { ProcessInfo } from '../../../../../src/render/service/host.js';
 import { nginxDriver } from '../../../../../src/render/service/nginx/driver.js';
 import { prove } from '../../../../../src/render/service/proof/prove.js';
 import type { FileChange, ServiceSpec } from '../../../../../src/render/service/types.js';
+import { SERVICE_RELOAD_FAILED } from '../../../../support/messages.js';
 import { SimulatedHost } from '../simulated-host.js';
 
 const MAIN = '/etc/nginx/nginx.conf';
@@ -256,8 +257,14 @@ describe('the proof', () => {
   const foreign = (pid: number): string => `[emerg] 1#0: unknown directive "[emerg] ${pid}#"`;
 
   test.each([
-    ['ends with the master’s emergency', 20, own, false, /^rejected: its reload failed$/],
-    ['ends with an error of Lua in the master', 20, ofLua, false, /^rejected: its reload failed$/],
+    ['ends with the master’s emergency', 20, own, false, new RegExp(`^rejected: ${SERVICE_RELOAD_FAILED}$`)],
+    [
+      'ends with an error of Lua in the master',
+      20,
+      ofLua,
+      false,
+      new RegExp(`^rejected: ${SERVICE_RELOAD_FAILED}$`),
+    ],
     ['outlasts an error that Lua only logs', 20, ofLua, true, /^active/],
     ['outlasts an emergency from which it recovers', 1_000, own, true, /^active/],
     ['ignores the emergency of a check', 20, foreign, false, /^rejected: no new workers within 3 s$/],

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { findMainProcess } from '../../../../../src/render/service/process/find.js';
 import { UNIT_PROPERTIES } from '../../../../../src/render/service/process/systemd.js';
 import type { ServiceSpec } from '../../../../../src/render/service/types.js';
+import { NO_PID_FILE } from '../../../../support/messages.js';
 import { webSpec } from '../fake-web-server.js';
 import { SimulatedHost, systemError } from '../simulated-host.js';
 
@@ -86,7 +87,7 @@ describe('the main process', () => {
     const second = host.start('web');
     expect(await find()).toEqual({
       state: 'unknown',
-      reason: `2 processes could be the main process of web (${first.pid}, ${second.pid}), and no process has written the PID file /run/web.pid: set its pid_file, as in service = { name = "web", pid_file = "…" }`,
+      reason: `2 processes could be the main process of web (${first.pid}, ${second.pid}), and ${NO_PID_FILE} /run/web.pid: set its pid_file, as in service = { name = "web", pid_file = "…" }`,
     });
   });
 
@@ -141,7 +142,7 @@ describe('the main process', () => {
     expect(await find()).toMatchObject({ state: 'running' });
     expect(await find({ id: 'web config=/srv/web.conf' })).toMatchObject({
       state: 'stopped',
-      reason: `no process has written the PID file /run/web.pid; if it is process ${pid}, set its pid_file, as in service = { name = "web", pid_file = "…" }`,
+      reason: `${NO_PID_FILE} /run/web.pid; if it is process ${pid}, set its pid_file, as in service = { name = "web", pid_file = "…" }`,
     });
     expect(await find({ reload: 'restart' })).toMatchObject({ state: 'stopped' });
   });
@@ -194,7 +195,7 @@ describe('a service that isn’t running', () => {
   test('was stopped if there is no PID file, or one from before the last boot', async () => {
     expect(await find()).toMatchObject({
       state: 'stopped',
-      reason: 'no process has written the PID file /run/web.pid',
+      reason: `${NO_PID_FILE} /run/web.pid`,
     });
     host.texts.set(PID_FILE, '4711');
     host.ages.set(PID_FILE, 7_200_000);
@@ -204,7 +205,7 @@ describe('a service that isn’t running', () => {
     host.ages.clear();
     expect(await find()).toMatchObject({
       state: 'stopped',
-      reason: 'no process has written the PID file /run/web.pid',
+      reason: `${NO_PID_FILE} /run/web.pid`,
     });
   });
 

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { UNIT_PROPERTIES } from '../../../../../src/render/service/process/systemd.js';
+import { ADD_POLKIT_RULE } from '../../../../support/messages.js';
 import { webSpec } from '../fake-web-server.js';
 import { apply, host, newHost, setSpec, spec, web } from '../service-fixture.js';
 
@@ -181,7 +182,7 @@ test('a restart that systemd denies says what to do, and needs no reload after t
   }));
   expect(await apply('second')).toMatchObject({
     status: 'rejected',
-    reason: expect.stringContaining('add a polkit rule'),
+    reason: expect.stringContaining(ADD_POLKIT_RULE),
     notified: false,
   });
 });

@@ -6,6 +6,8 @@ import { createServices } from '../../../../../src/render/service/services.js';
 import type { ProgramState } from '../../../../../src/render/service/supervisor/program.js';
 import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
 import { ManualClock } from '../../../../support/clocks.js';
+import { PROBE_STILL_FAILS } from '../../../../support/messages.js';
+import { ANY, lastLineOf, rejectedBy } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../../scenarios/support/rig.js';
 
 const DEFAULTS = { minReloadIntervalMs: undefined };
@@ -108,14 +110,15 @@ describe('the supervised command as a service', () => {
     const { rig, loads } = await supervised({ probe });
     await rig.put({ '/x': 'ill' });
     expect(loads).toEqual(['restart ill 1', 'restart 1 1']);
-    expect(rig.status('x').lastError).toMatch(/the probe failed: a:1: refused.*stays out/s);
+    expect(rig.status('x').lastError).toContain('the probe failed: a:1: refused');
+    expect(rig.status('x').lastError).toContain(lastLineOf({ ...rejectedBy(ANY), staysOut: true }));
   });
 
   it('keeps the new file, with a warning, if its probe has failed before', async () => {
     const { rig, loads } = await supervised({ probe }, {}, true);
     await rig.put({ '/x': 'ill' });
     expect(loads).toEqual(['restart ill 1']);
-    expect(rig.status('x').warning).toContain('the probe fails as it did before');
+    expect(rig.status('x').warning).toContain(PROBE_STILL_FAILS);
   });
 
   it('is left alone for a file with a reload_cmd, and with reload_signal = "none"', async () => {

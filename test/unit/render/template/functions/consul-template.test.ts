@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { MirrorView } from '../../../../../src/render/desired/keys/view.js';
 import { Float64, KeyValue, newMap, type Value } from '../../../../../src/render/template/values.js';
+import { EXPECTED_INTEGER } from '../../../../support/messages.js';
 import { render as renderGo } from '../engines/gotemplate/support.js';
 import { render as renderHbs } from '../support.js';
 import { callWith, contextFor, go } from './support.js';
@@ -191,7 +192,7 @@ describe('other functions', () => {
     expect(go(name, ...args)).toEqual(expected);
   });
   test('invalid arguments are rejected', () => {
-    expect(() => go('loop', 'x')).toThrow('loop: a whole number was expected');
+    expect(() => go('loop', 'x')).toThrow(`loop: ${EXPECTED_INTEGER}`);
     expect(() => go('slice', 'abc', 2, 9)).toThrow('out of range');
     expect(() => go('slice', 5)).toThrow("can't be sliced");
   });

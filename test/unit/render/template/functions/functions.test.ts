@@ -3,6 +3,7 @@ import { goFunctions } from '../../../../../src/render/template/engines/gotempla
 import type { GoRun } from '../../../../../src/render/template/engines/gotemplate/run.js';
 import { functions } from '../../../../../src/render/template/functions/registry.js';
 import { Float64, KeyValue, newMap, Time, type Value } from '../../../../../src/render/template/values.js';
+import { BAD_LIST_INDEX, COMPARED_WITH_NUMBER } from '../../../../support/messages.js';
 import { callWith, contextFor, go } from './support.js';
 
 const map = (entries: Readonly<Record<string, Value>>): Value => newMap(Object.entries(entries));
@@ -215,7 +216,7 @@ describe('data', () => {
   });
   test('invalid arguments are rejected', () => {
     expect(() => go('index', ['a'], 1)).toThrow('index out of range: 1');
-    expect(() => go('index', ['a'], 'x')).toThrow('indexed by a whole number');
+    expect(() => go('index', ['a'], 'x')).toThrow(BAD_LIST_INDEX);
     expect(() => go('index', 5, 0)).toThrow("can't be indexed");
     expect(() => go('len', 5)).toThrow('has no length');
     expect(() => go('parseBool', 'yes')).toThrow('invalid syntax');
@@ -267,7 +268,7 @@ describe('logic', () => {
   test('invalid arguments are rejected', () => {
     const strict = contextFor('handlebars');
     expect(callWith(strict, 'eq', 1, new Float64(1))).toBe(true);
-    expect(() => callWith(strict, 'eq', 'a', 1)).toThrow("can't be compared with the number 1");
+    expect(() => callWith(strict, 'eq', 'a', 1)).toThrow(`${COMPARED_WITH_NUMBER} 1`);
     expect(() => callWith(strict, 'lt', true, false)).toThrow('invalid type for comparison');
     expect(() => callWith(strict, 'eq', [1], [1])).toThrow("a list can't be compared");
   });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Float64, newMap, type Value } from '../../../../../src/render/template/values.js';
+import { ADD_SLASH, BAD_LIST_INDEX, EXPECTED_INTEGER } from '../../../../support/messages.js';
 import { render as renderGo } from '../engines/gotemplate/support.js';
 import { renderError } from '../support.js';
 import { callWith, contextFor, go } from './support.js';
@@ -39,10 +40,10 @@ describe('Handlebars doesn’t distinguish integers from JSON numbers', () => {
     expect(hbs('index', list, float(1))).toBe('b');
     expect(hbs('index', list, '1')).toBe('b');
     expect(hbs('loop', float(2))).toEqual([0, 1]);
-    expect(() => hbs('index', list, float(1.5))).toThrow('a list is indexed by a whole number, not by');
-    expect(() => hbs('index', list, 'one')).toThrow('a list is indexed by a whole number, not by');
-    expect(() => hbs('loop', float(1.5))).toThrow('a whole number was expected');
-    expect(() => go('loop', float(2))).toThrow('a whole number was expected');
+    expect(() => hbs('index', list, float(1.5))).toThrow(`a list is ${BAD_LIST_INDEX}, not by`);
+    expect(() => hbs('index', list, 'one')).toThrow(`a list is ${BAD_LIST_INDEX}, not by`);
+    expect(() => hbs('loop', float(1.5))).toThrow(EXPECTED_INTEGER);
+    expect(() => go('loop', float(2))).toThrow(EXPECTED_INTEGER);
   });
 
   test('an error of index names the value that was indexed', () => {
@@ -66,7 +67,7 @@ describe('error messages', () => {
       ['(parseInt "x")', 't.hbs:1:3: parseInt: strconv.ParseInt: parsing "x": invalid syntax'],
       ['(parseFloat "x")', 't.hbs:1:3: parseFloat: strconv.ParseFloat: parsing "x": invalid syntax'],
       ['(toTOML "x")', 't.hbs:1:3: toTOML: a map was expected, not the text "x"'],
-      ['(index (loop "x") 0)', 't.hbs:1:10: loop: a whole number was expected, not the text "x"'],
+      ['(index (loop "x") 0)', `t.hbs:1:10: loop: ${EXPECTED_INTEGER}, not the text "x"`],
     ] as const) {
       expect(await renderError(`{{${call.slice(1, -1)}}}`)).toBe(message);
     }
@@ -96,6 +97,6 @@ describe('error messages', () => {
     expect(await renderError('{{getv "app/name"}}', { keys: { '/app/name': 'x' } })).toContain(message);
     expect(await renderError('{{#with (get "app/name")}}{{key}}{{/with}}')).toContain(message);
     expect(() => go('getv', 'app/name')).toThrow(/^key does not exist: app\/name$/);
-    expect(await renderError('{{getv "app/name" "d"}}')).toContain('begin it with a slash');
+    expect(await renderError('{{getv "app/name" "d"}}')).toContain(ADD_SLASH);
   });
 });

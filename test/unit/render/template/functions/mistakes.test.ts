@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { render } from '../../../../../src/main/library/library.js';
 import { goReferences } from '../../../../../src/render/preview/go-references.js';
+import { ADD_SLASH } from '../../../../support/messages.js';
 
 const keys = { app: { name: 'shop', tls: 'Off', low: '9', high: '10', db: '{"host":"db1"}' } };
 const env = { PW: 'secret' };
@@ -13,12 +14,12 @@ async function go(text: string): Promise<{ text: string; warnings: string[] }> {
 
 describe('what can’t have been meant is an error in Handlebars, and a warning in Go', () => {
   test.each([
-    ['getv "app/name" "d"', 'd', 'begin it with a slash'],
-    ['exists "app/name"', 'false', 'begin it with a slash'],
-    ['validGetv "app/name" "name" "d"', 'd', 'begin it with a slash'],
-    ['len (gets "app/*")', '0', 'begin it with a slash'],
-    ['len (ls "app")', '0', 'begin it with a slash'],
-    ['len (validLsdir "app")', '0', 'begin it with a slash'],
+    ['getv "app/name" "d"', 'd', ADD_SLASH],
+    ['exists "app/name"', 'false', ADD_SLASH],
+    ['validGetv "app/name" "name" "d"', 'd', ADD_SLASH],
+    ['len (gets "app/*")', '0', ADD_SLASH],
+    ['len (ls "app")', '0', ADD_SLASH],
+    ['len (validLsdir "app")', '0', ADD_SLASH],
     ['getv "/app//name" "d"', 'd', 'a part of it is empty'],
     ['len (getvs "/app/*/")', '0', 'a part of it is empty'],
     ['len (gets "/app/**")', '5', 'use tree'],

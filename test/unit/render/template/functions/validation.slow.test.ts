@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
 import type { RenderResult } from '../../../../../src/render/template/types.js';
+import { BAD_VALUE } from '../../../../support/messages.js';
 import { compile as compileGo } from '../engines/gotemplate/support.js';
 import { compile as compileHandlebars, renderContext } from '../support.js';
 
@@ -24,9 +25,7 @@ describe.each([
     const call = '{{len (validGets "/s/*" "port")}}';
     expect(await render(call + call, { '/s/a': '80', '/s/b': 'SECRET' })).toEqual({
       text: '11',
-      warnings: [
-        'skipped "/prod/s/b": its value must be a whole number from 1 to 65535; the entry is left out',
-      ],
+      warnings: [`skipped "/prod/s/b": ${BAD_VALUE} a whole number from 1 to 65535; the entry is left out`],
     });
   });
 
@@ -35,8 +34,8 @@ describe.each([
     expect(await render('{{len (validGets "/s/*" "[port]")}}', keys)).toEqual({
       text: '2',
       warnings: [
-        'skipped "/prod/s/c": item 2 of its value must be a whole number from 1 to 65535; the entry is left out',
-        'skipped "/prod/s/d": its value must be a JSON array; the entry is left out',
+        `skipped "/prod/s/c": item 2 of ${BAD_VALUE} a whole number from 1 to 65535; the entry is left out`,
+        `skipped "/prod/s/d": ${BAD_VALUE} a JSON array; the entry is left out`,
       ],
     });
   });
@@ -95,7 +94,7 @@ describe.each([
       warnings: [expect.stringMatching(/"\/prod\/port".*; the default "80" is used instead$/)],
     });
     await expect(render('{{validGetv "/port" "port"}}', { '/port': 'SECRET' })).rejects.toThrow(
-      /invalid key "\/prod\/port": its value must be a whole number from 1 to 65535$/,
+      new RegExp(`invalid key "/prod/port": ${BAD_VALUE} a whole number from 1 to 65535$`),
     );
     await expect(render('{{validGetv "/port" "port"}}', {})).rejects.toThrow('key does not exist');
   });

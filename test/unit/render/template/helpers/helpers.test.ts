@@ -7,6 +7,7 @@ import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../../../src/main/adapters/render-deps.js';
 import { render, validate } from '../../../../../src/main/library/library.js';
 import { Templates } from '../../../../../src/render/desired/definitions/templates.js';
+import { FIELD_AND_FUNCTION } from '../../../../support/messages.js';
 import { renderContext } from '../support.js';
 
 const clock = new NodeClock();
@@ -199,10 +200,7 @@ describe('as in the guide of Handlebars', () => {
     ],
     ['{{{{bold}}}}{{x}}{{{{/bold}}}}{{#never}}x{{/never}}', '*{{x}}*'],
     ['{{#swallow}}\n{{s.c}}{{/swallow}}', expect.stringMatching(/^templates\/t\.hbs:2:3: s\.c is absent/)],
-    [
-      '{{#with (dict "size" 1)}}{{size}}{{/with}}',
-      expect.stringContaining('size is both a field and a function'),
-    ],
+    ['{{#with (dict "size" 1)}}{{size}}{{/with}}', expect.stringContaining(`size ${FIELD_AND_FUNCTION}`)],
   ])('%s', async (text, expected) => {
     put('helpers/h.js', code);
     put('templates/t.hbs', text);

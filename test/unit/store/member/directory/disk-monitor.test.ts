@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Log, silentLog } from '../../../../../src/lib/io/log.js';
 import { DiskMonitor } from '../../../../../src/store/member/directory/disk-monitor.js';
+import { DISK_FULL } from '../../../../support/messages.js';
 
 test('logs the directory whose disk is full, and when it has space again', () => {
   const lines: unknown[] = [];
@@ -14,8 +15,8 @@ test('logs the directory whose disk is full, and when it has space again', () =>
   monitor.onStateFull(false);
   expect(monitor.isFull).toBe(false);
   expect(lines).toEqual([
-    [{ directory: '/ssd/wal' }, 'the disk is too full for the next WAL segment'],
-    [{ directory: '/data' }, 'the disk is too full for the state'],
+    [{ directory: '/ssd/wal' }, `${DISK_FULL} for the next WAL segment`],
+    [{ directory: '/data' }, `${DISK_FULL} for the state`],
     [{ directory: '/ssd/wal' }, 'there is space for the next WAL segment again'],
     [{ directory: '/data' }, 'there is space for the state again'],
   ]);

@@ -12,6 +12,7 @@ import { forceNewCluster } from '../../../../../src/store/member/directory/force
 import { toConfChange } from '../../../../../src/store/member/log/entry-codec.js';
 import type { Store } from '../../../../../src/store/mvcc/store.js';
 import { nextConfState } from '../../../../../src/store/raft/confchange.js';
+import { MEMBER_REMOVED } from '../../../../support/messages.js';
 import { openStore } from '../../mvcc/harness.js';
 import { createLog, machine, openLog, state } from '../../wal/harness.js';
 
@@ -146,7 +147,7 @@ test('nothing changes in a single-member cluster', async () => {
 test('a member that was removed is rejected', async () => {
   const { store, wal, contents } = await directory([...THREE, change(4, Kind.REMOVE, member(1n))], 3, 4);
   await expect(forceNewCluster({ identity: self, wal, contents, store })).rejects.toThrow(
-    'this member (1) was removed from the cluster',
+    `this member (1) ${MEMBER_REMOVED}`,
   );
   expect(wal.lastIndex).toBe(4);
 });

@@ -13,6 +13,7 @@ import type { Member } from '../../../../../src/store/cluster/members.js';
 import type { MemberOptions } from '../../../../../src/store/member/options.js';
 import { bootstrap } from '../../../../../src/store/member/peers/bootstrap.js';
 import { VirtualClock } from '../../../../sim/clock.js';
+import { MEMBER_REMOVED } from '../../../../support/messages.js';
 
 const A = 'http://10.0.0.1:2380';
 const B = 'http://10.0.0.2:2380';
@@ -203,7 +204,7 @@ describe('an initial member of a new cluster', () => {
     const options = memberOptions('a', THREE);
     const { clusterId } = options.cluster;
     const { message } = await new FakePeers().at(B, { clusterId, removed: true }).failure(options);
-    expect(message).toContain('was removed from the cluster, according to b');
+    expect(message).toContain(`${MEMBER_REMOVED}, according to b`);
   });
 
   test('is rejected if its --initial-cluster or token differs from a peer’s', async () => {

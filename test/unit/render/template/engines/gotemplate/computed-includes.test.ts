@@ -6,6 +6,7 @@ import { silentLog } from '../../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../../../../src/main/adapters/render-deps.js';
 import { Templates } from '../../../../../../src/render/desired/definitions/templates.js';
+import { UNKNOWN_TEMPLATE } from '../../../../../support/messages.js';
 import { renderContext } from '../../support.js';
 
 let directory: string;
@@ -41,5 +42,5 @@ it('a template with a computed include is recompiled when a file below the direc
   expect(await text('parts/b')).toBe('new');
   expect(await compiled('plain.tmpl')).toBe(second);
   rmSync(join(directory, 'parts/b'));
-  await expect(text('parts/b')).rejects.toThrow('there is no template "parts/b"');
+  await expect(text('parts/b')).rejects.toThrow(`${UNKNOWN_TEMPLATE} "parts/b"`);
 });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { LookupCache } from '../../../../../../src/render/template/lookups.js';
+import { UNKNOWN_TEMPLATE } from '../../../../../support/messages.js';
 import { renderContext } from '../../support.js';
 import { compile, render, renderError } from './support.js';
 
@@ -9,7 +10,7 @@ test('a missing file that is included conditionally is watched, and fails only t
   const source = '{{if exists "/on"}}{{include "opt.tmpl"}}{{end}}ok';
   expect((await compile(source)).files).toContain('templates/opt.tmpl');
   expect(await render(source)).toBe('ok');
-  expect(await renderError(source, { keys: { '/on': '' } })).toContain('there is no template "opt.tmpl"');
+  expect(await renderError(source, { keys: { '/on': '' } })).toContain(`${UNKNOWN_TEMPLATE} "opt.tmpl"`);
   expect(await renderError(source, { files: { 'opt.tmpl': '{{end}}' } })).toContain('unexpected {{end}}');
 });
 
@@ -134,7 +135,7 @@ describe('include', () => {
         'parse include broken.tmpl: template: broken.tmpl:1: missing value for if',
     );
     expect(await renderError('{{include (print "." "hidden.tmpl")}}', { files: moreFiles })).toContain(
-      'there is no template ".hidden.tmpl"',
+      `${UNKNOWN_TEMPLATE} ".hidden.tmpl"`,
     );
   });
   test.each(['../secret.tmpl', '/etc/passwd', 'partials/../../x', '..', '.', '', 'a/', 'a\0b'])(
@@ -179,7 +180,7 @@ describe('include', () => {
     ).toBe('<1>3');
     expect(await render('{{include "defines.tmpl"}}', { files })).toBe('its own');
     expect(await renderError('{{executeTemplate "none"}}')).toContain(
-      'error calling executeTemplate: there is no template "none"',
+      `error calling executeTemplate: ${UNKNOWN_TEMPLATE} "none"`,
     );
   });
 });

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { selectorOf } from '../../../../../../src/render/desired/keys/selector.js';
+import { NEVER_MATCHES, TRUTHY_TEXT } from '../../../../../support/messages.js';
 import {
   compile,
   compileError,
@@ -86,7 +87,7 @@ describe('no wrong file', () => {
     ['{{#each services.zzz}}{{/each}}', 'add an {{else}} part if the list may be empty'],
     ['{{#each services.web}}{{app.name}}{{/each}}', 'for that of the top level write @root.app.name'],
     ['{{app}}', 'app is the directory "/app/"'],
-    ['{{#if app.debug}}{{/if}}', 'counts as true: write (parseBool …)'],
+    ['{{#if app.debug}}{{/if}}', TRUTHY_TEXT],
     ['{{#app.debug}}{{/app.debug}}', '(while processing "/app/debug")'],
     ['{{#if app.db.host}}{{/if}}', 'text has no field host: parse it first'],
     [
@@ -94,7 +95,7 @@ describe('no wrong file', () => {
       'write this.hostname for the field, or (hostname) for the function',
     ],
     ['{{join services.web ","}}', 'write (values …) or (keys …)'],
-    ['{{"/app/name"}}', "can't match any key"],
+    ['{{"/app/name"}}', NEVER_MATCHES],
     ['{{/app/name}}', 'for a key write {{app.name}}'],
     ['{{rules.0}}', 'as in list.[0]'],
     [String.raw`{{join rules "\n"}}`, 'write @nl or @tab'],
@@ -107,7 +108,7 @@ describe('no wrong file', () => {
   test("a name outside the resource's keys is an error even as a condition, unless it may be an argument", async () => {
     const setup = { keys, subtrees: ['/app'], files: { 'p.hbs': '{{#if ssl}}ssl{{/if}}.' } };
     expect(await renderError('{{#if services.web}}{{/if}}', setup)).toContain(
-      `services.web can't match any key: "/services/web" lies outside`,
+      `services.web ${NEVER_MATCHES}: "/services/web" lies outside`,
     );
     expect(await render('{{> p}}{{> p ssl=true}}', setup)).toBe('.ssl.');
   });

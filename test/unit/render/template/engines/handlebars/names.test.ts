@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { functions } from '../../../../../../src/render/template/functions/registry.js';
+import { FIELD_AND_FUNCTION } from '../../../../../support/messages.js';
 import { compileError, render, renderError } from '../../support.js';
 
 describe('a field with the name of a function', () => {
@@ -24,7 +25,7 @@ describe('a field with the name of a function', () => {
 
   test('is ambiguous if the function needs none', async () => {
     const inside = (body: string): string => `{{#with (dict "timestamp" "x")}}${body}{{/with}}`;
-    expect(await renderError(inside('{{timestamp}}'))).toContain('timestamp is both a field and a function');
+    expect(await renderError(inside('{{timestamp}}'))).toContain(`timestamp ${FIELD_AND_FUNCTION}`);
     expect(await render(inside('{{this.timestamp}} {{print (timestamp)}}'))).toMatch(/^x 2015-/);
   });
 

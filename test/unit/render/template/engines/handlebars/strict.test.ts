@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { COMPARED_WITH_NUMBER, TRUTHY_TEXT } from '../../../../../support/messages.js';
 import { compileError, render, renderError } from '../../support.js';
 
 const keys = {
@@ -133,7 +134,7 @@ describe('calls', () => {
 
   test('comparing text with a number is rejected', async () => {
     expect(await renderError('{{#if (eq (getv "/number") 41)}}{{/if}}', { keys })).toContain(
-      'the text "41" can\'t be compared with the number 41',
+      `the text "41" ${COMPARED_WITH_NUMBER} 41`,
     );
     expect(await renderError('{{lt "1" 2}}')).toContain("can't be compared");
     expect(await render('{{eq (atoi (getv "/number")) 41}}{{eq (getv "/number") "41"}}', { keys })).toBe(
@@ -248,7 +249,7 @@ describe('blocks', () => {
         `{{#if (not (getv "${key}"))}}{{/if}}`,
         `{{#if (and (getv "${key}") true)}}{{/if}}`,
       ]) {
-        expect(await renderError(block, { keys })).toContain('counts as true: write (parseBool …)');
+        expect(await renderError(block, { keys })).toContain(TRUTHY_TEXT);
       }
     }
     expect(await render('{{#if (parseBool (getv "/flag/off"))}}1{{else}}2{{/if}}', { keys })).toBe('2');

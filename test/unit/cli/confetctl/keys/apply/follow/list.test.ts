@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { ListBuffer, parseList } from '../../../../../../../src/cli/confetctl/keys/apply/follow/list.js';
+import { DUPLICATE_IN_LINE } from '../../../../../../support/messages.js';
 
 const parse = async (text: string, name: 'line' | 'output' = 'output') =>
   Object.fromEntries(await parseList(Buffer.from(text), '/w/', name));
@@ -22,7 +23,7 @@ test.each([
   ['error:', 'has no values'],
   ['{"items":[]}', 'has no values'],
   ['{"/w/a":"1"', 'not valid JSON'],
-  ['{"/w/a":"1","/w/a":"2"}', 'is already in line 1'],
+  ['{"/w/a":"1","/w/a":"2"}', `${DUPLICATE_IN_LINE} 1`],
   ['{"/x":"1"}', 'not under --prefix'],
 ])('%j is no list', async (text, reason) => {
   await expect(parse(text)).rejects.toThrow(reason);
