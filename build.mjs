@@ -67,8 +67,7 @@ const LAZY_PACKAGES = [
 
 /** Small modules that most programs and threads need. As files of their own, they would take longer to find than to load. */
 const BASE_MODULES = [
-  // crc32c computes tables when it is loaded, and only the store needs it.
-  /lib\/(?!crc32c)[\w-]+\.ts/,
+  /lib\/[\w-]+\.ts/,
   /lib\/(text|flags)\//,
   /lib\/io\/(blocking-writes|clock|disk|log)\.ts/,
   /lib\/node\/(clock|random)\.ts/,

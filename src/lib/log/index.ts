@@ -3,8 +3,8 @@
  * control character of a key reach a terminal. Start with log.ts.
  */
 
-export { createLog, logConsoleErrors } from './log.js';
+export { logConsoleErrors, pinoLog } from './log.js';
 export { logDestination } from './log-destination.js';
 export { logToStderr, writeStderr, writeStdout } from './stdio.js';
 export { queueTerminalOutput } from './terminal.js';
-export { jsonLog, textLog } from './text-log.js';
+export { terminalLog, textLog } from './text-log.js';

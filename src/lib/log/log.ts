@@ -1,14 +1,14 @@
 import { inspect } from 'node:util';
 import type { Log, LogLevel } from '../io/log.js';
-import { printableData, printableJson } from '../text/printable.js';
-import { logDestination } from './log-destination.js';
-import { writeStderr } from './stdio.js';
+import { printableJson } from '../text/printable.js';
 
 const PINO_LEVELS: Readonly<Record<number, keyof Log>> = { 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };
 
-/** Logs JSON lines to `outputs` (see {@link logDestination}), or readable lines to a terminal. */
-export async function createLog(level: LogLevel, outputs: readonly string[] | 'terminal'): Promise<Log> {
-  // A daemon that logs text doesn't load it.
+/** Writes each entry as a line of JSON. pino is loaded only now, so that a process that logs text starts faster. */
+export async function pinoLog(
+  level: LogLevel,
+  write: (line: string, level: keyof Log) => void,
+): Promise<Log> {
   const { pino, stdTimeFunctions } = await import('pino');
   const options = {
     level,
@@ -16,27 +16,13 @@ export async function createLog(level: LogLevel, outputs: readonly string[] | 't
     timestamp: stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  if (outputs !== 'terminal') {
-    const destination = logDestination(outputs);
-    // pino sets `lastLevel` before each write, on a stream with this symbol.
-    const stream = {
-      [Symbol.for('pino.metadata')]: true,
-      lastLevel: 0,
-      write: (line: string) =>
-        destination.write(printableJson(line), PINO_LEVELS[stream.lastLevel] ?? 'info'),
-    };
-    return pino<never>(options, stream);
-  }
-  const { default: pretty } = await import('pino-pretty');
-  const format = pretty.prettyFactory({
-    ignore: 'pid',
-    translateTime: 'HH:MM:ss.l',
-    singleLine: true,
-  });
-  // pino-pretty decodes the escapes of JSON, so the values themselves are filtered.
-  return pino<never>(options, {
-    write: (line) => writeStderr(Buffer.from(format(printableData(JSON.parse(line))))),
-  });
+  // pino sets `lastLevel` before each write, on a stream with this symbol.
+  const stream = {
+    [Symbol.for('pino.metadata')]: true,
+    lastLevel: 0,
+    write: (line: string) => write(printableJson(line), PINO_LEVELS[stream.lastLevel] ?? 'info'),
+  };
+  return pino<never>(options, stream);
 }
 
 /**

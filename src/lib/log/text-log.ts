@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { type Log, type LogLevel, logTo } from '../io/log.js';
-import { printable, printableJson } from '../text/printable.js';
+import { printable } from '../text/printable.js';
 
 const LEVEL_NAMES = { debug: 'DEBUG', info: 'INFO', warn: 'WARNING', error: 'ERROR' } as const;
 
@@ -16,12 +16,35 @@ export function textLog(
 ): Log {
   const source = `${hostname()} confetd[${process.pid}]`;
   return logTo((entryLevel, fields, message) => {
-    const error = 'error' in fields && typeof fields.error === 'string' ? `: ${fields.error}` : '';
-    const [first = '', ...rest] = `${message}${error}`.trimEnd().split('\n');
+    const [first = '', ...rest] = messageLines(fields, message);
     const suffix = formatFields(fields, message, isDaemon ? OMITTED_FIELDS : OMITTED_FIELDS_ONETIME);
     const text = isDaemon ? [first, ...rest].join('\\n') + suffix : [first + suffix, ...rest].join('\n');
     write(`${rfc3339(new Date())} ${source}: ${LEVEL_NAMES[entryLevel]} ${printable(text)}\n`, entryLevel);
   }, level);
+}
+
+/**
+ * Writes `HH:MM:SS LEVEL message` and the fields, for a person who watches a daemon. Further lines of a message are
+ * indented, so that they can't be taken for entries. `write` gets text in which only the colors are control characters.
+ */
+export function terminalLog(
+  level: LogLevel,
+  write: (text: string) => void,
+  { dim, red, yellow }: Readonly<Record<'dim' | 'red' | 'yellow', (text: string) => string>>,
+): Log {
+  const styles = { debug: dim, info: dim, warn: yellow, error: red };
+  return logTo((entryLevel, fields, message) => {
+    const time = dim(new Date().toTimeString().slice(0, 8));
+    const [first = '', ...rest] = messageLines(fields, message).map((line) => printable(line));
+    const suffix = printable(formatFields(fields, message, OMITTED_FIELDS));
+    const head = `${time} ${styles[entryLevel](LEVEL_NAMES[entryLevel])} ${first}${suffix && dim(suffix)}`;
+    write(`${[head, ...rest].join('\n  ')}\n`);
+  }, level);
+}
+
+function messageLines(fields: object, message: string): string[] {
+  const error = 'error' in fields && typeof fields.error === 'string' ? `: ${fields.error}` : '';
+  return `${message}${error}`.trimEnd().split('\n');
 }
 
 /** Fields that are already part of the message, or useful only to programs, which read --log-format json. */
@@ -60,12 +83,4 @@ export function rfc3339(date: Date): string {
   const minutes = Math.abs(offset);
   const twoDigits = (count: number): string => String(Math.floor(count)).padStart(2, '0');
   return `${local}${offset < 0 ? '-' : '+'}${twoDigits(minutes / 60)}:${twoDigits(minutes % 60)}`;
-}
-
-/** Writes the daemon's JSON format, one entry per line, without a logging library. */
-export function jsonLog(minLevel: LogLevel, write: (line: string, level: keyof Log) => void): Log {
-  return logTo((level, fields, msg) => {
-    const time = new Date().toISOString();
-    write(`${printableJson(JSON.stringify({ level, time, pid: process.pid, ...fields, msg }))}\n`, level);
-  }, minLevel);
 }

@@ -27,7 +27,7 @@ export async function runAlias(config: Config, env: NodeJS.ProcessEnv): Promise<
   }
   const { exitCode, changed } = await runRender(toCommandLine(config, RENDER_FLAGS, { diff: true }), env);
   // confd prints no diff, so scripts search its log for this line.
-  const log = commandLog(config);
+  const log = await commandLog(config);
   for (const dest of changed) log.warn({ dest }, `Noop mode enabled. ${dest} will not be modified`);
   return exitCode;
 }

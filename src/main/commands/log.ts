@@ -1,10 +1,12 @@
 import type { Config } from '../../config/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { jsonLog, logToStderr, textLog } from '../../lib/log/index.js';
+import { logToStderr, pinoLog, textLog } from '../../lib/log/index.js';
 
-/** The log of a command that runs once. It writes to standard error, without the cost of loading a logging library. */
-export function commandLog({ flags, logLevel }: Pick<Config, 'flags' | 'logLevel'>): Log {
-  return flags['log-format'] === 'json' ? jsonLog(logLevel, logToStderr) : textLog(logLevel, logToStderr);
+/** The log of a command that runs once, on standard error. */
+export async function commandLog({ flags, logLevel }: Pick<Config, 'flags' | 'logLevel'>): Promise<Log> {
+  return flags['log-format'] === 'json'
+    ? await pinoLog(logLevel, logToStderr)
+    : textLog(logLevel, logToStderr);
 }
 
 /** A log that writes only warnings and errors, to standard error, without time or level. */

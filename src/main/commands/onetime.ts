@@ -31,7 +31,7 @@ export async function onetime(config: Config): Promise<number> {
 async function renderAll(config: Config): Promise<number> {
   const clock = new NodeClock();
   const progress = new OnetimeProgress(clock, config.flags['log-format']);
-  const log = progress.log(commandLog(config));
+  const log = progress.log(await commandLog(config));
   for (const warning of config.warnings) log.warn({}, warning);
   const flags = await waitForSrvNodes(config.flags, log);
   const spec = onetimeSourceSpec(flags);

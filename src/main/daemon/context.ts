@@ -1,4 +1,5 @@
 import { isatty } from 'node:tty';
+import pc from 'picocolors';
 import { DaemonProgress } from '../../cli/index.js';
 import {
   type Config,
@@ -12,13 +13,16 @@ import { messageOf } from '../../lib/index.js';
 import { type Clock, type Log, type LogLevel, silentLog, sleep } from '../../lib/io/index.js';
 import type { SdNotify } from '../../lib/linux/index.js';
 import {
-  createLog,
   logConsoleErrors,
   logDestination,
+  pinoLog,
   queueTerminalOutput,
+  terminalLog,
   textLog,
+  writeStderr,
 } from '../../lib/log/index.js';
 import { NodeClock } from '../../lib/node/index.js';
+import { usesColor } from '../../render/index.js';
 import { Lifecycle } from './lifecycle.js';
 import { untrustedDirectoryWarnings } from './privilege-warnings.js';
 import { connectToSystemd, withStateDirectory } from './systemd.js';
@@ -95,9 +99,12 @@ async function untilSrvNodes(flags: DaemonFlags, log: Log, clock: Clock): Promis
 async function openLog(flags: DaemonFlags, level: LogLevel): Promise<Log> {
   const outputs = flags['log-outputs'];
   const isTerminal = process.stderr.isTTY === true && outputs.join() === 'default';
-  const format = flags['log-format'] || (usesBackend(flags, 'embedded') || isTerminal ? 'json' : 'text');
-  if (format === 'json')
-    return await createLog(level, isTerminal && flags['log-format'] === '' ? 'terminal' : outputs);
+  if (isTerminal && flags['log-format'] === '') {
+    const colors = pc.createColors(usesColor(flags.color, true, process.env));
+    return terminalLog(level, (text) => writeStderr(Buffer.from(text)), colors);
+  }
   const destination = logDestination(outputs);
-  return textLog(level, (line, lineLevel) => destination.write(line, lineLevel), { isDaemon: true });
+  const write = (line: string, lineLevel: keyof Log): void => destination.write(line, lineLevel);
+  const format = flags['log-format'] || (usesBackend(flags, 'embedded') ? 'json' : 'text');
+  return format === 'json' ? await pinoLog(level, write) : textLog(level, write, { isDaemon: true });
 }

@@ -53,7 +53,7 @@ async function startStore(): Promise<Daemon> {
 const UNNEEDED_BY_RENDERER =
   /^(store|server|fleet|cli\/confetctl)\/|^client\/client|^node:(tls|https?|http2|zlib)$|\/node_modules\/(@grpc|diff|execa|handlebars|lmdb|pino|prom-client|re2js|yaml)\//;
 const UNNEEDED_BY_MAIN =
-  /^render\/(template\/engines|engine\/controller)\/|^cli\/confetctl\/|\/node_modules\/(chokidar|execa|handlebars|pino-pretty)\//;
+  /^render\/(template\/engines|engine\/controller)\/|^cli\/confetctl\/|\/node_modules\/(chokidar|execa|handlebars)\//;
 
 test('a member loads neither the client nor the proxy', async () => {
   const { loaded } = await startRecorded(await freeUrls());

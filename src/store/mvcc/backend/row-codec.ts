@@ -3,7 +3,7 @@
  * one that continues it over the value. With the first, a key can be verified without the cost of its value.
  */
 import { crc32 } from 'node:zlib';
-import { type ByteString, crc32c, writeByteString } from '../../../lib/index.js';
+import { type ByteString, crc32c, crc32cOfString } from '../../../lib/index.js';
 import type { TableName } from './backend.js';
 
 export const CHECKSUM_BYTES = 8;
@@ -12,7 +12,7 @@ export const CHECKSUM_BYTES = 8;
 const NATIVE_BYTES = 192;
 
 /** Longer than any key that LMDB stores. Of a longer one, which a client may ask for, only this much counts. */
-const keyBytes = Buffer.alloc(2_048);
+const MAX_KEY_BYTES = 2_048;
 
 /** The initial value of a table's checksums, so that a row that appears in another table is invalid. */
 export function tableSeed(table: TableName): number {
@@ -20,7 +20,7 @@ export function tableSeed(table: TableName): number {
 }
 
 export function keyChecksum(seed: number, key: ByteString): number {
-  return crc32c(seed, keyBytes, 0, writeByteString(keyBytes, 0, key));
+  return crc32cOfString(seed, key.slice(0, MAX_KEY_BYTES));
 }
 
 /** The checksum of a row whose value is `bytes[start, end)`. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { textLog } from '../../../../src/lib/log/text-log.js';
+import { terminalLog, textLog } from '../../../../src/lib/log/text-log.js';
 
 function line(fields: object, message: string, isDaemon = true): string {
   let text = '';
@@ -40,4 +40,15 @@ test('a daemon writes each entry as one line, which searches find as a whole', (
   );
   // A one-shot run is read on the terminal, and has one revision.
   expect(line(fields, message, false)).toBe('check failed: exit 1: why dest=/etc/a\nand where\n');
+});
+
+test('a terminal gets the time of day, indented lines, and no control character of a message or field', () => {
+  const lines: string[] = [];
+  const colors = { dim: String, red: String, yellow: (text: string) => `<${text}>` };
+  const log = terminalLog('warn', (text) => lines.push(text), colors);
+  log.info({}, 'hidden');
+  log.warn({ key: '/a\u001b', error: 'why\nand\u009b where\n' }, 'failed');
+  expect(lines.join('')).toMatch(
+    /^\d\d:\d\d:\d\d <WARNING> failed: why key=\/a\ufffd\n {2}and\ufffd where\n$/,
+  );
 });
