@@ -7,7 +7,6 @@ import { ALIVE_PREFIX } from '../../src/fleet/keys.js';
 import { Session } from '../../src/fleet/queue/session.js';
 import { clientApi, type FleetApi } from '../../src/fleet/records/api.js';
 import { ProcessLeases } from '../../src/fleet/registration/process-leases.js';
-import { registrationStore } from '../../src/fleet/registration/store.js';
 import type { Clock } from '../../src/lib/io/index.js';
 import { silentLog as log } from '../../src/lib/io/log.js';
 import { NodeClock, NodeRandom } from '../../src/lib/node/index.js';
@@ -81,7 +80,7 @@ export class SimulatedHost {
     const api = this.#withoutRenewals(clientApi(client));
     const leases = new ProcessLeases({ pid: 1, host: index + 1, isRunning: () => true }, 0);
     const base = { api, leases, clock, random };
-    const deps = { ...base, store: registrationStore(api), session: new Session(base) };
+    const deps = { ...base, session: new Session(base) };
     const common = { name: () => name, store: new HostStore(deps), clock, log };
     const source = new EtcdV3Source({ client, endpoints: [endpoint], clock, random });
     const changed = (): void => this.#reports.changed();
@@ -134,7 +133,7 @@ export class SimulatedHost {
     ];
     this.#rig.template('app', '$/app').template('web', '$/web');
     await this.#renderer.start();
-    await this.#renderer.setConfiguration({ resources, hooks: [], registers: [], problems: [] });
+    await this.#renderer.setConfiguration({ resources, hooks: [], problems: [] });
     await this.#hooks.setHooks([hook('hook', ['/hook'], { once: 'cluster', onUnchanged: 'run' })]);
     await this.#requests.start();
   }

@@ -14,7 +14,6 @@
 
 export { FleetHooks } from './daemon/hooks.js';
 export { describeHost } from './daemon/host.js';
-export { Registrations } from './daemon/registrations.js';
 export { FleetReports } from './daemon/reports.js';
 export { FleetRequests } from './daemon/requests.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';

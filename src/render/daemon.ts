@@ -155,7 +155,6 @@ export class Renderer {
       ...{ policy: this.#policy, options, stateDirectory, reserved, mirror, onEvent, stopping },
       templates: this.#templates,
       history: source.history,
-      registeredKeys: () => new Set(this.#loader.configuration?.registers.map(({ key }) => key)),
       redactions: this.#redactions,
       stopped: this.#stopped.signal,
     });

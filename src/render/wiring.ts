@@ -79,8 +79,6 @@ export interface AssemblySettings extends Pick<ReporterDeps, 'onEvent' | 'onActi
   /** The current keys, and earlier revisions if the source can be asked for them. */
   readonly mirror: Mirror;
   readonly history?: History | undefined;
-  /** The keys that conf.d registers. */
-  readonly registeredKeys?: () => ReadonlySet<string>;
   /** Undefined if nobody can ask for what was redacted. */
   readonly redactions?: Redactions | Redact | undefined;
   /** Ends lookups, checks and verify commands, and prevents further swaps. */
@@ -146,7 +144,6 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     distrustsEmptyStore: policy.distrustsEmptyStore,
     distrustsEmptyLists: !options.startsCommand,
     acceptsSource: options.acceptSource,
-    registeredKeys: settings.registeredKeys ?? (() => new Set<string>()),
     onRendered: (durationMs: number) => listener.meters.observe('render', durationMs),
   };
   const createFile = (

@@ -50,7 +50,7 @@ export function confdManual(): Manual {
   return {
     name: 'confetd-conf.d',
     manSection: 5,
-    summary: 'the files, hooks and registrations that confetd manages',
+    summary: 'the files and hooks that confetd manages',
     blocks: sectionsOf(referencePage().replace(/^# .*\n<!--.*/, '\n## Description'), '##'),
     seeAlso: ['confetd(8)', 'confetctl(1)'],
   };

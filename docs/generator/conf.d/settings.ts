@@ -68,7 +68,7 @@ const template = schemaOf(root, 'template');
 export const SETTINGS: readonly Setting[] = [
   ...settingsOf('root', root),
   ...settingsOf('template', template),
-  ...['group', 'hook', 'register'].flatMap((table) => settingsOf(table, schemaOf(root, table).items ?? {})),
+  ...['group', 'hook'].flatMap((table) => settingsOf(table, schemaOf(root, table).items ?? {})),
   ...['wait', 'probe', 'rollout'].flatMap((table) => settingsOf(table, schemaOf(template, table))),
   // The other keys of `service` belong to its recipe.
   ...settingsOf('service', schemaOf(template, 'service'), ['name', 'allow_restart']),

@@ -8,7 +8,6 @@ import type { QueueDeps } from '../queue/queue.js';
 import { Session } from '../queue/session.js';
 import { clientApi, type FleetApi } from '../records/api.js';
 import { currentProcess, ProcessLeases } from '../registration/process-leases.js';
-import { type RegistrationStore, registrationStore } from '../registration/store.js';
 
 /** Short enough that a lease can be renewed through another endpoint before it expires. */
 const REQUEST_TIMEOUT_MS = 2_000;
@@ -16,7 +15,6 @@ const OPEN_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 
 /** What the parts of the fleet run on. */
 export interface FleetDeps extends QueueDeps {
-  readonly store: RegistrationStore;
   readonly leases: ProcessLeases;
 }
 
@@ -37,7 +35,7 @@ export interface FleetStoreOptions {
   readonly log: Log;
 }
 
-/** The store in which a daemon keeps its registrations, reports and rollout slots. It is opened on first use. */
+/** The store in which a daemon keeps its reports, hook locks and rollout slots. It is opened on first use. */
 export class FleetStore {
   readonly #options: FleetStoreOptions;
   readonly #random = new NodeRandom();
@@ -118,5 +116,5 @@ function fleetDeps(api: FleetApi, clock: Clock): FleetDeps {
   const random = new NodeRandom();
   const leases = new ProcessLeases(currentProcess(), random.uint32());
   const deps = { api, leases, clock, random };
-  return { ...deps, store: registrationStore(api), session: new Session(deps) };
+  return { ...deps, session: new Session(deps) };
 }

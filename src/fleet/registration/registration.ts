@@ -43,8 +43,7 @@ export class Registration {
   readonly #checks = new AbortController();
   /** Whether the key should exist. */
   #isWanted: boolean;
-  /** What to do with the key on closing; undefined until the registration is closed. */
-  #closeMode: 'remove' | 'detach' | undefined;
+  #isClosed = false;
   #lease: bigint | undefined;
   /** Whether the permission for the key has yet to be tested, because no put is due before the service is healthy. */
   #needsPermissionTest = true;
@@ -81,25 +80,16 @@ export class Registration {
    * the store doesn't respond in time; the key then expires with its lease.
    */
   async remove(timeoutMs: number): Promise<number | undefined> {
-    return (await this.#close('remove', timeoutMs)) ? this.#removalRevision : undefined;
-  }
-
-  /** Leaves the key of a healthy service in the store for its full TTL, so that a successor can take it over. */
-  async detach(timeoutMs: number): Promise<void> {
-    await this.#close(this.#isWanted ? 'detach' : 'remove', timeoutMs);
-  }
-
-  async #close(mode: 'remove' | 'detach', timeoutMs: number): Promise<boolean> {
-    this.#closeMode ??= mode;
+    this.#isClosed = true;
     this.#isWanted = false;
     this.#checks.abort();
     this.#wake();
     const isDone = this.#done.then(() => true);
-    if (await withTimeout(this.#deps.clock, timeoutMs, isDone)) return true;
+    if (await withTimeout(this.#deps.clock, timeoutMs, isDone)) return this.#removalRevision;
     // Without a lease there is nothing left to do.
     this.#lease = undefined;
     this.#wake();
-    return false;
+    return undefined;
   }
 
   #healthChanged(error = ''): void {
@@ -111,30 +101,24 @@ export class Registration {
   }
 
   async #run(): Promise<void> {
-    const { random, store } = this.#deps;
+    const { random } = this.#deps;
     for (let failures = 0; ; ) {
       const isWanted = this.#isWanted;
       let delayMs: number;
       try {
-        if (this.#closeMode === 'detach') {
-          if (this.#lease !== undefined) await store.renew(this.#lease);
-          return;
-        }
-        if (this.#needsPermissionTest && !isWanted && this.#closeMode === undefined)
-          await this.#testPermission();
+        if (this.#needsPermissionTest && !isWanted && !this.#isClosed) await this.#testPermission();
         this.#needsPermissionTest = false;
         delayMs = isWanted ? await this.#keepAlive() : await this.#remove();
         failures = 0;
       } catch (error) {
-        if (this.#closeMode === 'detach') return;
         const advice = codeOf(error) === 'permission_denied' ? `; ${roleAdvice(this.#options.key)}` : '';
         const reason = messageOf(error) + advice;
-        if (this.#healthError !== '' && this.#lease !== undefined && this.#closeMode === undefined)
+        if (this.#healthError !== '' && this.#lease !== undefined && !this.#isClosed)
           this.#setState({ status: 'removing', reason: `${this.#healthError}; ${reason}` });
         else this.#setState({ status: isUnreachable(error) ? 'unreachable' : 'rejected', reason });
         delayMs = backoffMs(failures++, RETRY_BACKOFF, random);
       }
-      if (this.#closeMode !== undefined && this.#lease === undefined) return;
+      if (this.#isClosed && this.#lease === undefined) return;
       if (this.#isWanted === isWanted) await this.#sleep(delayMs);
     }
   }

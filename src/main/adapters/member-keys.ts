@@ -7,7 +7,7 @@ import type { MemberService } from '../../store/index.js';
 import type { StoreEvent } from '../../store/mvcc/index.js';
 
 /**
- * Lets host reports, registrations and rollouts use this process's member as their store. The requests are internal, so
+ * Lets host reports, hooks and rollouts use this process's member as their store. The requests are internal, so
  * they need no credentials.
  */
 export function memberKeys(member: MemberService): LocalMember {

@@ -9,7 +9,6 @@ import {
   FleetSlots,
   FleetStore,
   fleetHostName,
-  Registrations,
 } from '../../fleet/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { storeOf } from '../../render/backends/index.js';
@@ -34,7 +33,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
   const { member } = server;
   const { exec } = config;
   const supervised = exec && (await createSupervisor(exec, () => renderer.endOfReloads(), context));
-  const { store, registrations, slots, hooks, reports, requests } = createFleetComponents(
+  const { store, slots, hooks, reports, requests } = createFleetComponents(
     server,
     {
       status: () => renderer.status(),
@@ -75,7 +74,6 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     logLevel: context.rendererLogLevel,
     diffs: isInteractive,
     warnings: () => [...server.conflicts(), ...server.exposure.warnings(), ...(reports?.warnings ?? [])],
-    registrations,
     reportedAs: () => reports?.reportedAs ?? '',
     host: (readStatus) =>
       describeHost(
@@ -120,19 +118,16 @@ function missingVariablesError(): ConfetdError {
   );
 }
 
-/** Creates the components that coordinate with other hosts: service registrations, rollouts, hooks, reports and requests. */
+/** Creates the components that coordinate with other hosts: rollouts, hooks, reports and requests. */
 function createFleetComponents(
   server: DaemonServer,
   render: Pick<RendererClient, 'status' | 'wait' | 'reread' | keyof Controls | 'verdict' | 'drainState'>,
-  { config, flags, clock, log, lifecycle }: DaemonContext,
+  { flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;
   const name = fleetHostName(flags.name);
   const store = lifecycle.add(
     new FleetStore({ member, source: storeOf(sourceSpec(server.rendererFlags)), clock, log }),
-  );
-  const registrations = lifecycle.add(
-    new Registrations({ store, runsService: config.exec !== undefined, log }),
   );
   const slots: FleetSlots = lifecycle.add(
     new FleetSlots({ name: () => reports?.name ?? name, store, clock, log }),
@@ -164,7 +159,7 @@ function createFleetComponents(
         log,
       }),
     );
-  return { store, registrations, slots, hooks, reports, requests };
+  return { store, slots, hooks, reports, requests };
 }
 
 /** Tells systemd and the terminal that every file has been rendered, or has failed, once. */

@@ -770,7 +770,6 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"files_known","jsonName":"filesKnown","number":10,"type":"bool"},
     {"name":"histograms","number":11,"type":"message","typeName":"confetdpb.RenderHistogram","repeated":true},
     {"name":"warnings","number":12,"type":"string","repeated":true},
-    {"name":"registrations","number":13,"type":"message","typeName":"confetdpb.RegistrationStatus","repeated":true},
     {"name":"hidden","number":14,"type":"int32"},
     {"name":"sensitive_subtrees","jsonName":"sensitiveSubtrees","number":15,"type":"string","repeated":true},
     {"name":"reported_as","jsonName":"reportedAs","number":16,"type":"string"},
@@ -814,11 +813,6 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"last_run","jsonName":"lastRun","number":10,"type":"message","typeName":"confetdpb.CommandStatus"},
     {"name":"last_output","jsonName":"lastOutput","number":11,"type":"string"},
     {"name":"patterns","number":15,"type":"string","repeated":true},
-  ],
-  "confetdpb.RegistrationStatus": [
-    {"name":"key","number":1,"type":"string"},
-    {"name":"state","number":2,"type":"string"},
-    {"name":"text","number":3,"type":"string"},
   ],
   "confetdpb.RenderHistogram": [
     {"name":"name","number":1,"type":"string"},

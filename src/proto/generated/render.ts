@@ -515,8 +515,6 @@ export interface RenderStatusResponse {
   histograms: RenderHistogram[];
   /** What the operator should change about this daemon, such as a port that is open to the network. */
   warnings: string[];
-  /** The keys that the daemon registers. */
-  registrations: RegistrationStatus[];
   /** Files that the response leaves out, because the user may not read all keys that their templates may see. */
   hidden: number;
   /** The keys that sensitive files and hooks may read; '' is every key. */
@@ -597,14 +595,6 @@ export interface HookStatus {
   lastOutput: string;
   /** If not empty, it gets only those keys of the subtrees that match one of these, or are below a match. */
   patterns: string[];
-}
-
-export interface RegistrationStatus {
-  key: string;
-  /** starting, registered, unhealthy, removing, conflict, unreachable or rejected. */
-  state: string;
-  /** The state in words, with the reason if the key isn't registered. */
-  text: string;
 }
 
 export interface RenderHistogram {
@@ -3765,7 +3755,6 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     filesKnown: false,
     histograms: [],
     warnings: [],
-    registrations: [],
     hidden: 0,
     sensitiveSubtrees: [],
     reportedAs: "",
@@ -3823,9 +3812,6 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     for (const v of message.warnings) {
       writer.uint32(98).string(v!);
-    }
-    for (const v of message.registrations) {
-      RegistrationStatus.encode(v!, writer.uint32(106).fork()).join();
     }
     if (message.hidden !== 0) {
       writer.uint32(112).int32(message.hidden);
@@ -3960,12 +3946,6 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.warnings.push(reader.string());
             continue;
           }
-          case 13: {
-            if (tag !== 106) throw wrongWireType(tag);
-
-            message.registrations.push(RegistrationStatus.decode(reader, reader.uint32()));
-            continue;
-          }
           case 14: {
             if (tag !== 112) throw wrongWireType(tag);
 
@@ -4061,7 +4041,6 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.filesKnown = object.filesKnown ?? false;
     message.histograms = object.histograms?.map((e) => RenderHistogram.fromPartial(e)) || [];
     message.warnings = object.warnings?.map((e) => e) || [];
-    message.registrations = object.registrations?.map((e) => RegistrationStatus.fromPartial(e)) || [];
     message.hidden = object.hidden ?? 0;
     message.sensitiveSubtrees = object.sensitiveSubtrees?.map((e) => e) || [];
     message.reportedAs = object.reportedAs ?? "";
@@ -4515,77 +4494,6 @@ export const HookStatus: MessageFns<HookStatus> = {
       : undefined;
     message.lastOutput = object.lastOutput ?? "";
     message.patterns = object.patterns?.map((e) => e) || [];
-    return message;
-  },
-};
-
-function createBaseRegistrationStatus(): RegistrationStatus {
-  return { key: "", state: "", text: "" };
-}
-
-export const RegistrationStatus: MessageFns<RegistrationStatus> = {
-  encode(message: RegistrationStatus, writer: BinaryWriter = takeWriter()): BinaryWriter {
-    if (message.key !== "") {
-      writer.uint32(10).string(message.key);
-    }
-    if (message.state !== "") {
-      writer.uint32(18).string(message.state);
-    }
-    if (message.text !== "") {
-      writer.uint32(26).string(message.text);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): RegistrationStatus {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseRegistrationStatus();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) throw wrongWireType(tag);
-
-            message.key = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) throw wrongWireType(tag);
-
-            message.state = reader.string();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) throw wrongWireType(tag);
-
-            message.text = reader.string();
-            continue;
-          }
-        }
-        reader.skip(tag & 7, tag >>> 3);
-      }
-      reader.endAt(end);
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  create<I extends Exact<DeepPartial<RegistrationStatus>, I>>(base?: I): RegistrationStatus {
-    return RegistrationStatus.fromPartial(base ?? ({} as any));
-  },
-  fromPartial<I extends Exact<DeepPartial<RegistrationStatus>, I>>(object: I): RegistrationStatus {
-    const message = createBaseRegistrationStatus();
-    message.key = object.key ?? "";
-    message.state = object.state ?? "";
-    message.text = object.text ?? "";
     return message;
   },
 };

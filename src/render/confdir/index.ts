@@ -1,5 +1,5 @@
 /**
- * Reads the configuration directory: the resources, hooks and registrations in conf.d, and the recipes in services/,
+ * Reads the configuration directory: the resources and hooks in conf.d, and the recipes in services/,
  * which say how to check and reload a kind of service. The result is a `Configuration` (types.ts), with absolute paths,
  * defaults applied and recipes filled in.
  *
@@ -55,7 +55,6 @@ export {
   NO_DEFINITIONS,
   type OutputFormat,
   type Problem,
-  type RegistrationSpec,
   type Resource,
   type Rollout,
   type Wait,

@@ -204,8 +204,8 @@ function unreadableDirectory(directory: string, error: unknown): Problem {
  * wrong --confdir must not open.
  */
 export function requireDefinitions(confdir: string, configuration: Configuration): readonly Problem[] {
-  const { resources, hooks, registers, problems } = configuration;
-  const isEmpty = resources.length + hooks.length + registers.length === 0;
+  const { resources, hooks, problems } = configuration;
+  const isEmpty = resources.length + hooks.length === 0;
   if (!isEmpty || problems.some(({ severity }) => severity === 'error')) return problems;
   const directory = join(resolve(confdir), 'conf.d');
   const message =

@@ -3,7 +3,7 @@ import { findSettingConflicts, mergeInstances } from './instances.js';
 import { Ownership, type ReservedDirectory } from './ownership.js';
 import { isRecipe } from './recipes/recipes.js';
 import { templateId } from './template-spec.js';
-import type { ConfdFile, ConfdFiles, Configuration, Problem, Register, Resource } from './types.js';
+import type { ConfdFile, ConfdFiles, Configuration, Problem, Resource } from './types.js';
 
 export interface ResolveOptions {
   readonly reserved: readonly ReservedDirectory[];
@@ -23,9 +23,7 @@ export async function resolveConfiguration(
   { files, problems: readProblems, missing }: ConfdFiles,
   { reserved, previous = [], templateErrors }: ResolveOptions,
 ): Promise<Configuration> {
-  const hadDefinitions = previous.some(
-    ({ resources, hooks, registers }) => resources.length + hooks.length + registers.length > 0,
-  );
+  const hadDefinitions = previous.some(({ resources, hooks }) => resources.length + hooks.length > 0);
   const problems = missing && hadDefinitions ? readProblems.map(emptyDirectoryError) : [...readProblems];
   const claims = await Ownership.open(reserved, [...files, ...previous]);
   const isBroken = underAny(problems.filter(({ severity }) => severity === 'error').map(({ file }) => file));
@@ -91,10 +89,6 @@ export async function resolveConfiguration(
   return {
     resources: mergeInstances(resourcesInEffect()),
     hooks: versions.flatMap(({ hooks }) => hooks),
-    registers: withoutDuplicateKeys(
-      versions.flatMap(({ registers }) => registers),
-      problems,
-    ),
     problems,
     rejected: [...new Set([...rejected, ...replaced.flatMap(({ resources }) => resources)])],
     files: [
@@ -112,21 +106,6 @@ export async function resolveConfiguration(
 
 function hasServices({ resources }: ConfdFile): boolean {
   return resources.some(({ service }) => service !== undefined);
-}
-
-/** Keeps the first registration of each key, and reports the others. */
-function withoutDuplicateKeys(registers: readonly Register[], problems: Problem[]): readonly Register[] {
-  const owners = new Map<string, Register>();
-  for (const register of registers) {
-    const owner = owners.get(register.key);
-    if (owner === undefined) owners.set(register.key, register);
-    else {
-      const { file, line } = owner.position;
-      const message = `key ${JSON.stringify(register.key)} is already registered by ${file}:${line}: remove one of the two`;
-      problems.push({ severity: 'error', ...register.position, message });
-    }
-  }
-  return [...owners.values()];
 }
 
 /**

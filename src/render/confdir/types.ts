@@ -1,9 +1,9 @@
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import type { Probe, ServiceSpec } from '../service/index.js';
+import type { ServiceSpec } from '../service/index.js';
 import type { RoleChecks, ServiceDeclaration } from './recipes/types.js';
 
 /**
- * A position in a file. Line and column start at 1; 0 means unknown. In a resource, hook or registration they are
+ * A position in a file. Line and column start at 1; 0 means unknown. In a resource or hook they are
  * getters that load a parser, so read or copy them only for a message.
  */
 export interface Position {
@@ -268,23 +268,6 @@ export interface Webhook {
 /** The name is in lower case. */
 export type Header = readonly [name: string, value: string];
 
-/** One `[[register]]` of conf.d: a key that this host publishes under a lease, for service discovery. */
-export interface Register extends RegistrationSpec {
-  readonly name: string;
-  readonly position: Position;
-}
-
-/** A key that exists as long as its service is healthy. */
-export interface RegistrationSpec {
-  readonly key: string;
-  readonly value: string;
-  /** Seconds until the key disappears if this host fails. */
-  readonly ttl: number;
-  /** Without a probe, the service always counts as healthy. */
-  readonly probe: Probe | undefined;
-  readonly checkIntervalMs: number;
-}
-
 /** A valid file of conf.d, or a recipe of CONFDIR/services, and its source text. */
 export interface ConfdFile {
   /** Absolute path. */
@@ -296,11 +279,10 @@ export interface ConfdFile {
   readonly env: Readonly<Record<string, string>>;
   readonly resources: readonly Resource[];
   readonly hooks: readonly Hook[];
-  readonly registers: readonly Register[];
 }
 
 /** The empty definitions of a recipe, or of a file with an error. */
-export const NO_DEFINITIONS = { resources: [], hooks: [], registers: [] } as const;
+export const NO_DEFINITIONS = { resources: [], hooks: [] } as const;
 
 /** The current files of conf.d. */
 export interface ConfdFiles {
@@ -318,7 +300,6 @@ export interface ConfdFiles {
 export interface Configuration {
   readonly resources: readonly Resource[];
   readonly hooks: readonly Hook[];
-  readonly registers: readonly Register[];
   readonly problems: readonly Problem[];
   /**
    * Valid resources that aren't in effect, because their destination has another claimant or lies in a reserved

@@ -117,8 +117,8 @@ export interface KeyUse {
   readonly listed: readonly string[];
   /** The names that lack a leading slash, and so the prefix as well. No entry of `keys` contains them. */
   readonly relative: readonly string[];
-  /** `own`: only keys that this host registers, which come back by themselves in a store that has lost everything. */
-  readonly found: 'none' | 'own' | 'some';
+  /** Whether the render has found any key. */
+  readonly found: boolean;
 }
 
 interface Takeover {
@@ -147,8 +147,7 @@ export function keysMissing({ origin, takeover, vanished }: KeysInput): Objectio
 }
 
 function missingAtTakeover({ use, wasBlocked, emptyLists }: Takeover): MissingKeys | undefined {
-  if (use.found === 'none' && readsKeys(use)) return { kind: 'emptyStore', keys: [] };
-  if (use.found === 'own') return { kind: 'onlyOwnKeys', keys: [] };
+  if (!use.found && readsKeys(use)) return { kind: 'emptyStore', keys: [] };
   if (emptyLists.length > 0) return { kind: 'emptyList', keys: emptyLists };
   // A key that is read by name either has a default or fails the render. An empty list does neither.
   const [empty] = wasBlocked ? emptyEntries(use, use.listed) : [];
@@ -168,8 +167,8 @@ export function unusedKeys(use: KeyUse, read: readonly string[]): EntryWarning |
   const names = [...use.named, ...use.listed];
   const isMissed = (entry: string): boolean =>
     subtrees.includes(entry)
-      ? populated.includes(entry) && (found === 'none' || !isRead(entry, names))
-      : found === 'none' || names.some((name) => inSubtree(entry, name) && !isRead(name, subtrees));
+      ? populated.includes(entry) && (!found || !isRead(entry, names))
+      : !found || names.some((name) => inSubtree(entry, name) && !isRead(name, subtrees));
   const keys = read.filter(isMissed);
   return keys.length === 0 ? undefined : { code: 'KeysUnused', keys };
 }

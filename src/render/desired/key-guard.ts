@@ -1,4 +1,4 @@
-import { ENVIRONMENT, type History, inSubtrees, Mirror, variableFor } from '../backends/index.js';
+import { ENVIRONMENT, type History, Mirror, variableFor } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { type FileNow, sha256 } from '../disk/index.js';
 import {
@@ -48,8 +48,6 @@ export interface KeyGuardDeps {
   readonly distrustsEmptyLists: boolean;
   /** `--accept-source` */
   readonly acceptsSource: boolean;
-  /** The keys that conf.d registers. They come back by themselves in a store that has lost everything. */
-  readonly registeredKeys: () => ReadonlySet<string>;
   /** Earlier revisions of the keys, if the source can be asked for them. */
   readonly history: History | undefined;
   readonly stopping: AbortSignal;
@@ -116,7 +114,7 @@ export class KeyGuard {
       origin: vanished?.origin ?? lookups.keys.origin,
       takeover: isTakeover
         ? {
-            use: this.#inStore(this.#keyUse(record, lookups), lookups),
+            use: this.#inStore(keyUse(lookups), lookups),
             wasBlocked: distrustsEmptyLists && lostKeys,
             // The files of confd's resources, which name no service, are replaced as confd does.
             emptyLists:
@@ -232,21 +230,8 @@ export class KeyGuard {
     ]);
     const expected = isUnknown(record) && lostKeys ? lookups.resource.subtrees : (absent?.keys ?? []);
     if (lookups.resource.absent || read.size + expected.length === 0) return this.#warnings;
-    const use = this.#keyUse(record, lookups);
+    const use = keyUse(lookups);
     return { unused: unusedKeys(use, [...read]), absent: absentKeys(use, expected) };
-  }
-
-  #keyUse(record: FileRecord, lookups: KeyLookups): KeyUse {
-    const { resource, keys, dependencies } = lookups;
-    const found = dependencies?.found === true ? 'some' : 'none';
-    return {
-      subtrees: resource.subtrees,
-      populated: populatedEntries(keys, resource),
-      named: [...(dependencies?.keys ?? []), ...(dependencies?.markers ?? [])],
-      listed: [...listedDirectories(lookups)],
-      relative: [...(dependencies?.relative ?? [])],
-      found: isUnknown(record) && this.#foundOnlyRegistered(lookups) ? 'own' : found,
-    };
   }
 
   /**
@@ -260,21 +245,20 @@ export class KeyGuard {
     const isSupplied = (name: string): boolean =>
       higher.some((layer) => hasKeys(layer, name) || variableFor(layer, name) !== undefined);
     const needed = [...use.named, ...use.listed].filter((name) => !isSupplied(name));
-    if (needed.length === 0) return use;
-    const registered = this.#deps.registeredKeys();
-    const own = [...registered].filter(
-      (key) => inSubtrees(needed, key) && store.get(key) !== undefined,
-    ).length;
-    const count = countKeys(store, needed, own + 1);
-    if (count > own) return use;
-    return { ...use, found: count === 0 ? 'none' : 'own' };
+    return needed.length === 0 || countKeys(store, needed, 1) > 0 ? use : { ...use, found: false };
   }
+}
 
-  #foundOnlyRegistered({ keys, dependencies }: KeyLookups): boolean {
-    const own = this.#deps.registeredKeys();
-    if (!dependencies?.found || ![...own].some((key) => dependencies.isAffectedBy(key))) return false;
-    return keys.withPrefix('').every(({ key }) => own.has(key) || !dependencies.isAffectedBy(key));
-  }
+function keyUse(lookups: KeyLookups): KeyUse {
+  const { resource, keys, dependencies } = lookups;
+  return {
+    subtrees: resource.subtrees,
+    populated: populatedEntries(keys, resource),
+    named: [...(dependencies?.keys ?? []), ...(dependencies?.markers ?? [])],
+    listed: [...listedDirectories(lookups)],
+    relative: [...(dependencies?.relative ?? [])],
+    found: dependencies?.found === true,
+  };
 }
 
 /** Whether this daemon has neither written the file nor been asked to replace it. */

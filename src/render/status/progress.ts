@@ -141,7 +141,6 @@ export class Progress {
       histograms: reporter.meters.snapshot(),
       // The daemon adds what it has to say about itself.
       warnings: warnings.map(({ message }) => message),
-      registrations: [],
       reportedAs: '',
       host: '',
       configDigest: '',

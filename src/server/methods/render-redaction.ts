@@ -70,7 +70,6 @@ export class Redactor {
       declared: status.declared.filter((resource) => this.#shows(resource)),
       hooks,
       hiddenHooks: status.hooks.length - hooks.length,
-      registrations: status.registrations.filter(({ key }) => this.#shows({ subtrees: [key] })),
       skippedKeys: status.skippedKeys.filter((key) => this.#shows({ subtrees: [key.replace(/\/$/, '')] })),
     };
     if (this.#shows(WHOLE_HOST)) return visible;

@@ -3,7 +3,16 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { bundledModules } from '../../support/bundle.js';
 import { Child } from '../../support/child.js';
-import { claimPort, Daemon, scratch, waitForFile, withArguments, writeFiles } from '../../support/daemon.js';
+import { confetctl } from '../../support/confetctl.js';
+import {
+  claimPort,
+  Daemon,
+  eventually,
+  scratch,
+  waitForFile,
+  withArguments,
+  writeFiles,
+} from '../../support/daemon.js';
 import { NPM_CONFETD } from '../../support/programs.js';
 
 /** Runs in each thread, and appends the files and the modules of Node.js that it loads to a file of that thread. */
@@ -23,14 +32,17 @@ async function startRecorded(args: readonly string[]) {
   writeFiles(cwd, {
     'templates/a.tmpl': '{{getv "/a" "none"}}\n',
     'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${cwd}/a.out"\nkeys = ["/a"]\n`,
-    'conf.d/b.toml': '[[register]]\nkey = "/a"\nvalue = "registered"\n',
     'recorder.cjs': RECORDER,
   });
   const env = { LOADED: join(cwd, 'loaded'), NODE_OPTIONS: `--require ${join(cwd, 'recorder.cjs')}` };
   const daemon = new Child(...withArguments(NPM_CONFETD, ['--confdir', cwd, ...args]), { cwd, env });
   onTestFinished(async () => void (await daemon.end('SIGTERM')));
-  // The main thread has then written a key, and the renderer's thread has read it.
-  await waitForFile(join(cwd, 'a.out'), (text) => text === 'registered\n');
+  await waitForFile(join(cwd, 'a.out'), (text) => text === 'none\n');
+  // A change makes both threads load what they need for it.
+  const endpoint = args[args.findIndex((arg) => arg === '--listen-client-urls' || arg === '--node') + 1];
+  const put = ['--endpoints', endpoint ?? '', 'put', '/a', 'changed'];
+  await eventually(async () => expect((await confetctl(put)).exitCode).toBe(0));
+  await waitForFile(join(cwd, 'a.out'), (text) => text === 'changed\n');
   /** The matching modules that a thread has loaded: paths in src/, paths of packages, and `node:NAME`. */
   const loaded = (thread: 'main' | 'renderer', pattern: RegExp): string[] =>
     [...new Set(readFileSync(`${env.LOADED}.${thread}`, 'utf8').split('\n'))]

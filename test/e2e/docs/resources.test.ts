@@ -56,9 +56,7 @@ describe('examples', () => {
   test.each(found('toml', /^(\[template\])?$/))('line %i loads without problems', async (_, fence) => {
     const { configuration, directory } = await loadToml(completeToml(fence));
     expect(formatProblems(configuration.problems, directory)).toBe('');
-    expect(
-      configuration.resources.length + configuration.hooks.length + configuration.registers.length,
-    ).toBeGreaterThan(0);
+    expect(configuration.resources.length + configuration.hooks.length).toBeGreaterThan(0);
   });
 
   test.each(found('toml', /\bwrong$/))(
@@ -134,7 +132,6 @@ const TABLES: Readonly<
     tail: '',
   },
   hook: { head: '[[hook]]\n', needs: { command: '"true"' }, tail: '' },
-  register: { head: '[[register]]\n', needs: { key: '"/a"', value: '"b"' }, tail: '' },
   wait: {
     head: '[template.wait]\n',
     needs: { min: '"1s"' },
@@ -277,11 +274,9 @@ describe('defaults', () => {
     expect(required.map(({ table, key }) => `${table}.${key}`)).toEqual([
       'template.src',
       'template.dest',
-      'register.key',
-      'register.value',
       'wait.min',
     ]);
-    const { configuration, directory } = await loadToml('[template]\nwait = {}\n[[hook]]\n[[register]]\n');
+    const { configuration, directory } = await loadToml('[template]\nwait = {}\n[[hook]]\n');
     const messages = formatProblems(configuration.problems, directory);
     for (const { key } of required) expect(messages).toMatch(`${key} is missing`);
   });
@@ -296,16 +291,11 @@ describe('defaults', () => {
       ['hook.once', '`"host"`'],
       ['hook.batch', '`false`'],
       ['hook.after_files', '`false`'],
-      ['register.prefix', '`""`'],
-      ['register.ttl', '`"10s"`'],
-      ['register.probe_interval', '`"2s"`'],
       ['rollout.parallel', '`1`'],
       ['rollout.healthy_for', '`"10s"`'],
     ]);
     const { rollout } = await onlyResource(fileWith('rollout'));
     expect(rollout).toEqual({ name: 'nginx', parallel: 1, healthyForMs: 10_000 });
-    const [register] = (await loadToml(fileWith('register'))).configuration.registers;
-    expect(register).toMatchObject({ key: '/a', ttl: 10, probe: undefined, checkIntervalMs: 2_000 });
     const prefixed = { env: {}, prefix: '/global' };
     const directory = scratch();
     writeFiles(directory, {

@@ -15,18 +15,13 @@ const SNAPSHOT = '/var/backups/confetd/final.db';
 const TTL = '60s';
 const PATIENTLY = { timeoutMs: 90_000 };
 
-/** Registers a server, logs each version of a file, and logs the input of two hooks, which fail while a file exists. */
-const resources = (host: string): string => `
+/** Logs each version of a file, and logs the input of two hooks, which fail while a file exists. */
+const RESOURCES = `
 [[template]]
 src = "servers.tmpl"
 dest = "/etc/servers.conf"
 keys = ["/services", "/counter"]
 reload_cmd = "cat /etc/servers.conf >>/home/versions"
-
-[[register]]
-key = "/services/${host}"
-value = "${host}"
-ttl = "${TTL}"
 ${['host', 'cluster']
   .map(
     (once) => `
@@ -79,8 +74,9 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await lan.write(host, '/home/hook', HOOK);
       const template = '{{range gets "/services/*"}}{{.Value}} {{end}}#{{getv "/counter" "0"}}';
       await lan.write(host, '/etc/confetd/templates/servers.tmpl', template);
-      await lan.write(host, '/home/servers.toml', resources(host));
+      await lan.write(host, '/home/servers.toml', RESOURCES);
       await lan.run(host, 'mv servers.toml /etc/confetd/conf.d; rm /etc/confetd/conf.d/app.toml');
+      await register(host, host);
     }
 
     const register = (host: string, name: string, ttl = TTL) =>

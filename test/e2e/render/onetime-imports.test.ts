@@ -20,7 +20,7 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
   writeFiles(directory, {
     'templates/a.tmpl': '{{getv "/a" "none"}}\n',
     'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${directory}/a.out"\n`,
-    'conf.d/b.toml': '[[hook]]\ncommand = "true"\n[[register]]\nkey = "/b"\nvalue = "1"\n',
+    'conf.d/b.toml': '[[hook]]\ncommand = "true"\n',
     'confd.toml': 'prefix = "/"\n',
     'keys.json': '{"a": "1"}',
   });

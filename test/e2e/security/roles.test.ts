@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Child } from '../../support/child.js';
 import { confetctl, RunningCommand } from '../../support/confetctl.js';
-import { claimPort, Daemon, directoryWith, eventually, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, Daemon, directoryWith, eventually } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
 import { eachStore, type StoreKind } from '../../support/stores.js';
 
@@ -124,16 +124,6 @@ describe.each(eachStore())('on $name', (kind) => {
     expect(await as('u', 'get /web/b')).toBe('exit 0');
     starting.signal('SIGTERM');
     await starting.result;
-  });
-
-  test('a daemon reports a key that it may not register before the probe succeeds', async () => {
-    const { store } = await storeWithUsers(kind);
-    const cwd = directoryWith({
-      'conf.d/a.toml': '[[register]]\nkey = "/a"\nvalue = "b"\nprobe = { command = "false" }',
-    });
-    const daemon = spawnConfetd([...store.backendFlags, '--user=u:pw', '--confdir', cwd], { cwd });
-    onTestFinished(async () => void (await daemon.end('SIGTERM')));
-    await eventually(() => expect(daemon.output).toContain('confetctl role add ROLE --register /a'));
   });
 
   test('user passwd fails for a user that can have no password', async () => {

@@ -214,7 +214,7 @@ export class RenderingHost {
     this.#configured = renderer;
     const rollout = { name: ROLLOUT, parallel: this.#options.parallel, healthyForMs: HEALTHY_FOR_MS };
     const resources = [resource('web', { subtrees: [DIRECTORY], service: SPEC, rollout })];
-    await renderer.setConfiguration({ resources, hooks: [], registers: [], problems: [] });
+    await renderer.setConfiguration({ resources, hooks: [], problems: [] });
   }
 
   #ports(clock: ProcessClock, slots: RolloutSlots): RenderDeps {

@@ -190,5 +190,5 @@ export function toConfiguration(confd: Confd): Configuration {
     ...resource,
     ...(roles && { roles: roles.map((role) => ({ ...role, content: undefined })) }),
   }));
-  return { resources: withoutPatterns, hooks: [], registers: [], problems: [] };
+  return { resources: withoutPatterns, hooks: [], problems: [] };
 }

@@ -29,7 +29,6 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           filesKnown: true,
           histograms: [],
           warnings: [],
-          registrations: [],
           hidden: 0,
           hooks: [],
           hiddenHooks: 0,

@@ -4,7 +4,6 @@ import {
   type ChangedKey,
   type HookStatus,
   type LineCounts,
-  type RegistrationStatus,
   type RenderCause,
   type RenderStatusResponse,
   type ResourceStatus,
@@ -12,7 +11,7 @@ import {
   ServiceStatus_Result,
   type Status,
 } from '../../../proto/generated/render.js';
-import { isProblem, type State, type Step, stateName, warningLabel } from '../../../proto/index.js';
+import { isProblem, type Step, stateName, warningLabel } from '../../../proto/index.js';
 import { caveatOf } from '../../../success/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
@@ -45,7 +44,7 @@ export function statusText(
   indicators: Indicators,
   connection: Connection,
 ): string {
-  const { resources, hooks, configErrors, warnings, registrations, source, sourceState } = response;
+  const { resources, hooks, configErrors, warnings, source, sourceState } = response;
   const width = maxDisplayWidth(resources.map(({ dest }) => shortenPath(dest)));
   const rows = [
     ...resources.map((resource) => fileRow(resource, width, indicators, nowMs)),
@@ -69,7 +68,6 @@ export function statusText(
       .flatMap((row) => rowLines([row], row.status?.reason?.steps ?? [], connection)),
     ...wrap(unlistedFilesNote(response), ''),
     ...wrap(hiddenHooksNote(response), ''),
-    ...registrations.flatMap((registration) => registrationLines(registration, indicators)),
     ...warnings.flatMap((warning) => wrap(`warning: ${warning}`, '')),
   ];
   return lines.map((line) => `${printableLine(line)}\n`).join('');
@@ -118,14 +116,6 @@ function hiddenHooksNote({ hiddenHooks }: RenderStatusResponse): string {
   return hiddenHooks === 0
     ? ''
     : `${plural(hiddenHooks, 'hook')} not shown: this user may not read all of their keys`;
-}
-
-function registrationLines(registration: RegistrationStatus, indicators: Indicators): string[] {
-  return labeled(`${indicators[registrationState(registration)]} ${registration.key}`, registration.text);
-}
-
-export function registrationState({ state }: RegistrationStatus): State {
-  return state === 'registered' ? 'up_to_date' : state === 'starting' ? 'pending' : 'failed';
 }
 
 /** Describes how far a file has come, such as `rev 3, wanted 4; retry in 1 s`. */

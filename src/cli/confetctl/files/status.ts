@@ -15,13 +15,7 @@ import { type Section, showEndpoints } from './endpoints.js';
 import { hookJson, hookSummary } from './hooks.js';
 import { commandJson, serviceJson, statusJson, timeJson } from './json.js';
 import { FILE_HELP, requireFiles } from './selection.js';
-import {
-  describeNextStep,
-  registrationState,
-  sourceLine,
-  statusText,
-  unlistedFilesNote,
-} from './status-text.js';
+import { describeNextStep, sourceLine, statusText, unlistedFilesNote } from './status-text.js';
 
 export const renderStatus = command({
   synopsis: '[FILE…]',
@@ -51,11 +45,10 @@ export const renderStatus = command({
  * arguments name files, only what concerns these counts.
  */
 function needsAttention(response: RenderStatusResponse, { args }: Invocation): boolean {
-  const { resources, sourceState, configErrors, registrations } = response;
+  const { resources, sourceState, configErrors } = response;
   const states = [...resources, ...response.hooks].map(({ status }) => stateName(status));
   if (states.includes('failed') || states.includes('blocked') || sourceState === 'lost') return true;
-  if (args.length > 0) return false;
-  return configErrors.length > 0 || registrations.map(registrationState).includes('failed');
+  return args.length === 0 && configErrors.length > 0;
 }
 
 /** Keeps only the files and hooks that the arguments name; without arguments, keeps all. */
@@ -98,7 +91,7 @@ const columns = (nowMs: number): Columns<ResourceStatus> => ({
 });
 
 const formatTable: Format = (response, nowMs) => {
-  const { resources, configErrors, warnings, registrations } = response;
+  const { resources, configErrors, warnings } = response;
   const note = unlistedFilesNote(response);
   return [
     `${sourceLine(response, nowMs)}\n`,
@@ -110,7 +103,6 @@ const formatTable: Format = (response, nowMs) => {
       ),
     ),
     ...response.hooks.map((hook) => `${printableLine(`hook ${oneLine(hookSummary(hook))}`)}\n`),
-    ...registrations.map(({ key, text }) => `registration ${key}: ${text}\n`),
     ...configErrors.map((error) => `config error: ${error}\n`),
     ...warnings.map((warning) => `warning: ${warning}\n`),
   ].join('');
@@ -123,9 +115,6 @@ export function responseJson(response: RenderStatusResponse): GoJsonObject {
     source_state: response.sourceState,
     source_since: timeJson(response.sourceSince),
     ...snakeCase(response, 'sourceWhere', 'sourceError', 'configErrors', 'configErrorCount', 'warnings'),
-    registrations: response.registrations.map((registration) =>
-      snakeCase(registration, 'key', 'state', 'text'),
-    ),
     hidden_files: response.hidden || undefined,
     hidden_hooks: response.hiddenHooks || undefined,
     hooks: response.hooks.map(hookJson),
@@ -180,7 +169,6 @@ const formatFields: Format = (response, nowMs) => {
     ...response.configErrors.map((error) => fieldLine('ConfigError', goQuote(error))),
     ...response.warnings.map((warning) => fieldLine('Warning', goQuote(warning))),
     ...response.hooks.map((hook) => fieldLine('Hook', goQuote(hookSummary(hook)))),
-    ...response.registrations.map(({ key, text }) => fieldLine('Registration', goQuote(`${key}: ${text}`))),
     '\n',
     ...resources,
   ].join('');

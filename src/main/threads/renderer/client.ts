@@ -6,7 +6,7 @@ import {
   sourceSpec,
   storeFlags,
 } from '../../../config/index.js';
-import { fleetHostName, type Registrations } from '../../../fleet/index.js';
+import { fleetHostName } from '../../../fleet/index.js';
 import { type Backoff, backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import { type LogLevel, type Timer, withTimeout } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
@@ -39,8 +39,7 @@ const MAX_LOGGED_KEY_LENGTH = 256;
 const MAX_CHECKS = 3;
 const ROLLBACK_WAIT_MS = 5_000;
 
-export interface RendererClientOptions
-  extends Omit<RendererConnectionOptions, 'onRegistrations' | 'onUnquarantined'> {
+export interface RendererClientOptions extends Omit<RendererConnectionOptions, 'onUnquarantined'> {
   readonly flags: DaemonFlags;
   /** The settings of the `supervised` command. */
   readonly exec?: ExecSettings | undefined;
@@ -54,8 +53,6 @@ export interface RendererClientOptions
   readonly diffs: boolean;
   /** Returns warnings about the daemon itself, which are added to the status. */
   readonly warnings?: () => string[];
-  /** Maintains the keys of the `[[register]]` tables in conf.d. */
-  readonly registrations?: Pick<Registrations, 'set' | 'status'>;
   /** The name under which this host reports to the cluster; '' if it doesn't. */
   readonly reportedAs?: () => string;
   /** The newest revision of the store, from a linearizable read; undefined if the backend is no such store. */
@@ -161,11 +158,10 @@ export class RendererClient implements RenderControl {
 
   async status(): Promise<RenderStatusResponse> {
     const status = await this.#requireConnection().call('status');
-    const { warnings, registrations, reportedAs, flags } = this.#options;
+    const { warnings, reportedAs, flags } = this.#options;
     return {
       ...status,
       warnings: [...status.warnings, ...(warnings?.() ?? [])],
-      registrations: registrations?.status() ?? [],
       reportedAs: reportedAs?.() ?? '',
       servesKeys: this.#options.servesClients,
       host: reportedAs?.() || fleetHostName(flags.name),
@@ -247,7 +243,7 @@ export class RendererClient implements RenderControl {
 
   /** Starts a thread and the renderer in it. Resolves with the problems of the configuration. */
   async #launch(): Promise<readonly string[]> {
-    const { clock, onEvent, registrations } = this.#options;
+    const { clock, onEvent } = this.#options;
     this.#startedAtMs = clock.monotonicMs();
     const worker = (this.#options.startThread ?? startWorker)();
     const templateProblems: string[] = [];
@@ -257,7 +253,6 @@ export class RendererClient implements RenderControl {
         if (event.type === 'configuration') templateProblems.splice(0, Infinity, ...event.problems);
         onEvent(event);
       },
-      onRegistrations: (specs) => registrations?.set(specs),
       onUnquarantined: (template) => this.#quarantined.delete(template),
     });
     this.#worker = worker;

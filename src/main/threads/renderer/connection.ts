@@ -6,7 +6,6 @@ import {
   FeedServer,
   RelayServer,
 } from '../../../render/backends/index.js';
-import type { RegistrationSpec } from '../../../render/confdir/index.js';
 import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.js';
 import type { RenderEvent, RolloutSlots } from '../../../render/index.js';
 import type { SupervisedProgram } from '../../../render/service/index.js';
@@ -28,8 +27,6 @@ export interface RendererConnectionOptions {
   /** Coordinates the hooks with `once = "cluster"`. If undefined, they don't run. */
   readonly hooks?: HookCoordinator | undefined;
   readonly supervised?: SupervisedProgram | undefined;
-  /** Called with the `[[register]]` tables whenever conf.d has been loaded. */
-  readonly onRegistrations?: (specs: readonly RegistrationSpec[]) => void;
   /** Called when a template that was quarantined for crashing the thread may be rendered again. */
   readonly onUnquarantined?: (template: string) => void;
 }
@@ -51,7 +48,6 @@ export class RendererConnection {
       hooks = NO_COORDINATOR,
       clusterClient = () => Promise.reject(new ConfetdError('internal', 'there is no client for etcd')),
       onEvent,
-      onRegistrations,
       onUnquarantined,
     } = options;
     this.#relay = new RelayServer({
@@ -75,7 +71,6 @@ export class RendererConnection {
       hookLockEnded: (id) => hooks.lockEnded(id),
       pollHookHosts: (id, question) => hooks.pollHosts(id, question),
       unlockHook: (id) => hooks.unlock(id),
-      registrations: (specs) => onRegistrations?.(specs),
       unquarantined: (template) => onUnquarantined?.(template),
       log: (level, fields, message) => log[level](fields, message),
     };

@@ -7,7 +7,7 @@ import type {
   SourceSpec,
   WatchNotice,
 } from '../../../render/backends/index.js';
-import type { LoadOptions, Problem, RegistrationSpec } from '../../../render/confdir/index.js';
+import type { LoadOptions, Problem } from '../../../render/confdir/index.js';
 import type { HookCoordinator, HookFiles } from '../../../render/hooks/index.js';
 import type {
   DrainQuery,
@@ -86,8 +86,6 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   hookLockEnded: HookCoordinator['lockEnded'];
   pollHookHosts: HookCoordinator['pollHosts'];
   unlockHook: HookCoordinator['unlock'];
-  /** conf.d has been loaded and has these `[[register]]` tables: keys that exist while a local service is healthy. */
-  registrations(specs: readonly RegistrationSpec[]): void;
   /** A template that was quarantined for crashing the thread may be rendered again. */
   unquarantined(template: string): void;
   log(level: keyof Log, fields: object, message: string): void;

@@ -439,11 +439,6 @@ class RendererSession {
     this.hooks
       .setHooks(this.#configuration.hooks, declaredAt)
       .catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
-    // Omit the source positions, because copying them to the main thread would load the parser that looks them up.
-    this.#main.notify(
-      'registrations',
-      this.#configuration.registers.map(({ position: _position, ...spec }) => spec),
-    );
     await this.renderer.setConfiguration(withSupervisedCommand(this.#configuration, this.#settings.exec));
   }
 

@@ -23,18 +23,14 @@ export function environmentReader(env: Environment): ProbeValueReader {
 }
 
 /** Reads `probe` from a table. */
-export function readProbe(
-  table: Fields,
-  reader: ProbeValueReader,
-  defaultTimeoutMs = DEFAULT_PROBE_TIMEOUT_MS,
-): Probe | undefined {
+export function readProbe(table: Fields, reader: ProbeValueReader): Probe | undefined {
   const fields = table.table('probe', '{ http = "http://127.0.0.1/health" }');
   if (fields === undefined) return undefined;
   const probe: Probe = {
     http: reader.string(fields, 'http'),
     tcp: reader.string(fields, 'tcp'),
     command: reader.serviceCommand(fields, 'command'),
-    timeoutMs: fields.duration('timeout') ?? defaultTimeoutMs,
+    timeoutMs: fields.duration('timeout') ?? DEFAULT_PROBE_TIMEOUT_MS,
   };
   fields.rejectUnknown();
   if (!['http', 'tcp', 'command'].some((key) => fields.has(key)))

@@ -33,8 +33,6 @@ const DEFAULTS: Readonly<Record<string, Default>> = {
   'hook.once': 'host',
   'hook.batch': false,
   'hook.after_files': false,
-  'register.ttl': '10s',
-  'register.probe_interval': '2s',
 };
 
 export function defaultOf(table: string, key: string): Default | undefined {

@@ -7,7 +7,6 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
     'A file to render. Write `[template]` for a single file, or `[[template]]` for each of several.',
   '.group': 'A file group: files that are replaced together or not at all, and share one reload.',
   '.hook': 'A command that runs, or a URL that gets a request, when keys change.',
-  '.register': 'A key that stays in the store as long as a server on this host is healthy.',
 
   src: 'The path of the template, relative to `templates/`. A name that ends in `.hbs` means Handlebars, and any other name means a Go template.',
   dest: 'The file to write. A relative path starts at the working directory of confetd.',
@@ -62,8 +61,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'probe.http': 'A URL that must return a status from 200 to 399.',
   'probe.tcp': 'A `HOST:PORT` that must accept a connection.',
   'probe.command': 'A command that must exit with 0.',
-  'probe.timeout':
-    'The time within which all tests of the probe must succeed. The default is 5 s, or 2 s in a registration.',
+  'probe.timeout': 'The time within which all tests of the probe must succeed. The default is 5 s.',
 
   wait: 'Delays rendering until the keys have stopped changing, so that a burst of changes causes one reload.',
   'wait.min': 'How long to wait after the latest change. Each further change starts this time again.',
@@ -105,14 +103,6 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'hook.once': 'With `"host"`, every host runs the hook. With `"cluster"`, one host runs it for all.',
   'hook.sensitive':
     'Hides the output of the command. By default, it is hidden if the keys come from Vault, or if the run is for one of the `keys` of a sensitive file.',
-
-  'register.key': 'The key to keep in the store.',
-  'register.prefix': 'A directory that is put in front of `key`.',
-  'register.value': 'The value of the key, such as the address of the server.',
-  'register.ttl':
-    'The time to live: how long the key remains after the host has failed or lost its connection to the store.',
-  'register.probe': 'A test that the server must pass for the key to stay in the store.',
-  'register.probe_interval': 'The time between two probes.',
 };
 
 export function describeKey(table: string, key: string): string | undefined {

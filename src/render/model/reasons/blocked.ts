@@ -173,8 +173,6 @@ export const BLOCKED = {
       switch (kind) {
         case 'emptyStore':
           return unknown('none of the keys that its template reads exists', 'such a key');
-        case 'onlyOwnKeys':
-          return unknown('its template finds only keys that this host registers', 'another key');
         case 'emptyEntry':
           return unknown(`there is no key under ${keys[0]} yet`, 'one');
         case 'emptyList':
@@ -227,10 +225,10 @@ export type GuardReason = Variants<typeof PAUSED & typeof BLOCKED>;
 
 export interface MissingKeys {
   /**
-   * `emptyStore`, `onlyOwnKeys`, `emptyEntry` and `emptyList`: there is no record of the file. `vanished`: nobody saw the
+   * `emptyStore`, `emptyEntry` and `emptyList`: there is no record of the file. `vanished`: nobody saw the
    * keys being deleted. `expired`: the `for_each` item is gone because all of its leases have expired.
    */
-  readonly kind: 'emptyStore' | 'onlyOwnKeys' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired';
+  readonly kind: 'emptyStore' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired';
   /** Set for a hook: the number of keys that have yet to return; 0 if that is unknown. */
   readonly missing?: number;
   /** The names concerned. */

@@ -245,13 +245,13 @@ describe('a key that exists already', () => {
   });
 
   it('is taken over at once, even with another value, if its owner on this host has exited', async () => {
-    const previous = register({ value: '10.0.0.5:8000' }, { leases: leasesOf(200) });
-    await clock.advance(100);
+    const previous = leasesOf(200).next();
+    store.addLease(previous, 60);
+    store.set(KEY, '10.0.0.5:8000', previous);
     const next = register();
     await clock.advance(20_000);
     expect(value()).toBe('10.0.0.5:8000');
     expect(next.state.reason).toContain('process 200 on this host');
-    await clock.until(previous.detach(1_000));
     running.delete(200);
     await clock.advance(1_100);
     expect(value()).toBe(VALUE);
@@ -284,31 +284,6 @@ describe('a key that exists already', () => {
     store.set(KEY, VALUE);
     await clock.advance(1_100);
     expect(store.get(KEY)?.lease).toBeGreaterThan(0n);
-  });
-
-  it('stays when its registration detaches, and a successor takes it over without a gap', async () => {
-    const previous = register();
-    await clock.advance(3_000);
-    await clock.until(previous.detach(1_000));
-    await clock.advance(9_000);
-    expect(value()).toBe(VALUE);
-    register({ value: '10.0.0.5:8002' });
-    await clock.advance(100);
-    expect(value()).toBe('10.0.0.5:8002');
-    await clock.advance(60_000);
-    expect(value()).toBe('10.0.0.5:8002');
-  });
-
-  it('is removed when the registration of an unhealthy service detaches', async () => {
-    const web = service();
-    const registration = register({ check: web.check });
-    await clock.advance(100);
-    web.error = 'down';
-    store.condition = 'no quorum';
-    await clock.advance(10_000);
-    store.condition = 'up';
-    await clock.until(registration.detach(5_000));
-    expect(value()).toBeUndefined();
   });
 });
 

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { formatProblem, load } from '../../../../src/render/confdir/load.js';
 import { BAD_HEADER } from '../../../support/messages.js';
-import { problems, root, template, useDirectory, write } from './temporary-confdir.js';
+import { root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 
@@ -92,87 +92,8 @@ describe('a hook', () => {
   });
 });
 
-describe('a registration', () => {
-  it('has defaults for everything but its key and value', async () => {
-    await write('web.toml', '[[register]]\nkey = "/services/web/a"\nvalue = "10.0.0.5:8001"\n');
-    const { registers, problems } = await load(root);
-    expect([problems, registers]).toEqual([
-      [],
-      [
-        {
-          name: 'web#1',
-          position: { file: `${root}/conf.d/web.toml`, line: 1, column: 1 },
-          key: '/services/web/a',
-          value: '10.0.0.5:8001',
-          ttl: 10,
-          probe: undefined,
-          checkIntervalMs: 2_000,
-        },
-      ],
-    ]);
-  });
-
-  it('expands variables and HOSTNAME, uses the prefix, and has the same probe as a resource', async () => {
-    await write(
-      'web.toml',
-      `[[register]]
-prefix = "/prod"
-key = "services/web/\${HOSTNAME}"
-value = "\${ADDRESS}:8001"
-ttl = "4500ms"
-probe = { http = "http://\${ADDRESS}:8001/health", command = ["test", "-e", "/run/ready"], timeout = 4 }
-probe_interval = 3
-
-[[register]]
-key = "/b"
-value = "x"
-probe = { tcp = "[::1]:8001" }
-`,
-    );
-    const { registers, problems } = await load(root, { env: { ADDRESS: '10.0.0.5' } });
-    expect(problems).toEqual([]);
-    expect(registers).toMatchObject([
-      {
-        key: `/prod/services/web/${hostname()}`,
-        value: '10.0.0.5:8001',
-        ttl: 5,
-        checkIntervalMs: 3_000,
-        probe: {
-          http: 'http://10.0.0.5:8001/health',
-          tcp: undefined,
-          command: ['test', '-e', '/run/ready'],
-          timeoutMs: 4_000,
-        },
-      },
-      { name: 'web#2', probe: { http: undefined, tcp: '[::1]:8001', command: undefined, timeoutMs: 2_000 } },
-    ]);
-    expect((await load(root, { env: { ADDRESS: 'x', HOSTNAME: 'a' } })).registers[0]?.key).toBe(
-      '/prod/services/web/a',
-    );
-  });
-
-  it.each([
-    ['', ['1:1 error key is missing: write key =', '1:1 error value is missing: write value =']],
-    ['key = "/a"\nvalue = ""', ['3:9 error value is empty']],
-    [
-      'key = "/a"\nvalue = "b"\nprobe = { http = "localhost:80" }',
-      ['4:18 error http is "localhost:80": expected a URL'],
-    ],
-    ['key = "/a"\nvalue = "b"\nttl = 0', ['4:7 error ttl is 0']],
-    ['key = "/a"\nvalue = "b"\ninterval = 1', ['4:1 error unknown key interval']],
-  ])('%j is rejected', async (text, expected) => {
-    expect(await problems(`[[register]]\n${text}\n`)).toEqual(
-      expected.map((message) => expect.stringContaining(message)),
-    );
-  });
-
-  it('is rejected if another one has the same key', async () => {
-    await write('a.toml', '[[register]]\nkey = "/a"\nvalue = "1"\n');
-    await write('b.toml', '[[register]]\nkey = "a"\nvalue = "2"\n');
-    const { registers, problems } = await load(root);
-    expect(registers.map(({ value }) => value)).toEqual(['1']);
-    expect(problems.map(formatProblem)).toEqual([
-      `${root}/conf.d/b.toml:1:1: key "/a" is already registered by ${root}/conf.d/a.toml:1: remove one of the two`,
-    ]);
-  });
+it('expands HOSTNAME even if the environment lacks it', async () => {
+  await write('a.toml', `[[hook]]\ncommand = "c"\nprefix = "/\${HOSTNAME}"\nkeys = ["/k"]`);
+  expect((await load(root, { env: {} })).hooks[0]?.subtrees).toEqual([`/${hostname()}/k`]);
+  expect((await load(root, { env: { HOSTNAME: 'a' } })).hooks[0]?.subtrees).toEqual(['/a/k']);
 });

@@ -162,7 +162,7 @@ describe('a problem', () => {
     expect(resources.map(({ name }) => name)).toEqual(['deep/good']);
     expect(hooks).toEqual([]);
     expect(problems.map(formatProblem)).toEqual([
-      `${root}/conf.d/bad.toml:6:1: unknown key nonsense: known keys are template, group, hook, register`,
+      `${root}/conf.d/bad.toml:6:1: unknown key nonsense: known keys are template, group, hook`,
     ]);
   });
 

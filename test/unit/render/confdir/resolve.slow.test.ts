@@ -17,7 +17,7 @@ const at = (dest: string, more = '') => `${template().replace('/tmp/a.conf', des
 
 /** A daemon's configuration, read again after each change. */
 class Daemon {
-  #configuration: Configuration = { resources: [], hooks: [], registers: [], problems: [] };
+  #configuration: Configuration = { resources: [], hooks: [], problems: [] };
   readonly options: LoadOptions;
 
   constructor(options: LoadOptions = {}) {
@@ -53,7 +53,6 @@ class Daemon {
     next.#configuration = {
       resources: [],
       hooks: [],
-      registers: [],
       problems: [],
       files: parseSavedCopies(copies, root, options),
     };
@@ -184,7 +183,7 @@ describe('which version of a file of conf.d is in effect', () => {
     const file = (index: number, dest: number) => {
       const name = `${index}.toml`;
       const resource = { name, dest: `/none/${dest}`, position: { file: `/c/${name}`, line: 1, column: 1 } };
-      return { file: `/c/${name}`, name, text: '', env: {}, resources: [resource], hooks: [], registers: [] };
+      return { file: `/c/${name}`, name, text: '', env: {}, resources: [resource], hooks: [] };
     };
     const numbers = Array.from({ length: 2_000 }, (_, index) => index);
     const previous = numbers.map((index) => file(index, index)) as never[];

@@ -99,7 +99,7 @@ describe('keysMissing', () => {
     named: ['/name'],
     listed: ['/s'],
     relative: [],
-    found: 'some',
+    found: true,
     ...more,
   });
   const takeover = (use: Partial<KeyUse>, wasBlocked = false, emptyLists: string[] = []) => ({
@@ -110,9 +110,8 @@ describe('keysMissing', () => {
   it.each<[string, Partial<KeysInput>, string | undefined]>([
     ['nothing is missing', {}, undefined],
     ['a takeover finds its keys', takeover({}), undefined],
-    ['a takeover finds no key', takeover({ found: 'none', populated: [] }), 'emptyStore'],
-    ['a takeover reads no key', takeover({ found: 'none', named: [], listed: [] }), undefined],
-    ['a takeover finds only the keys of this host', takeover({ found: 'own' }), 'onlyOwnKeys'],
+    ['a takeover finds no key', takeover({ found: false, populated: [] }), 'emptyStore'],
+    ['a takeover reads no key', takeover({ found: false, named: [], listed: [] }), undefined],
     ['a store that is being filled lacks a listed entry', takeover({ populated: ['/name'] }, true), 'emptyEntry /s'],
     ['a store that is being filled lacks a named key', takeover({ populated: ['/s'] }, true), undefined],
     ['a store that was never empty lacks a listed entry', takeover({ populated: ['/name'] }), undefined],
@@ -127,7 +126,7 @@ describe('keysMissing', () => {
     expect(unusedKeys(useOf({ listed: [] }), subtrees)).toEqual({ code: 'KeysUnused', keys: ['/s'] });
     expect(unusedKeys(useOf({ listed: [] }), ['/name'])).toBeUndefined();
     expect(unusedKeys(useOf({}), subtrees)).toBeUndefined();
-    expect(unusedKeys(useOf({ found: 'none' }), subtrees)?.keys).toEqual(subtrees);
+    expect(unusedKeys(useOf({ found: false }), subtrees)?.keys).toEqual(subtrees);
     expect(unusedKeys(useOf({ subtrees: ['/name'], populated: ['/name'] }), subtrees)?.keys).toEqual(['/s']);
     expect(absentKeys(useOf({ populated: ['/s'] }), subtrees)).toEqual({
       code: 'KeysAbsent',

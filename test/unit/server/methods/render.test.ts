@@ -432,10 +432,9 @@ test('a daemon that logs in to its store shows its files only to root and its ow
     expect((await status({}, local(account))).resources).toHaveLength(4);
 });
 
-test('the status has no registrations or errors of the source for those who may not read the keys', async () => {
+test('the status has no errors of the source for those who may not read the keys', async () => {
   const all = RenderStatusResponse.fromPartial({
     sourceError: 'no access to /secret',
-    registrations: [{ key: '/secret/a', text: 'unhealthy' }],
   });
   const { status } = renderMethods({ ...render, status: async () => all }, localRenderAuthorizer(true));
   expect(JSON.stringify(await status({}, ANONYMOUS_CALLER))).not.toContain('secret');

@@ -80,7 +80,6 @@ describe('the schema agrees with the reader', () => {
   const others = {
     group: [{ ...details, template: [file] }],
     hook: [{ command: 'true', wait: { min: 0 } }],
-    register: [{ key: '/a', value: 'b', probe: { tcp: 'a:1' } }],
   };
   const VALUES = [
     ...['', 'text', '0', '0s', '1m30s', '+1.5h', '.5s', '10', '0644', '644', '0o644', '0x1a4', 'error'],

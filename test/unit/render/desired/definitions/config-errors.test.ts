@@ -16,7 +16,6 @@ it('an error concerns the keys of its file, or of the services that use the reci
   const configuration: Configuration = {
     resources: [resource('/c/a.toml', 'web', '/a'), resource('/c/b.toml', undefined, '/b')],
     hooks: [],
-    registers: [],
     problems: [
       problem('/c/b.toml'),
       problem('/c/never-valid.toml'),

@@ -79,39 +79,3 @@ describe('a new template or resource that misses keys which the previous one has
     expect([rig.out('x'), rig.status('x').warning]).toEqual(['fixed ', '']);
   });
 });
-
-describe('a store that has only the keys which this host registers itself', () => {
-  async function afterLosingTheData(): Promise<Rig> {
-    const rig = new Rig({ source: sourceOf({}) }).template('x', '*/s/*');
-    const x = resource('x');
-    rig.files.put(x.dest, 'all servers');
-    await rig.start(x);
-    const { name, position } = x;
-    const own = {
-      name,
-      position,
-      key: '/s/me',
-      value: 'me',
-      ttl: 10,
-      probe: undefined,
-      checkIntervalMs: 100,
-    };
-    await rig.renderer.setConfiguration({ resources: [x], hooks: [], registers: [own], problems: [] });
-    await rig.put({ '/s/me': 'me', '/unread': '1' });
-    return rig;
-  }
-
-  it('leaves an existing file as it is until there is another key', async () => {
-    const rig = await afterLosingTheData();
-    expect([rig.out('x'), rig.status('x').state]).toEqual(['all servers', 'blocked']);
-    await rig.put({ '/s/other': 'other' });
-    expect(rig.out('x')).toContain('other');
-  });
-
-  it('replaces the file when an operator accepts that', async () => {
-    const rig = await afterLosingTheData();
-    await rig.renderer.accept('');
-    await rig.renderer.idle();
-    expect(rig.out('x')).toBe('me');
-  });
-});

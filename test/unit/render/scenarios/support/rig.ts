@@ -253,7 +253,7 @@ export class Rig {
   }
 
   configure(...resources: readonly Resource[]): Promise<void> {
-    return this.renderer.setConfiguration({ resources, hooks: [], registers: [], problems: [] });
+    return this.renderer.setConfiguration({ resources, hooks: [], problems: [] });
   }
 
   async put(keys: Readonly<Record<string, string | null>>): Promise<number> {

@@ -47,7 +47,6 @@ async function supervised(settings: Partial<ExecSettings> = {}, y: Partial<Resou
     {
       resources: [resource('x', DEFAULTS), resource('y', { ...DEFAULTS, ...y })],
       hooks: [],
-      registers: [],
       problems: [],
     },
     { ...EXEC_DEFAULTS, command: 'app', ...settings },

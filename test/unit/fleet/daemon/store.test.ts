@@ -1,7 +1,6 @@
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Registrations } from '../../../../src/fleet/daemon/registrations.js';
 import { FleetStore } from '../../../../src/fleet/daemon/store.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { VirtualClock } from '../../../sim/clock.js';
@@ -20,12 +19,10 @@ test('a store that can’t be opened at first is retried, and the error is logge
   const log = { ...silentLog, error: (_fields: object, message: string) => errors.push(message) };
   const source = { type: 'etcdv3', endpoints: ['127.0.0.1:1'], tls: { caFile } } as const;
   const store = new FleetStore({ member: undefined, source, clock, log });
-  const registrations = new Registrations({ store, runsService: false, log });
-  const register = (key: string) => {
-    const position = { file: '/a.toml', line: 1, column: 1 };
-    return { name: 'a', position, key, value: '1', ttl: 10, probe: undefined, checkIntervalMs: 2_000 };
-  };
-  registrations.set([register('/a')]);
+  let isOpen = false;
+  void store.open().then((deps) => {
+    isOpen = deps !== undefined;
+  });
   await expect
     .poll(() => errors, POLL_OPTIONS)
     .toEqual([
@@ -33,15 +30,13 @@ test('a store that can’t be opened at first is retried, and the error is logge
         /^the store for this host's own keys can't be opened: .*later\.pem.*trying again$/,
       ),
     ]);
-  registrations.set([register('/b')]);
   await copyFile(authority.certFile, caFile);
   await expect
     .poll(async () => {
       await clock.advance(1_000);
-      return registrations.status().map(({ key }) => key);
+      return isOpen;
     }, POLL_OPTIONS)
-    .toEqual(['/b']);
+    .toBe(true);
   expect(errors.length).toBe(1);
-  await clock.until(registrations.close());
   await store.close();
 });
