@@ -12,11 +12,6 @@ export class Mutex {
     return this.#limit(task);
   }
 
-  /** Waits for its turn like a task, and holds the mutex until the function that it resolves with is called. */
-  lock(): Promise<() => void> {
-    return new Promise((resolve) => void this.run(() => new Promise<void>((unlock) => resolve(unlock))));
-  }
-
   /** Resolves when all tasks that have been queued so far have settled. */
   idle(): Promise<void> {
     return this.#limit(() => {});

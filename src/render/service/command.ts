@@ -9,7 +9,6 @@ import {
 } from '../../lib/subprocess/index.js';
 import { hideSecrets } from './check/secrets.js';
 import type { Service } from './service.js';
-import { singleStep } from './single-step.js';
 import type { CheckContext, ServiceChange, ServiceResult } from './types.js';
 
 /** The files that a check, verify or reload command is run for. */
@@ -63,6 +62,6 @@ export function commandService(run: RunCommand, command: CommandSpec, timeoutMs:
   return {
     health: async () => ({ status: 'unknown', reason: "a reload_cmd doesn't show whether its service runs" }),
     prepare: async () => ({ method: 'reload', pressure: undefined, conflicts: new Map() }),
-    begin: async (change, signal) => singleStep(() => reload(change, signal)),
+    activate: (change, { signal }) => reload(change, signal),
   };
 }

@@ -26,7 +26,8 @@ export type Action =
   | { readonly type: 'update'; readonly update: RuntimeUpdate }
   | { readonly type: 'reload'; readonly isSafe: boolean }
   | { readonly type: 'restart'; readonly isCrashLooping: boolean }
-  | { readonly type: 'start'; readonly lookup: NotRunning }
+  /** `exitCause` says why the service has exited, if the lookup doesn't show that. */
+  | { readonly type: 'start'; readonly lookup: NotRunning; readonly exitCause?: string }
   /** Do nothing: the service was stopped on purpose, or systemd doesn't say whether it runs. */
   | { readonly type: 'none'; readonly lookup: Exclude<ProcessLookup, { state: 'running' | 'oneshot' }> };
 

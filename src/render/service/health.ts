@@ -1,7 +1,7 @@
 /** Finds out whether a service that has loaded new files is healthy: at once by its probe, and then for a while. */
 import { formatSeconds } from '../../lib/index.js';
 import { sleep } from '../../lib/io/index.js';
-import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
+import { BASELINE_ATTEMPTS, judgeByProbe, type ProbedChange, probe } from './probe.js';
 import { STOPPING } from './proof/prove.js';
 import { findAgain, findCurrent, isNotRunning, rejectedOrStopped, type TrackedService } from './state.js';
 import type { StepRecorder } from './steps.js';
@@ -9,11 +9,9 @@ import type { ServiceChange, ServiceResult } from './types.js';
 
 const HEALTH_CHECK_INTERVAL_MS = 1_000;
 
-export interface HealthTask extends TrackedService {
+export interface HealthTask extends TrackedService, ProbedChange {
   readonly change: ServiceChange;
   readonly steps: StepRecorder;
-  /** Whether the probe has failed before the change. The new files aren't the cause if it still does. */
-  readonly hasProbeFailedBefore: boolean;
 }
 
 /** Runs the service's probe, if it has one. Returns `result` if it passes, and otherwise the failure. */
@@ -27,9 +25,11 @@ export async function confirmByProbe(task: HealthTask, result: ServiceResult): P
   if (probed.ok) return result;
   if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
   const current = state.lastMain === undefined ? before : await findAgain(task, state.lastMain);
-  if (hasProbeFailedBefore && !isNotRunning(current)) return probeStillFails(result, probed, change);
+  if (hasProbeFailedBefore && !isNotRunning(current)) return judgeByProbe(result, probed, task);
   const hadPidFile = before.state === 'running' && before.hasPidFile;
-  return rejectedOrStopped(state, current, probeFailed(result, probed), hadPidFile);
+  // An earlier failure doesn't excuse an exit.
+  const failure = judgeByProbe(result, probed, { change, hasProbeFailedBefore: false });
+  return rejectedOrStopped(state, current, failure, hadPidFile);
 }
 
 /** Checks the service's health for the `healthyForMs` of the change. Returns the first failure, or else `result`. */
@@ -61,22 +61,5 @@ async function findFailure(task: HealthTask, result: ServiceResult): Promise<Ser
   }
   if (spec.probe === undefined || hasProbeFailedBefore) return undefined;
   const probed = await probe(spec.probe, host, signal);
-  return probed.ok || signal.aborted ? undefined : probeFailed(result, probed);
-}
-
-/** The result for a running service whose probe has already failed before the change. */
-export function probeStillFails(
-  result: ServiceResult,
-  probed: ProbeResult,
-  change: ServiceChange,
-): ServiceResult {
-  if (change.requiresProbe === true) return { ...probeFailed(result, probed), mayHeal: true };
-  // The new files aren't the cause, but nothing shows that the service is healthy with them.
-  const reason = `${result.reason}, but the probe fails as it did before: ${probed.text}`;
-  return { ...result, status: 'unverified', reason };
-}
-
-export function probeFailed(result: ServiceResult, { text, output }: ProbeResult): ServiceResult {
-  const reason = `the probe failed: ${text}`;
-  return { ...result, status: 'rejected', reason, output: result.output + output, hasFailedProbe: true };
+  return probed.ok || signal.aborted ? undefined : judgeByProbe(result, probed, task);
 }

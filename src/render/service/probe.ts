@@ -2,7 +2,7 @@ import { type Backoff, backoffMs, formatSeconds, messageOf } from '../../lib/ind
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { type CommandSpec, commandTitle, describeExit } from '../../lib/subprocess/index.js';
 import type { Host } from './host.js';
-import type { Probe } from './types.js';
+import type { Probe, ServiceChange, ServiceResult } from './types.js';
 
 const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 /**
@@ -64,6 +64,42 @@ export async function probe(
     ok: failed.length === 0,
     text: reported.map(({ text }) => text).join('; '),
     output: reported.map(({ output }) => output).join(''),
+  };
+}
+
+/** Whether the probe has failed with the previous files. Before a rollback or a resumed change, it may have seen others. */
+export function hasFailedBefore(change: ServiceChange, beforeSwap: ProbeResult | undefined): boolean {
+  return change.purpose === 'change' && change.isResumed !== true && beforeSwap?.ok === false;
+}
+
+export interface ProbedChange {
+  readonly change: Pick<ServiceChange, 'requiresProbe'>;
+  /** See {@link hasFailedBefore}. */
+  readonly hasProbeFailedBefore: boolean;
+}
+
+/**
+ * Says what a probe means for the `result` of a reload, for every kind of service. A failure rejects the files, unless the
+ * probe has already failed before the change.
+ */
+export function judgeByProbe(
+  result: ServiceResult,
+  { ok, text, output }: ProbeResult,
+  { change, hasProbeFailedBefore }: ProbedChange,
+): ServiceResult {
+  if (ok) return result;
+  if (hasProbeFailedBefore && change.requiresProbe !== true) {
+    // The new files aren't the cause, but nothing shows that the service is healthy with them.
+    const reason = `${result.reason}, but the probe fails as it did before: ${text}`;
+    return { ...result, status: 'unverified', reason };
+  }
+  return {
+    ...result,
+    status: 'rejected',
+    reason: `the probe failed: ${text}`,
+    output: result.output + output,
+    hasFailedProbe: true,
+    ...(hasProbeFailedBefore && { mayHeal: true }),
   };
 }
 

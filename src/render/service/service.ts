@@ -1,6 +1,6 @@
 /**
  * The operations of a service. `services.ts` implements them for recipes, `command.ts` for a `reload_cmd`, and
- * `supervisor/service.ts` for the supervised command. A service never calls its caller: each operation returns a value.
+ * `supervisor/service.ts` for the supervised command.
  */
 import type { DrainObservation, DrainRequest } from './drain/types.js';
 import type { FileUses } from './driver.js';
@@ -45,11 +45,8 @@ export interface Service {
   drainState?(request: DrainRequest): Promise<DrainObservation | undefined>;
   /** Finds out what a change would mean, before its swap. May be called more than once. Doesn't change the service. */
   prepare(files: readonly FileChange[]): Promise<Preparation>;
-  /**
-   * Begins to activate the files that are in place: locks the service, finds its process, and plans what to do, without
-   * acting on it yet. `preparation` is what `prepare` has returned for this change, or for a part of it.
-   */
-  begin(change: ServiceChange, signal: AbortSignal, preparation?: Preparation): Promise<Activation>;
+  /** Has the service load the files that are in place, and finds out whether it runs with them. */
+  activate(change: ServiceChange, context: ActivationContext): Promise<ServiceResult>;
   /**
    * Returns, by destination, those of the files that still aren't in effect. Doesn't change the service, and is cheap
    * unless the service has been restarted or reloaded since the last call.
@@ -61,51 +58,19 @@ export interface Service {
   findUses?(files: readonly FileChange[]): Promise<FileUses | undefined>;
 }
 
-/** The methods of an {@link Activation} that have a service load its files. */
-export type Operation = 'update' | 'reload' | 'restart' | 'stopAndStart' | 'start' | 'prove';
-
-/**
- * What an activation needs next: an operation, or one of three endings. `monitor`: the service runs with the files, as far
- * as that can be seen. `stopped`: it was stopped on purpose, and hasn't judged the files. `end`: nothing is left to do.
- */
-export type Next = Operation | 'monitor' | 'stopped' | 'end';
-
-/**
- * One change or rollback on its way into a service. The caller runs the operation that `first` names, then the one that
- * this returns, and so on. Between two operations, it can check the files or write a record. The service stays locked
- * until the caller calls `end` or `cancel`, so it has to call exactly one of them.
- */
-export interface Activation {
-  /** Whether a check that was deferred has to pass before the first operation after all: see `Preparation.defersCheck`. */
-  readonly checksFirst: boolean;
-  readonly first: Next;
-  /** Changes the running process through its own interface. Returns `reload` if that has failed. */
-  update(): Promise<Next>;
-  /** Sends the reload, without waiting for its proof. Returns `start` if the service turns out to have crashed. */
-  reload(): Promise<Next>;
-  /** Has systemd or the supervisor restart the service. Returns `stopAndStart` if confetd has to do that itself. */
-  restart(): Promise<Next>;
-  /** Stops the main process, and starts the service again. If confetd exits in between, the service stays down. */
-  stopAndStart(): Promise<Next>;
-  /** Starts a service that has no process. */
-  start(): Promise<Next>;
+/** What the caller contributes to an activation. The service is locked while it calls the two functions. */
+export interface ActivationContext {
+  /** What `prepare` has returned for this change, or for a part of it. */
+  readonly preparation?: Preparation | undefined;
   /**
-   * Waits for the proof that the service has loaded the files, probes it, and compares it with the files. Returns
-   * `reload` if other files take a reload of their own, and `restart` if only that puts the files into effect.
+   * Runs the recipe's check on the files in place. Given only after `Preparation.defersCheck`, and called at most once.
+   * If the files fail, or the call rejects, the result is `rejected`.
    */
-  prove(): Promise<Next>;
-  /** Monitors the service's health for the `healthyForMs` of the change. */
-  monitor(): Promise<void>;
-  /** Replaces `ServiceChange.checkMs` with the duration of a check that has just run. */
-  setCheckMs(checkMs: number): void;
-  /** Releases the service, and returns the result. */
-  end(): Promise<ServiceResult>;
-  /** Releases the service early, because the caller has refused the files. Waits for a reload that is under way. */
-  cancel(): Promise<Effects>;
+  readonly passesCheck?: (() => Promise<boolean>) | undefined;
+  /** Records on disk that confetd is about to stop the service, so that its next process would start it. Never rejects. */
+  readonly onRestart: () => Promise<void>;
+  readonly signal: AbortSignal;
 }
-
-/** What an activation has done to a service, and what the service has said meanwhile. */
-export type Effects = Pick<ServiceResult, 'output' | 'notified' | 'steps'>;
 
 /** Returns the service for a spec: always the same object for the same `id`. */
 export type Services = (spec: ServiceSpec) => Service;
@@ -129,13 +94,13 @@ export interface Preparation {
   /** Undefined if the configuration couldn't be examined. */
   readonly uses?: FileUses;
   /**
-   * Whether the files may be swapped without the `deferrableCheck`. The caller then runs that check during the activation:
+   * Whether the files may be swapped without the `deferrableCheck`. The activation then runs it as `passesCheck`:
    * beside the reload, or only if a runtime update isn't enough.
    */
   readonly defersCheck?: boolean;
   /** Whether the service isn't running and an activation wouldn't start it, so that nothing would judge the files. */
   readonly staysStopped?: boolean;
-  /** Only `begin` reads `plan` and `baseline`. */
+  /** Only `activate` reads `plan` and `baseline`. */
   readonly plan?: Plan;
   readonly baseline?: Baseline;
 }

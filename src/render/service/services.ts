@@ -1,7 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Mutex } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { RecipeActivation, unobservable } from './activation.js';
+import { activate } from './activation/activate.js';
+import { DeferredCheck, REFUSED } from './activation/deferred-check.js';
+import { Interference } from './activation/interference.js';
+import { unobservable } from './activation/result.js';
+import type { Activation } from './activation/task.js';
 import { UNIT_USER, WORKER_USER } from './check/context.js';
 import { StartInspector } from './check/inspector.js';
 import { findConflicts } from './conflicts.js';
@@ -16,7 +20,7 @@ import { ServiceObserver, type Subject } from './observer.js';
 import { OldWorkers } from './old-workers.js';
 import { type ObservedService, planChange } from './plan.js';
 import { pollUntil } from './poll.js';
-import { BASELINE_ATTEMPTS, probe } from './probe.js';
+import { BASELINE_ATTEMPTS, hasFailedBefore, probe } from './probe.js';
 import { findCredentials } from './process/copies.js';
 import type { ProcessLookup } from './process/find.js';
 import { SocketHolders } from './process/holders.js';
@@ -28,8 +32,7 @@ import { recheck } from './recheck.js';
 import { canRestart } from './reload.js';
 import { ReplacedVersions } from './replaced-versions.js';
 import { loadKey, planLoads } from './roles.js';
-import type { Activation, Preparation, Pressure, Service, Services } from './service.js';
-import { singleStep } from './single-step.js';
+import type { ActivationContext, Preparation, Pressure, Service, Services } from './service.js';
 import { findSocketUnits, withSocketUnits } from './socket-activation.js';
 import type { ServiceState } from './state.js';
 import { StepRecorder } from './steps.js';
@@ -44,6 +47,7 @@ import type {
   NotInEffect,
   RecheckRequest,
   ServiceChange,
+  ServiceResult,
   ServiceSpec,
   ServiceWarning,
   ShadowedFiles,
@@ -63,6 +67,10 @@ interface Found {
   readonly spec: ServiceSpec;
   readonly lookup: ProcessLookup;
 }
+
+/** What is known of an activation before the service has been looked up. */
+type ActivationRequest = Omit<ActivationContext, 'passesCheck'> &
+  Pick<Activation, 'host' | 'inspector' | 'change' | 'steps' | 'check'>;
 
 /** Creates the registry of a host's services, which lives as long as the renderer. */
 export function createServices(host: Host, driverOf: CreateDriver = createDriver): Services {
@@ -89,7 +97,7 @@ export function createServices(host: Host, driverOf: CreateDriver = createDriver
   };
 }
 
-/** A {@link Service} on a {@link Host}. It keeps the state between changes, each of which is a {@link RecipeActivation}. */
+/** A {@link Service} on a {@link Host}. It keeps the state between changes, each of which goes through {@link activate}. */
 class ManagedService implements Service {
   readonly #host: Host;
   readonly #observer: ServiceObserver;
@@ -214,61 +222,20 @@ class ManagedService implements Service {
     });
   }
 
-  async begin(change: ServiceChange, signal: AbortSignal, preparation?: Preparation): Promise<Activation> {
-    const release = await this.#lockForActivation();
-    const steps = new StepRecorder(this.#host.clock);
-    const fail = async (error: unknown) => unobservable(error, steps, this.#state);
-    const task = { host: this.#host, inspector: this.#inspector, steps, change, signal };
-    const beganAtMs = this.#host.clock.monotonicMs();
-    try {
-      if (!(await this.#host.processes.visible())) {
-        const located = await this.#locateWithoutProc();
-        const preSwapProbe = preparation?.baseline?.probe;
-        return singleStep(() => applyWithoutProc({ ...task, ...located, preSwapProbe }).catch(fail), release);
+  activate(change: ServiceChange, { passesCheck, ...context }: ActivationContext): Promise<ServiceResult> {
+    const host = this.#host;
+    const steps = new StepRecorder(host.clock);
+    const check = new DeferredCheck(passesCheck, host.clock);
+    const request = { ...context, host, inspector: this.#inspector, change, steps, check };
+    return this.#whileLocked(async () => {
+      const beganAtMs = host.clock.monotonicMs();
+      try {
+        if (!(await host.processes.visible())) return await this.#activateWithoutProc(request);
+        return await activate(await this.#planActivation(request, beganAtMs));
+      } catch (error) {
+        return unobservable(error, steps, this.#state);
       }
-      const driver = this.#driver;
-      // Whatever state a rollback finds is the result of confetd's own attempt, and may never settle.
-      const isOwnDoing = change.purpose === 'rollback' && change.isResumed !== true;
-      // A reload could undo a stop. The query is saved where the processes show one, and before a runtime update.
-      const asksSystemd = driver.transition === undefined && preparation?.triesUpdate !== true;
-      const isNew = change.files.some((file) => file.role === 'main' && file.isNew === true);
-      const found = await (isOwnDoing ? this.#find(signal) : this.#settle({ asksSystemd, isNew }, signal));
-      const service = await this.#describe(found, change.files, beganAtMs, signal);
-      const { spec, lookup, sockets } = service;
-      this.#state.lacksMainPid = this.#observer.lacksMainPid;
-      const plan = await withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, signal, (deadline) =>
-        planChange(driver, service, change, preparation?.plan, deadline),
-      );
-      if (change.purpose === 'change') this.#state.wasStopped = staysStopped(plan.action);
-      if (this.balancesLoad) this.#drains.changes.add(change, plan.analysis.resolvedServers);
-      this.#reloadWarnings = plan.analysis.reloadWarnings ?? [];
-      if (driver.workers !== undefined) {
-        const main = lookup.state === 'running' ? lookup.main : undefined;
-        // After a failure or a crash, it isn't known which of the versions the workers have.
-        const isReload = plan.action.type === 'reload' && change.purpose === 'change' && !change.isResumed;
-        await this.#drains.accepted.beginChange(change.files, main, driver.workers, isReload);
-      }
-      return new RecipeActivation({
-        ...task,
-        spec,
-        configuredSpec: this.#spec,
-        lookup,
-        sockets,
-        driver,
-        observer: this.#observer,
-        settle: async () => (await this.#settle({ asksSystemd: true }, signal)).lookup,
-        replaced: this.#replaced,
-        state: this.#state,
-        plan,
-        baseline: preparation?.baseline,
-        isInOtherContainer: this.#observer.isInOtherContainer,
-        readLogTail: await markLogEnd(spec, this.#host),
-        release,
-      });
-    } catch (error) {
-      // The service won't see the files, so they need no check.
-      return { ...singleStep(() => fail(error), release), checksFirst: false };
-    }
+    }).then((result) => check.overrule(result));
   }
 
   async findShadowed(dests: readonly string[]): Promise<ShadowedFiles | undefined> {
@@ -452,18 +419,65 @@ class ManagedService implements Service {
     return { ...pressure, setting: this.#driver.oldWorkersSetting };
   }
 
-  /** Waits until nothing else is using the service. Returns the function that releases it again. */
-  async #lockForActivation(): Promise<() => void> {
-    const unlock = await this.#locks.of(this.#spec).lock();
-    this.#isActivating = true;
-    const unlockSupervised = this.#observer.isSupervised ? await this.#locks.supervised.lock() : undefined;
-    return () => {
-      this.#isActivating = false;
-      this.#isRechecked = false;
-      this.#drains.accepted.endChange();
-      unlockSupervised?.();
-      unlock();
+  /** Runs an activation as soon as nothing else is using the service. */
+  #whileLocked(task: () => Promise<ServiceResult>): Promise<ServiceResult> {
+    return this.#locks.of(this.#spec).run(async () => {
+      this.#isActivating = true;
+      try {
+        return await (this.#observer.isSupervised ? this.#locks.supervised.run(task) : task());
+      } finally {
+        this.#isActivating = false;
+        this.#isRechecked = false;
+        this.#drains.accepted.endChange();
+      }
+    });
+  }
+
+  /** Finds the process and plans what to do, without acting on the service yet. */
+  async #planActivation(request: ActivationRequest, beganAtMs: number): Promise<Activation> {
+    const { change, preparation, signal } = request;
+    const driver = this.#driver;
+    // Whatever state a rollback finds is the result of confetd's own attempt, and may never settle.
+    const isOwnDoing = change.purpose === 'rollback' && change.isResumed !== true;
+    // A reload could undo a stop. The query is saved where the processes show one, and before a runtime update.
+    const asksSystemd = driver.transition === undefined && preparation?.triesUpdate !== true;
+    const isNew = change.files.some((file) => file.role === 'main' && file.isNew === true);
+    const found = await (isOwnDoing ? this.#find(signal) : this.#settle({ asksSystemd, isNew }, signal));
+    const service = await this.#describe(found, change.files, beganAtMs, signal);
+    const { spec, lookup, sockets } = service;
+    this.#state.lacksMainPid = this.#observer.lacksMainPid;
+    const plan = await withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, signal, (deadline) =>
+      planChange(driver, service, change, preparation?.plan, deadline),
+    );
+    if (change.purpose === 'change') this.#state.wasStopped = staysStopped(plan.action);
+    if (this.balancesLoad) this.#drains.changes.add(change, plan.analysis.resolvedServers);
+    this.#reloadWarnings = plan.analysis.reloadWarnings ?? [];
+    if (driver.workers !== undefined) {
+      const main = lookup.state === 'running' ? lookup.main : undefined;
+      // After a failure or a crash, it isn't known which of the versions the workers have.
+      const isReload = plan.action.type === 'reload' && change.purpose === 'change' && !change.isResumed;
+      await this.#drains.accepted.beginChange(change.files, main, driver.workers, isReload);
+    }
+    const task = { ...request, spec, lookup, driver, observer: this.#observer, state: this.#state };
+    const settle = async () => (await this.#settle({ asksSystemd: true }, signal)).lookup;
+    return {
+      ...task,
+      configuredSpec: this.#spec,
+      sockets,
+      interference: new Interference({ ...task, settle }),
+      replaced: this.#replaced,
+      plan,
+      baseline: preparation?.baseline,
+      isInOtherContainer: this.#observer.isInOtherContainer,
+      readLogTail: await markLogEnd(spec, this.#host),
     };
+  }
+
+  async #activateWithoutProc(request: ActivationRequest): Promise<ServiceResult> {
+    const { change, preparation, check } = request;
+    if (!(await check.passes())) return REFUSED;
+    const hasProbeFailedBefore = hasFailedBefore(change, preparation?.baseline?.probe);
+    return applyWithoutProc({ ...request, ...(await this.#locateWithoutProc()), hasProbeFailedBefore });
   }
 
   /** If the configured log file is missing or empty, returns the file to which the service writes its standard error. */

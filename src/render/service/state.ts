@@ -75,6 +75,10 @@ export function rejectedOrStopped(
   return { ...result, status: 'rejected' };
 }
 
+export function mainProcess(lookup: ProcessLookup): ProcessInfo | undefined {
+  return lookup.state === 'running' ? lookup.main : undefined;
+}
+
 export function isRunning({ status }: ServiceResult): boolean {
   return status === 'active' || status === 'unverified';
 }

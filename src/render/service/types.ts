@@ -258,7 +258,7 @@ export interface ServiceChange {
   /** How long the check of the files took. Larger configurations need more time for the reload as well. */
   readonly checkMs: number;
   /**
-   * Whether the caller has a record of a `stopAndStart` that never finished: confetd exited during a restart, and nothing
+   * Whether the caller has an unfinished record from `onRestart`: confetd exited during a restart, and nothing
    * else will start the service.
    */
   readonly isRestarting?: boolean;

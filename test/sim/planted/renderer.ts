@@ -10,9 +10,7 @@ import { Transaction } from '../../../src/render/reconcile/transaction.js';
 import { ServiceObserver } from '../../../src/render/service/observer.js';
 import { SocketHolders } from '../../../src/render/service/process/holders.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
-import { singleStep } from '../../../src/render/service/single-step.js';
 import { Waits } from '../../../src/render/status/waits.js';
-import { forwarding } from '../renderer/activation.js';
 import { codeOf } from '../renderer/check/answer-check.js';
 import type { DepsWrapper } from '../renderer/host.js';
 import { wrap } from '../wrap.js';
@@ -66,13 +64,13 @@ const skipDirectorySync: PlantedBug = {
   plant: () => wrap(FileWriter.prototype, 'sync', () => () => Promise.resolve()),
 };
 
-/** Replaces `Service.begin`. */
-function withBegin(decorate: (begin: Service['begin']) => Service['begin']): DepsWrapper {
+/** Replaces `Service.activate`. */
+function withActivate(decorate: (activate: Service['activate']) => Service['activate']): DepsWrapper {
   return (deps) => {
     const decorated = new WeakSet<Service>();
     const services: Services = (spec) => {
       const service = deps.services(spec);
-      if (!decorated.has(service)) service.begin = decorate(service.begin.bind(service));
+      if (!decorated.has(service)) service.activate = decorate(service.activate.bind(service));
       decorated.add(service);
       return service;
     };
@@ -84,37 +82,32 @@ function withBegin(decorate: (begin: Service['begin']) => Service['begin']): Dep
 const skipReloadAfterRollback: PlantedBug = {
   ...OF_RENDERER,
   name: 'roll back without a reload',
-  wrapDeps: withBegin(
-    (begin) =>
+  wrapDeps: withActivate(
+    (activate) =>
       async (change, ...rest) =>
         change.purpose === 'rollback'
-          ? singleStep(async () => ({ status: 'active', reason: '', output: '', notified: false, steps: [] }))
-          : begin(change, ...rest),
+          ? { status: 'active', reason: '', output: '', notified: false, steps: [] }
+          : activate(change, ...rest),
   ),
 };
 
 const acceptErrorBeforeReload: PlantedBug = {
   ...OF_RENDERER,
   name: 'take an error before the signal for a reload without proof',
-  wrapDeps: withBegin((begin) => async (change, ...rest) => {
-    const activation = await begin(change, ...rest);
-    return forwarding(activation, {
-      async end() {
-        const result = await activation.end();
-        const hasThrown = result.mayHeal === true && !result.notified;
-        return hasThrown ? { ...result, status: 'unverified', notified: true } : result;
-      },
-    });
+  wrapDeps: withActivate((activate) => async (change, ...rest) => {
+    const result = await activate(change, ...rest);
+    const hasThrown = result.mayHeal === true && !result.notified;
+    return hasThrown ? { ...result, status: 'unverified', notified: true } : result;
   }),
 };
 
 const forgetRestart: PlantedBug = {
   ...OF_RENDERER,
   name: 'forget a restart that was interrupted',
-  wrapDeps: withBegin(
-    (begin) =>
+  wrapDeps: withActivate(
+    (activate) =>
       (change, ...rest) =>
-        begin({ ...change, isRestarting: false }, ...rest),
+        activate({ ...change, isRestarting: false }, ...rest),
   ),
 };
 

@@ -18,18 +18,6 @@ test('a mutex runs its tasks one at a time and in order, also after a failure', 
   expect(await results).toMatchObject([{ status: 'rejected' }, { value: 'b' }]);
 });
 
-test('a locked mutex runs no task until it is unlocked', async () => {
-  const mutex = new Mutex();
-  const events: string[] = [];
-  const unlock = await mutex.lock();
-  const task = mutex.run(() => events.push('task'));
-  await setImmediate();
-  events.push('unlock');
-  unlock();
-  await task;
-  expect(events).toEqual(['unlock', 'task']);
-});
-
 test('mapConcurrently keeps to its limit, and to the order of the items', async () => {
   let running = 0;
   let peak = 0;

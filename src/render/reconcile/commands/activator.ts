@@ -1,14 +1,12 @@
-import { messageOf } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import { commandText, commandTitle, type RunCommand, substituteDest } from '../../../lib/subprocess/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { ManagedFile, Sensitivity } from '../../desired/index.js';
 import type { RecordUpdate, Reload } from '../../model/index.js';
 import {
-  type Activation,
+  type ActivationContext,
   commandService,
   type FileChange,
-  type Preparation,
   redactNotInEffect,
   redactResult,
   type Service,
@@ -48,24 +46,17 @@ export interface LoadedFile extends FileChange {
   readonly isUnreadable?: boolean;
 }
 
-/** What {@link runActivation} does between the operations of a service. */
-export interface ActivationSteps<Refusal> {
+/** What has become of the deferred check. `unchecked`: the activation has ended without needing it. */
+export type Verdict<Refusal> = 'passed' | 'unchecked' | { readonly refusal: Refusal };
+
+export interface ActivationRequest<Refusal>
+  extends Pick<ActivationContext, 'preparation' | 'onRestart'>,
+    Pick<ServiceChange, 'requiresProbe'> {
   /**
    * Runs the recipe's check on the files in place, if it was left out because of `Preparation.defersCheck`. Resolves with
    * undefined if the files pass, and otherwise with the caller's description of the failure.
    */
   readonly check?: (() => Promise<Refusal | undefined>) | undefined;
-  /** Records on disk that confetd is about to stop the service, so that its next process would start it. Never rejects. */
-  readonly onRestart: () => Promise<void>;
-}
-
-/** What has become of the deferred check. `unchecked`: the activation has ended without needing it. */
-export type Verdict<Refusal> = 'passed' | 'unchecked' | { readonly refusal: Refusal };
-
-export interface ActivationRequest<Refusal>
-  extends ActivationSteps<Refusal>,
-    Pick<ServiceChange, 'requiresProbe'> {
-  readonly preparation?: Preparation | undefined;
   readonly reloader: Reloader;
   readonly files: readonly LoadedFile[];
   /** See `ServiceChange`. */
@@ -82,78 +73,6 @@ export interface ActivatorDeps {
   /** Aborted when confetd begins to stop, and when running reloads have to end too. */
   readonly stopping: AbortSignal;
   readonly stopped: AbortSignal;
-}
-
-/**
- * Puts the operations of a service in order. Resolves with false as soon as the files fail their deferred check, which
- * `passesCheck` runs only the first time.
- */
-async function operate(
-  activation: Activation,
-  passesCheck: () => Promise<boolean>,
-  onRestart: () => Promise<void>,
-): Promise<boolean> {
-  let next = activation.first;
-  // The check comes first if the service would be harmed by invalid files.
-  if (activation.checksFirst && !(await passesCheck())) return false;
-  if (next === 'update') {
-    next = await activation.update();
-    // A runtime update needs no check, but the reload that follows a failed one does.
-    if (next === 'reload' && !(await passesCheck())) return false;
-  }
-  // There is one round for each reload that the files take, and one more if only a restart puts them into effect.
-  while (next !== 'monitor' && next !== 'stopped' && next !== 'end') {
-    if (next === 'reload') next = await activation.reload();
-    // A service that is started with invalid files stays down.
-    if ((next === 'restart' || next === 'start') && !(await passesCheck())) return false;
-    if (next === 'restart') next = await activation.restart();
-    if (next === 'stopAndStart') {
-      await onRestart();
-      next = await activation.stopAndStart();
-    }
-    if (next === 'start') next = await activation.start();
-    if (next === 'prove') {
-      // The check runs beside the reload: the service is reading the same files now.
-      if (!(await passesCheck())) return false;
-      next = await activation.prove();
-    }
-  }
-  if (next === 'monitor') await activation.monitor();
-  // A stopped service hasn't judged the files, so the check has to.
-  return next !== 'stopped' || passesCheck();
-}
-
-/**
- * Takes an activation through its operations, and ends it. If the deferred check refuses the files, the
- * result is `rejected`, whatever the service has made of the files. The result isn't redacted yet.
- */
-export async function runActivation<Refusal>(
-  activation: Activation,
-  { check, onRestart }: ActivationSteps<Refusal>,
-  clock: Clock,
-): Promise<{ readonly result: ServiceResult; readonly verdict: Verdict<Refusal> }> {
-  let verdict: Verdict<Refusal> = check === undefined ? 'passed' : 'unchecked';
-  const passesCheck = async (): Promise<boolean> => {
-    if (verdict === 'passed') return true;
-    const startMs = clock.monotonicMs();
-    const refusal = await check?.();
-    verdict = refusal === undefined ? 'passed' : { refusal };
-    activation.setCheckMs(clock.monotonicMs() - startMs);
-    return refusal === undefined;
-  };
-  const cancel = async (reason: string): Promise<ServiceResult> => {
-    const { output, notified, steps } = await activation.cancel();
-    return { status: 'rejected', reason, output, notified, steps };
-  };
-  let isRefused: boolean;
-  try {
-    isRefused = !(await operate(activation, passesCheck, onRestart));
-  } catch (error) {
-    // Only the check can throw. The service has to be released all the same.
-    const result = await cancel(`the files can't be checked: ${messageOf(error)}`);
-    return { result: { ...result, mayHeal: true }, verdict };
-  }
-  return { result: await (isRefused ? cancel('the files fail their check') : activation.end()), verdict };
 }
 
 /** Has services load their files. */
@@ -238,9 +157,11 @@ export class Activator {
       .map(({ dest }) => ({ dest, type: 'Rechecked', notInEffect: remaining?.get(dest) }));
   }
 
-  #run<Refusal>(request: ActivationRequest<Refusal>): ReturnType<typeof runActivation<Refusal>> {
-    const { reloader, files, purpose, isResumed, preparation } = request;
-    const { clock, stopped } = this.#deps;
+  /** The result isn't redacted yet. */
+  async #run<Refusal>(
+    request: ActivationRequest<Refusal>,
+  ): Promise<{ readonly result: ServiceResult; readonly verdict: Verdict<Refusal> }> {
+    const { reloader, files, purpose, isResumed, preparation, check, onRestart } = request;
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
     const change = {
@@ -266,9 +187,18 @@ export class Activator {
       isRestarting: managed.some(({ outdated }) => outdated?.isRestarting),
       isRequested: managed.some(({ outdated }) => outdated?.isRequested),
     };
-    return whileRunning('reload', managed, this.#deps, async () =>
-      runActivation(await reloader.service.begin(change, stopped, preparation), request, clock),
+    let verdict: Verdict<Refusal> = check === undefined ? 'passed' : 'unchecked';
+    const passesCheck =
+      check &&
+      (async () => {
+        const refusal = await check();
+        verdict = refusal === undefined ? 'passed' : { refusal };
+        return refusal === undefined;
+      });
+    const result = await whileRunning('reload', managed, this.#deps, () =>
+      reloader.service.activate(change, { preparation, passesCheck, onRestart, signal: this.#deps.stopped }),
     );
+    return { result, verdict };
   }
 
   #isInterrupted({ status, exit }: ServiceResult): boolean {

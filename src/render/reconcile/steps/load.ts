@@ -34,7 +34,7 @@ type LoadParts = Pick<
 
 /**
  * Updates, reloads or starts the service, and waits for the proof that it runs with the swapped files. Throws if they have
- * to be rolled back. A check that the service has deferred runs beside the reload: see `runActivation`.
+ * to be rolled back. `service/activation/activate.ts` has the order of the signal, a deferred check, the proof and the probe.
  */
 export async function load(batch: Batch, group: LoadParts, prepared: Prepared | undefined): Promise<void> {
   const { service, pacing } = group;

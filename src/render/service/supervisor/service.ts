@@ -1,14 +1,12 @@
 import { formatSeconds } from '../../../lib/index.js';
 import { unlessAborted } from '../../../lib/io/index.js';
-import { probeFailed, probeStillFails } from '../health.js';
 import type { Host, ProcessInfo } from '../host.js';
 import { pollUntil } from '../poll.js';
-import { BASELINE_ATTEMPTS, type ProbeResult, probe } from '../probe.js';
+import { BASELINE_ATTEMPTS, hasFailedBefore, judgeByProbe, type ProbeResult, probe } from '../probe.js';
 import { runsProgram } from '../process/search.js';
 import { describeObservationError, STOPPING } from '../proof/prove.js';
 import { type ReloadResult, sendSignal } from '../reload.js';
-import type { Activation, Preparation, Service } from '../service.js';
-import { singleStep } from '../single-step.js';
+import type { ActivationContext, Preparation, Service } from '../service.js';
 import { StepRecorder } from '../steps.js';
 import type {
   Health,
@@ -88,16 +86,13 @@ export class SupervisedService implements Service {
     };
   }
 
-  async begin(change: ServiceChange, signal: AbortSignal, preparation?: Preparation): Promise<Activation> {
+  activate(change: ServiceChange, { preparation, signal }: ActivationContext): Promise<ServiceResult> {
     const { host, exclusively } = this.#deps;
-    const isNewChange = change.purpose === 'change' && change.isResumed !== true;
-    const hasProbeFailedBefore = isNewChange && preparation?.baseline?.probe?.ok === false;
+    const hasProbeFailedBefore = hasFailedBefore(change, preparation?.baseline?.probe);
     const steps = new StepRecorder(host.clock);
-    return singleStep(() =>
-      exclusively(() =>
-        this.#applyWhenReady({ change, hasProbeFailedBefore, steps, signal }).catch((error: unknown) =>
-          resultOf(steps, 'rejected', describeObservationError(error)),
-        ),
+    return exclusively(() =>
+      this.#applyWhenReady({ change, hasProbeFailedBefore, steps, signal }).catch((error: unknown) =>
+        resultOf(steps, 'rejected', describeObservationError(error)),
       ),
     );
   }
@@ -167,8 +162,7 @@ export class SupervisedService implements Service {
       name === undefined
         ? resultOf(steps, 'active', `${text} as process ${after.pid}`)
         : resultOf(steps, 'unverified', `${text}, ${NO_PROOF}`);
-    if (probed?.ok !== false) return result;
-    return hasProbeFailedBefore ? probeStillFails(result, probed, change) : probeFailed(result, probed);
+    return probed === undefined ? result : judgeByProbe(result, probed, { change, hasProbeFailedBefore });
   }
 
   /** Gets its whole timeout even if it has failed before, since the command needs time to start. Ends if the command does. */

@@ -2,7 +2,7 @@
 import { sleep } from '../../../lib/io/index.js';
 import type { StartInspector } from '../check/inspector.js';
 import type { Host } from '../host.js';
-import { type ProbeResult, probe } from '../probe.js';
+import { judgeByProbe, type ProbedChange, probe } from '../probe.js';
 import { type ReloadResult, reloadByCommand } from '../reload.js';
 import { type Load, planLoads } from '../roles.js';
 import type { StepRecorder } from '../steps.js';
@@ -14,7 +14,7 @@ export const NO_PROC = 'this host has no /proc, so confetd sees no processes';
 /** Any group will do for sending a signal. */
 const NOGROUP = 65_534;
 
-interface Task {
+interface Task extends ProbedChange {
   readonly spec: ServiceSpec;
   /** Whether the resource or the service's own configuration states the PID file, so that it isn't just a default. */
   readonly isPidFileStated: boolean;
@@ -22,8 +22,6 @@ interface Task {
   readonly inspector: StartInspector;
   readonly steps: StepRecorder;
   readonly change: ServiceChange;
-  /** The result of the probe before the files were replaced, if it has run then. */
-  readonly preSwapProbe: ProbeResult | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -44,7 +42,6 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
   if (before.state !== 'running' && (await isStopped(task, before)))
     return result('stopped', `it wasn't running when the file changed: ${before.reason}`);
   const check = change.purpose === 'change' ? spec.probe : undefined;
-  const hasFailedBefore = task.preSwapProbe?.ok === false;
 
   for (const load of planLoads(spec, change.files)) {
     const reloaded = await steps.record('reload', () => reload(load, before, task));
@@ -53,23 +50,19 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
     if (!reloaded.ok) return result('rejected', reloaded.text);
   }
   const done = steps.recorded.map(({ text }) => text).join('; ');
+  const unverified = result('unverified', `${done}, but ${NO_PROC}`);
 
   await sleep(host.clock, Math.max(spec.healthyForMs, change.healthyForMs ?? 0), signal);
-  if (check !== undefined && (!hasFailedBefore || change.requiresProbe === true)) {
-    const { ok, text } = await steps.record('probe', () => probe(check, host, signal));
-    if (!ok && !signal.aborted)
-      return {
-        ...result('rejected', `the probe failed: ${text}`),
-        hasFailedProbe: true,
-        ...(hasFailedBefore && { mayHeal: true }),
-      };
+  if (check !== undefined && (!task.hasProbeFailedBefore || change.requiresProbe === true)) {
+    const probed = await steps.record('probe', () => probe(check, host, signal));
+    if (!probed.ok && !signal.aborted) return judgeByProbe(unverified, probed, task);
   }
   if (before.state === 'running' && !host.processes.exists(before.pid)) {
     // Some services continue in a new process.
     const after = await lookUpPidFile(spec, host, signal);
     if (after.state !== 'running') return result('rejected', `${done}, and it has exited`);
   }
-  return result('unverified', `${done}, but ${NO_PROC}`);
+  return unverified;
 }
 
 type Question = Pick<Task, 'spec' | 'isPidFileStated' | 'host' | 'signal'> & {

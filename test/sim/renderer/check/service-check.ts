@@ -1,6 +1,5 @@
 import type { Service } from '../../../../src/render/service/service.js';
 import type { ServiceChange, ServiceResult } from '../../../../src/render/service/types.js';
-import { forwarding } from '../activation.js';
 import type { ManagedFile } from '../managed-file.js';
 import type { Process } from '../process.js';
 import type { SimulatedService } from '../service.js';
@@ -10,9 +9,6 @@ import type { World } from '../world.js';
 const ROLLBACK_MS = 10_000;
 /** confetd looks at a service at intervals, so it may miss a crash at the very end of its monitoring. */
 const MARGIN_MS = 100;
-
-/** The engine takes an activation that it has cancelled for a rejection. */
-const CANCELLED = { status: 'rejected', reason: 'cancelled' } as const;
 
 /** What confetd can do to a service. An `unchecked update` is one that the driver has allowed without a check. */
 type Action = 'reload' | 'stop' | 'start' | 'update' | 'unchecked update';
@@ -53,20 +49,11 @@ export class ServiceCheck {
       recheck: (...args) => call('recheck', () => service.recheck?.(...args)),
       findUses: (...args) => call('findUses', () => service.findUses?.(...args)),
       readWarnings: (...args) => service.readWarnings?.(...args),
-      begin: (change, signal, ...rest) =>
-        call('begin', async () => {
-          const end = this.#begin(program, change, signal);
-          const activation = await service.begin(change, signal, ...rest);
-          const proceed = <T>(name: string, task: () => Promise<T>) =>
-            process.call(`${name} ${program.name}`, task);
-          const ending = (name: string, task: () => Promise<ServiceResult>) => () =>
-            proceed(name, async () => {
-              const result = await task();
-              return process.effect(() => end(result));
-            });
-          const cancel = async () => ({ ...(await activation.cancel()), ...CANCELLED });
-          const endings = { end: ending('end', () => activation.end()), cancel: ending('cancel', cancel) };
-          return forwarding(activation, endings, proceed);
+      activate: (change, context) =>
+        call('activate', async () => {
+          const end = this.#begin(program, change, context.signal);
+          const result = await service.activate(change, context);
+          return process.effect(() => end(result));
         }),
     };
   }

@@ -32,7 +32,6 @@ async function change(text: string, more: Partial<Analysis>, passes = true, othe
   const request = {
     purpose: 'change',
     checkMs: 0,
-    clock: host.clock,
     ...other,
     files,
     ...(preparation.defersCheck && { check }),

@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
-import { probeFailed } from '../../../../../src/render/service/health.js';
-import type { ProbeResult } from '../../../../../src/render/service/probe.js';
-import type { Activation, Preparation, Service } from '../../../../../src/render/service/service.js';
-import { singleStep } from '../../../../../src/render/service/single-step.js';
+import { NodeClock } from '../../../../../src/lib/node/clock.js';
+import { DeferredCheck, REFUSED } from '../../../../../src/render/service/activation/deferred-check.js';
+import { judgeByProbe, type ProbeResult } from '../../../../../src/render/service/probe.js';
+import type { ActivationContext, Preparation, Service } from '../../../../../src/render/service/service.js';
 import type {
   FileChange,
   Health,
@@ -124,13 +124,16 @@ export class SimulatedService implements Service {
     return ok === undefined ? undefined : { ok, text: `status ${ok ? 200 : 503}`, output: '' };
   }
 
-  async begin(change: ServiceChange, signal: AbortSignal): Promise<Activation> {
-    const activation = singleStep(() => this.apply(change, signal));
-    const restart = this.isRestartedFor(change) && {
-      first: 'stopAndStart' as const,
-      stopAndStart: () => activation.reload(),
-    };
-    return { ...activation, checksFirst: this.checks === 'beside', ...restart };
+  async activate(
+    change: ServiceChange,
+    { passesCheck, onRestart, signal }: ActivationContext,
+  ): Promise<ServiceResult> {
+    const check = new DeferredCheck(passesCheck, new NodeClock());
+    if (this.checks === 'beside' && !(await check.passes())) return check.overrule(REFUSED);
+    if (this.isRestartedFor(change)) await onRestart();
+    const result = await this.apply(change, signal);
+    if (result.status === 'stopped') await check.passes();
+    return check.overrule(result);
   }
 
   /** Loads the files. Tests replace this method to observe a change, or to give it another result. */
@@ -151,7 +154,8 @@ export class SimulatedService implements Service {
     this.calls--;
     if (result.status !== 'active') return result;
     const probed = this.#probe();
-    if (probed?.ok === false && purpose === 'change') return probeFailed(result, probed);
+    if (probed?.ok === false && purpose === 'change')
+      return judgeByProbe(result, probed, { change, hasProbeFailedBefore: false });
     const ignored = files.filter((file) => this.#isIgnored(file));
     return { ...result, notInEffect: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
   }
