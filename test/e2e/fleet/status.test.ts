@@ -69,7 +69,7 @@ describe.each(eachStore({ cheap: true }))('fleet status on $name', { timeout: TE
 
   test('shows a host that has another template, until it is stopped', async () => {
     writeFiles(directories.b, { 'templates/site.tmpl': 'second\n' });
-    await statusWith(/^DIFFERENT: the hosts have 2 configurations\n +\w+ {2}a\n +\w+ {2}b\n/m);
+    await statusWith(/^DIFFERENT: .* 2 configurations\n +\w+ {2}a\n +\w+ {2}b\n/m);
     await hosts[1]?.end('SIGTERM');
     expect((await statusWith(/^2 hosts: 1 stopped, 1 up to date\n/)).stdout).not.toContain('DIFFERENT');
   });

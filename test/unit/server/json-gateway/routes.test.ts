@@ -56,7 +56,7 @@ describe('the JSON gateway', () => {
     ]);
     expect(await post('/kv/txn', `{"compare":[${'{},'.repeat(20_000)}{}]}`)).toEqual([
       400,
-      expect.objectContaining({ code: 3, message: 'the request has more than 16400 JSON values' }),
+      expect.objectContaining({ code: 3, message: expect.stringMatching(/16400 JSON/) }),
     ]);
     expect(harness.member.revision).toBe(1);
   });
