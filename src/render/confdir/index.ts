@@ -12,6 +12,7 @@
  * describes the files to editors.
  */
 
+export { QUIET_PERIOD_MS } from '../../lib/fs/index.js';
 export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.js';
 export { configDigest, requireConfigDigest } from './digest.js';
 export { readExec, withSupervisedCommand } from './exec.js';
@@ -60,4 +61,4 @@ export {
   type Wait,
   type Webhook,
 } from './types.js';
-export { type PathWatcher, QUIET_PERIOD_MS, watchConfdir, watchPaths } from './watch.js';
+export { type PathWatcher, watchConfdir, watchPaths } from './watch.js';

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { FSWatcher } from 'chokidar';
-import { completeFiles } from '../../lib/fs/index.js';
+import { completeFiles, Debouncer } from '../../lib/fs/index.js';
 import { Mutex, mapConcurrently, messageOf } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import { PathEvents } from './path-events.js';
@@ -27,10 +27,6 @@ export interface PathWatcher {
   close(): Promise<void>;
 }
 
-/** A burst of changes has ended once there has been none for this long. */
-export const QUIET_PERIOD_MS = 200;
-/** Caps the debounce, so that continuous writes can't delay the callback forever. */
-const MAX_DEBOUNCE_MS = 5_000;
 /** Interval for checking the paths themselves. Mounting a file system over one of them causes no event. */
 const CHECK_MS = 60_000;
 /** The interval if there are no events at all: for a network mount, or below a directory that can't be watched. */
@@ -65,8 +61,7 @@ class DebouncedWatcher implements PathWatcher {
   #isCheckQueued = false;
   #states: readonly PathState[] = [];
   #checkTimer: Timer | undefined;
-  #debounceTimer: Timer | undefined;
-  #burstStartMs = 0;
+  readonly #debouncer: Debouncer;
   #failing = false;
   /** Whether one of the paths was deleted, or the watcher failed, since the watcher was created. */
   #isWatchLost = false;
@@ -78,6 +73,10 @@ class DebouncedWatcher implements PathWatcher {
   constructor(paths: readonly string[], options: WatchOptions) {
     this.#paths = paths;
     this.#options = options;
+    this.#debouncer = new Debouncer(options.clock, () => {
+      if (this.#isWatchLost && !this.#failing) this.#check();
+      options.onChange();
+    });
   }
 
   open(): Promise<void> {
@@ -92,7 +91,7 @@ class DebouncedWatcher implements PathWatcher {
     this.#closed = true;
     this.#removeListener();
     this.#checkTimer?.cancel();
-    this.#debounceTimer?.cancel();
+    this.#debouncer.cancel();
     await this.#checkMutex.idle();
     this.#pathEvents?.close();
     await this.#watcher?.close();
@@ -170,17 +169,8 @@ class DebouncedWatcher implements PathWatcher {
 
   #changed(): void {
     if (this.#closed) return;
-    const { clock, onNotice } = this.#options;
-    onNotice?.();
-    const now = clock.monotonicMs();
-    if (this.#debounceTimer === undefined) this.#burstStartMs = now;
-    this.#debounceTimer?.cancel();
-    const delayMs = Math.max(0, Math.min(QUIET_PERIOD_MS, this.#burstStartMs + MAX_DEBOUNCE_MS - now));
-    this.#debounceTimer = clock.schedule(delayMs, () => {
-      this.#debounceTimer = undefined;
-      if (this.#isWatchLost && !this.#failing) this.#check();
-      if (!this.#closed) this.#options.onChange();
-    });
+    this.#options.onNotice?.();
+    this.#debouncer.notify();
   }
 
   #fail(message: string): void {

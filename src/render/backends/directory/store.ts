@@ -1,8 +1,8 @@
 import { statSync, watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { watchEntry } from '../../../lib/fs/index.js';
+import { Debouncer, watchEntry } from '../../../lib/fs/index.js';
 import { messageOf, systemCode } from '../../../lib/index.js';
-import { type Clock, sleep } from '../../../lib/io/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { ChangeSignal } from '../change-signal.js';
 import type { KeyStore, Listing, RelistOptions } from '../relisting.js';
@@ -14,11 +14,6 @@ export interface DirectorySpec extends RelistOptions {
   readonly type: 'directory';
   readonly path: string;
 }
-
-/** A burst of changes has ended once there has been none for this long. */
-const QUIET_PERIOD_MS = 200;
-/** Keeps continuous writes from delaying a listing forever. */
-const MAX_QUIET_PERIODS = 25;
 
 /** A directory with one file for each key, such as a mounted Secret or ConfigMap. */
 export class DirectoryStore implements KeyStore {
@@ -48,7 +43,7 @@ export class DirectoryStore implements KeyStore {
       return {
         keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
         description: root,
-        changed: watch && ((stop) => this.#untilChanged(watch, stop).finally(() => this.#end(watch))),
+        changed: watch && ((stop) => watch.changes.after(0, stop).finally(() => this.#end(watch))),
         // A directory that was emptied as a whole, such as a volume that is being filled again, shows no intent.
         causeOfDeletion: (_key, next) => (next.keys.size > 0 ? 'deleted' : undefined),
         versions: new Map([['', { id: `${dev}:${ino}` }]]),
@@ -64,14 +59,6 @@ export class DirectoryStore implements KeyStore {
     return Promise.resolve();
   }
 
-  async #untilChanged({ changes }: Watch, signal: AbortSignal): Promise<void> {
-    await changes.after(0, signal);
-    for (let seen = 0, periods = 0; seen < changes.count && periods < MAX_QUIET_PERIODS; periods++) {
-      seen = changes.count;
-      await sleep(this.#clock, QUIET_PERIOD_MS, signal);
-    }
-  }
-
   #end(watch: Watch): void {
     this.#watches.delete(watch);
     watch.close();
@@ -80,12 +67,15 @@ export class DirectoryStore implements KeyStore {
 
 /** Watches the directories of one listing. A recursive watcher would follow links that the listing has refused. */
 class Watch {
+  /** Notified at the end of each burst of changes. */
   readonly changes = new ChangeSignal();
+  readonly #debouncer: Debouncer;
   readonly #watchers: { close(): void }[] = [];
 
   constructor(root: string, clock: Clock) {
+    this.#debouncer = new Debouncer(clock, () => this.changes.notify());
     try {
-      this.#watchers.push(watchEntry(dirname(root), basename(root), clock, () => this.changes.notify()));
+      this.#watchers.push(watchEntry(dirname(root), basename(root), clock, () => this.#debouncer.notify()));
     } catch {
       // The parent needn't be readable. A root that is replaced is then noticed at the next interval.
     }
@@ -94,13 +84,14 @@ class Watch {
   /** Watches which entries a directory has, and the contents of those that are read. */
   add(directory: string, isRead: (name: string) => boolean): void {
     const watcher = watch(directory, (event, name) => {
-      if (event === 'rename' || name === null || isRead(name)) this.changes.notify();
+      if (event === 'rename' || name === null || isRead(name)) this.#debouncer.notify();
     });
     this.#watchers.push(watcher.on('error', (error) => this.changes.fail(error)));
   }
 
   close(): void {
     for (const watcher of this.#watchers) watcher.close();
+    this.#debouncer.cancel();
   }
 }
 

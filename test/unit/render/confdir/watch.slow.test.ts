@@ -2,8 +2,9 @@ import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { QUIET_PERIOD_MS } from '../../../../src/lib/fs/debouncer.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { type PathWatcher, QUIET_PERIOD_MS, watchConfdir } from '../../../../src/render/confdir/watch.js';
+import { type PathWatcher, watchConfdir } from '../../../../src/render/confdir/watch.js';
 import { QuickClock } from '../../../support/clocks.js';
 
 let root: string;
