@@ -2,8 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, sleep, withDeadline } from '../../lib/io/index.js';
 import { deletionsOf, LocalRevisions } from './local-revisions.js';
-import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from './polling.js';
-import { type ReadLoop, Rereads } from './rereads.js';
+import { READ_TIMEOUT_MS, type Reader, ReadLoops, type RetryDeps, retryDelayMs } from './read-loops.js';
 import {
   type DeletionCause,
   type Snapshot,
@@ -16,6 +15,7 @@ import {
 } from './source.js';
 import { inSubtree, outermostSubtrees } from './subtree.js';
 
+/** Changes often come in bursts, and each listing fetches all keys from the store. */
 const DEBOUNCE_MS = 20;
 
 /** When a store without revisions is listed again. */
@@ -74,6 +74,12 @@ export interface RelistingSourceOptions extends RelistOptions, RetryDeps {
   readonly timing?: SourceTiming | undefined;
 }
 
+interface ListResult {
+  readonly listing: Listing;
+  /** The store's `disconnects` when the listing began. */
+  readonly disconnects: number;
+}
+
 /**
  * Adapts a {@link KeyStore} to a source. The store is listed again whenever something may have changed, and the
  * differences become the next revision (see {@link LocalRevisions}). A listing isn't atomic: it may mix values from
@@ -84,14 +90,14 @@ export class RelistingSource implements Source {
   readonly #store: KeyStore;
   readonly #options: RelistingSourceOptions;
   readonly #subscriptions = new Subscriptions();
-  readonly #rereads: Rereads;
+  readonly #loops: ReadLoops;
   #isKeptAlive = false;
 
   constructor(store: KeyStore, options: RelistingSourceOptions) {
     this.name = store.name;
     this.#store = store;
     this.#options = options;
-    this.#rereads = new Rereads(options.clock);
+    this.#loops = new ReadLoops(options.clock);
   }
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
@@ -107,12 +113,12 @@ export class RelistingSource implements Source {
       this.#subscriptions.start(async (signal) => await this.#store.keepAlive?.(signal));
     this.#isKeptAlive = true;
     return this.#subscriptions.start((signal) =>
-      this.#rereads.run(signal, (loop) => this.#run(subtrees, listener, loop, signal)),
+      this.#loops.run(this.#reader(subtrees, listener, signal), listener, signal),
     );
   }
 
   async refresh(signal: AbortSignal): Promise<boolean> {
-    await this.#rereads.request(signal);
+    await this.#loops.request(signal);
     return true;
   }
 
@@ -121,55 +127,46 @@ export class RelistingSource implements Source {
     await this.#store.close();
   }
 
-  async #run(
-    subtrees: readonly Subtree[],
-    listener: SourceListener,
-    loop: ReadLoop,
-    signal: AbortSignal,
-  ): Promise<void> {
+  #reader(subtrees: readonly Subtree[], listener: SourceListener, signal: AbortSignal): Reader<ListResult> {
     const { clock, random, intervalMs, watch, timing } = this.#options;
     const revisions = new LocalRevisions(localOrigin(this.#store));
-    let reported: 'connected' | 'disconnected' | undefined;
-    /** The last listing, and the store's disconnects when it began; undefined after a failure. */
-    let last: { readonly listing: Listing; readonly disconnects: number } | undefined;
-    for (let failures = 0; !signal.aborted; ) {
-      try {
-        const delivered = loop.begin();
+    let last: ListResult | undefined;
+    return {
+      read: async () => {
         const { disconnects } = this.#store;
-        const listing = await this.#list(subtrees, watch, signal);
-        if (signal.aborted) return;
-        if (reported !== 'connected') listener.connected(listing.description);
-        reported = 'connected';
-        const isFirst = revisions.revision === 0;
-        const changes = revisions.update(listing.keys);
-        const deleted = changes.flatMap((change) => (change.type === 'delete' ? [change.key] : []));
-        const isContinuous =
-          last?.disconnects === this.#store.disconnects &&
-          hasAdvanced(last.listing.versions, listing.versions, deleted);
-        const deletions = deletionsOf(changes, (key) => last?.listing.causeOfDeletion?.(key, listing));
-        last = { listing, disconnects };
-        if (isFirst || (deleted.length > 0 && !isContinuous)) listener.snapshot(revisions.snapshot());
-        else if (changes.length > 0) {
-          listener.changes({ revision: revisions.revision, changes, deletions, committedAtMs: undefined });
-        }
-        failures = 0;
-        delivered();
-        await loop
-          .idle((idle) => untilChanged(listing, clock, intervalMs || Number.POSITIVE_INFINITY, idle))
-          .catch((error: unknown) => {
-            throw this.#sourceError(error);
-          });
-        // Changes often come in bursts, and each listing fetches all keys from the store.
-        await sleep(clock, DEBOUNCE_MS, signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        if (reported !== 'disconnected') listener.disconnected(messageOf(error));
-        reported = 'disconnected';
-        last = undefined;
-        const delayMs = retryDelayMs(random, failures++, timing);
-        await loop.idle((idle) => sleep(clock, delayMs, idle));
-      }
-    }
+        return { listing: await this.#list(subtrees, watch, signal), disconnects };
+      },
+      describe: ({ listing }) => listing.description,
+      deliver: (result, followsOutage) => {
+        this.#deliver(result.listing, followsOutage ? undefined : last, revisions, listener);
+        last = result;
+      },
+      untilDue: ({ listing }, idle) =>
+        untilChanged(listing, clock, intervalMs || Number.POSITIVE_INFINITY, idle).catch((error: unknown) => {
+          throw this.#sourceError(error);
+        }),
+      debounceMs: DEBOUNCE_MS,
+      retryDelayMs: (failures) => retryDelayMs(random, failures, timing),
+    };
+  }
+
+  /** Delivers the differences as changes, or a snapshot if keys are missing that the store may have lost since `last`. */
+  #deliver(
+    listing: Listing,
+    last: ListResult | undefined,
+    revisions: LocalRevisions,
+    listener: SourceListener,
+  ): void {
+    const isFirst = revisions.revision === 0;
+    const changes = revisions.update(listing.keys);
+    const deleted = changes.flatMap((change) => (change.type === 'delete' ? [change.key] : []));
+    const isContinuous =
+      last?.disconnects === this.#store.disconnects &&
+      hasAdvanced(last.listing.versions, listing.versions, deleted);
+    const deletions = deletionsOf(changes, (key) => last?.listing.causeOfDeletion?.(key, listing));
+    if (isFirst || (deleted.length > 0 && !isContinuous)) listener.snapshot(revisions.snapshot());
+    else if (changes.length > 0)
+      listener.changes({ revision: revisions.revision, changes, deletions, committedAtMs: undefined });
   }
 
   async #list(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Listing> {

@@ -1,6 +1,6 @@
 import { type Backoff, backoffMs, ConfetdError, systemCode } from '../../lib/index.js';
 import { DeadlineError, sleep } from '../../lib/io/index.js';
-import type { RetryDeps } from './polling.js';
+import type { RetryDeps } from './read-loops.js';
 import { configuredBackoff, type Source, type SourceTiming } from './source.js';
 
 const LOAD_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };

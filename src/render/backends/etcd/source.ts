@@ -3,7 +3,7 @@ import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.
 import { type Log, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import { withoutUserinfo } from '../../../lib/text/index.js';
 import { HttpNodes, type HttpNodesOptions } from '../http-nodes.js';
-import { type RetryDeps, retryDelayMs } from '../polling.js';
+import { type RetryDeps, retryDelayMs } from '../read-loops.js';
 import { RelistingSource, type RelistOptions } from '../relisting.js';
 import {
   type History,

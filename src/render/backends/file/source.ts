@@ -35,6 +35,10 @@ interface FileSubscriber {
 /**
  * The keys of YAML and JSON files. If several files have the same key, the last one wins. Revisions count the changes
  * that this process has seen, from 1. While a file can't be read or parsed, the last valid state stays in effect.
+ *
+ * Files aren't a `KeyStore`, which each subscription lists for itself, and retries after a delay. Parsing a file can take
+ * seconds, so all subscriptions share one read. An invalid file stays invalid until somebody changes it, so `refresh`
+ * fails at once, and the next attempt waits for that change.
  */
 export class FileSource implements Source {
   readonly name = 'file';

@@ -11,7 +11,7 @@ import {
   type NodeResponse,
   parseBody,
 } from '../http-nodes.js';
-import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from '../polling.js';
+import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from '../read-loops.js';
 import type { RelistOptions } from '../relisting.js';
 import type { SourceTiming } from '../source.js';
 import type { SrvSpec } from '../srv.js';
