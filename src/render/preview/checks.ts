@@ -1,16 +1,16 @@
 import { messageOf } from '../../lib/index.js';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
 import { withoutVolatile } from '../../lib/text/index.js';
-import { checkUserOf, inRole, type Resource } from '../confdir/index.js';
+import { inRole, type Resource } from '../confdir/index.js';
 import { type Redact, sharingGroups } from '../desired/index.js';
 import { describeReason } from '../model/index.js';
 import {
   checkFailure,
-  type FileInPlace,
   firstPosition,
   lastLines,
   missingProgram,
-  verifyCommands,
+  type PlannedCheck,
+  planProposal,
 } from '../reconcile/index.js';
 import type { RenderDeps } from '../wiring.js';
 import type { PreviewFile } from './dry-run.js';
@@ -48,11 +48,6 @@ export interface CheckRequest {
   readonly revision: number;
 }
 
-interface PlannedCommand extends SandboxCommand {
-  readonly user: string | undefined;
-  readonly files: readonly FileContent[];
-}
-
 type FileContent = Pick<ProposedFile, 'resource' | 'content'>;
 
 /** Runs `check_cmd` and `verify_cmd` in a sandbox. Returns a verdict for each destination that has such a command. */
@@ -63,7 +58,7 @@ export async function checkFiles(
 ): Promise<ReadonlyMap<string, Verdict>> {
   const { files, isChecked, secret, revision } = request;
   const verdicts = new Map<string, Verdict>();
-  const planned = planCommands(
+  const planned = planProposal(
     files.filter(isChecked).map((file) => ({ ...file, resource: inRole(file.resource, [file.content]) })),
     revision,
   );
@@ -154,53 +149,18 @@ function severity(verdict: Verdict): number {
   return verdict === UNREAD ? 0 : { passed: 1, unchecked: 2, failed: 3 }[verdict.result];
 }
 
-/** The commands that the daemon would run for these files. */
-function planCommands(files: readonly ProposedFile[], revision: number): readonly PlannedCommand[] {
-  const checks: PlannedCommand[] = [];
-  const groups = new Map<string | undefined, FileInPlace<FileContent>[]>();
-  for (const file of files) {
-    const { checkCmd: command, checkTimeoutMs: timeoutMs, dest, groupName } = file.resource;
-    if (command !== undefined && file.content !== undefined)
-      checks.push({
-        kind: 'check',
-        command,
-        dests: [dest],
-        revision,
-        timeoutMs,
-        files: [file],
-        user: checkUserOf(file.resource, command),
-      });
-    const group = groups.get(groupName) ?? [];
-    groups.set(groupName, group);
-    group.push({ file, revision, isChecked: file.content !== undefined });
-  }
-  return [...checks, ...[...groups.values()].flatMap(planVerification)];
-}
-
-/** The verify commands of files that are swapped together. */
-function planVerification(swapped: readonly FileInPlace<FileContent>[]): readonly PlannedCommand[] {
-  return [...verifyCommands(swapped)].map(({ command, timeoutMs, files, isOfGroup, user, revision }) => ({
-    kind: 'verify',
-    command,
-    dests: (isOfGroup ? swapped.map(({ file }) => file) : files).map(({ resource }) => resource.dest),
-    revision,
-    timeoutMs,
-    files,
-    user,
-  }));
-}
-
 /** Returns a result in place of a command whose account or variables can't be found: it must not run as root instead. */
 async function withContexts(
-  planned: readonly PlannedCommand[],
+  planned: readonly PlannedCheck<FileContent>[],
   services: RenderDeps['services'],
 ): Promise<readonly (SandboxCommand | SandboxResult)[]> {
   const commands: (SandboxCommand | SandboxResult)[] = [];
-  for (const { files, user, ...command } of planned) {
-    const spec = files[0]?.resource.service;
+  for (const { kind, command, inputs, resource, user, timeoutMs, revision } of planned) {
+    const spec = resource.service;
+    const dests = inputs.map((file) => file.resource.dest);
     try {
       const context = spec && user !== undefined ? await services(spec).checkContext?.(user) : undefined;
-      commands.push({ ...command, ...(context && { context }) });
+      commands.push({ kind, command, dests, revision, timeoutMs, ...(context && { context }) });
     } catch (error) {
       commands.push({ type: 'skipped', reason: messageOf(error) });
     }
@@ -224,7 +184,7 @@ export async function withOwners(
 }
 
 function verdictOf(
-  command: PlannedCommand,
+  command: PlannedCheck<FileContent>,
   result: SandboxResult,
   redact: Redact,
   { skipsMissingPrograms }: Pick<CheckRequest, 'skipsMissingPrograms'>,
@@ -259,7 +219,11 @@ function locatedIn(files: readonly FileContent[], output: string): Resource | un
   return undefined;
 }
 
-function describeFailure({ kind, files }: PlannedCommand, result: CommandResult, redact: Redact): string {
+function describeFailure(
+  { kind, files }: PlannedCheck<FileContent>,
+  result: CommandResult,
+  redact: Redact,
+): string {
   const examined = files.map(({ resource: { dest }, content = Buffer.alloc(0) }) => ({
     path: dest,
     dest,

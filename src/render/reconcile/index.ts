@@ -12,7 +12,8 @@
 
 export type { Change } from './change.js';
 export { Activator } from './commands/activator.js';
-export { Checker, checkFailure, type FileInPlace, verifyCommands } from './commands/checker.js';
+export { type PlannedCheck, planProposal } from './commands/check-plan.js';
+export { Checker, checkFailure } from './commands/checker.js';
 export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram, skippedProgram, skippingMissingPrograms } from './commands/output.js';
 export { findWarnings, isParse } from './commands/warnings.js';

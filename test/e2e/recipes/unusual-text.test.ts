@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { substituteDest, substitutePrevious } from '../../../src/lib/subprocess/index.js';
 import { type FilledRecipe, fillRecipe } from '../../../src/render/confdir/recipes/fill.js';
 import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.js';
-import { verifyCommands } from '../../../src/render/reconcile/index.js';
+import { planVerification } from '../../../src/render/reconcile/commands/check-plan.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { resource } from '../../unit/render/scenarios/support/rig.js';
@@ -80,7 +80,7 @@ test('one run of Apache’s verification serves all certificates of a change', (
     revision: 1,
     isChecked: true,
   }));
-  expect([...verifyCommands(swapped)]).toHaveLength(1);
+  expect(planVerification(swapped)).toHaveLength(1);
 });
 
 test('Squid’s recipe notices that a user with a name in Latin-1 was removed', () => {

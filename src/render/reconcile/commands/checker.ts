@@ -1,5 +1,4 @@
 import { basename } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { assert, ConfetdError, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import {
@@ -33,12 +32,10 @@ import {
   type Services,
 } from '../../service/index.js';
 import { type Listener, whileRunning } from '../listener.js';
+import { type FileInPlace, PER_FILE, type PlannedCheck, planCheck, planVerification } from './check-plan.js';
 import { aboutDestination, diagnostics, type Examined, firstPosition } from './diagnostics.js';
 import { lastLines, redactOutput, skippedProgram } from './output.js';
 import { findWarnings, isParse } from './warnings.js';
-
-/** Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file. */
-const PER_FILE = /CONFETD_(SRC|DEST)/;
 
 export interface CheckerDeps {
   readonly runCheck: RunCommand;
@@ -52,26 +49,13 @@ export interface CheckerDeps {
   readonly stopping: AbortSignal;
 }
 
-/** A file at its destination. `isChecked` is false if its check was left to its `combinedVerifyCmd`. */
-export interface FileInPlace<File = ManagedFile> {
-  readonly file: File;
-  /** The file's resource with the settings of its role, if the file has a role. */
-  readonly resource?: Resource;
-  readonly revision: number;
-  readonly isChecked: boolean;
-  /** See `Change.recheckCmd`. */
-  readonly recheckCmd?: CommandSpec | undefined;
-}
-
 /** The reason why files have to be rolled back, and the command that has found it. */
 export interface VerifyFailure {
   readonly reason: Extract<Reason, { code: 'VerifyFailed' }>;
   /** See `Failure`. */
   readonly prerequisites: readonly Prerequisite[];
   readonly text: string;
-  readonly command: VerifyCommand<ManagedFile>;
-  /** The files that it was run for. */
-  readonly files: readonly ManagedFile[];
+  readonly command: PlannedCheck;
 }
 
 /** Runs the commands that examine new files: `check_cmd` before the swap, and `verify_cmd` after it. */
@@ -106,14 +90,13 @@ export class Checker {
     readonly namesPrevious?: boolean;
   }> {
     const { sensitivity, listener } = this.#deps;
-    const { checkCmd, checkTimeoutMs, dest, mainFileHint } = resource;
-    assert(checkCmd !== undefined, `${dest} has no check`);
-    if (hasSrcPlaceholder(checkCmd)) assertNoForeignSyntax(path, resource);
-    const context = await this.#context([file], resource, checkUserOf(resource, checkCmd));
-    const [result, command] = await this.#run('check', checkCmd, checkTimeoutMs, [file], {
+    const { dest, mainFileHint } = resource;
+    const planned = planCheck(file, resource, revision);
+    assert(planned !== undefined, `${dest} has no check`);
+    if (hasSrcPlaceholder(planned.command)) assertNoForeignSyntax(path, resource);
+    const [result, command] = await this.#run(planned, {
       staged: path,
-      context,
-      revision,
+      context: await this.#context(planned),
     });
     const program = skippedProgram(result);
     // Reported once, not for every change.
@@ -123,32 +106,28 @@ export class Checker {
     const redact = sensitivity.outputRedactor([resource]);
     const failure = checkFailure(result, { path, dest, content }, mainFileHint, redact);
     if (resource.blindCheckCmd === undefined || result.exit.type !== 'exited') return { command, failure };
-    const text = `${commandText(substituteDest(checkCmd, dest))}\n${result.output}`;
+    const text = `${commandText(substituteDest(planned.command, dest))}\n${result.output}`;
     return { command, failure, namesPrevious: text.includes(basename(dest)) || PER_FILE.test(text) };
   }
 
   /** Runs each of the selected verify commands of the files once, up to the first that fails. */
   async verify(
     swapped: readonly FileInPlace[],
-    isSelected: (command: VerifyCommand<ManagedFile>) => boolean,
+    isSelected: (command: PlannedCheck) => boolean,
   ): Promise<{ readonly updates: readonly RecordUpdate[]; readonly failure: VerifyFailure | undefined }> {
     const updates: RecordUpdate[] = [];
-    for (const command of [...verifyCommands(swapped)].filter(isSelected)) {
-      const files = command.isOfGroup ? swapped.map(({ file }) => file) : command.files;
-      const failure = await this.#verify(command, files, updates);
+    for (const command of planVerification(swapped).filter(isSelected)) {
+      const failure = await this.#verify(command, updates);
       if (failure !== undefined) return { updates, failure };
     }
     return { updates, failure: undefined };
   }
 
   /** Runs a verify command that has failed again after the rollback. One for a file that is gone counts as passed. */
-  async repeat(
-    { command, files, text }: VerifyFailure,
-    isRemoved: (dest: string) => boolean,
-  ): Promise<boolean> {
+  async repeat({ command, text }: VerifyFailure, isRemoved: (dest: string) => boolean): Promise<boolean> {
     const { dest } = command.resource;
     if (isRemoved(dest) && (text.includes(dest) || PER_FILE.test(text))) return true;
-    return (await this.#verify(command, files, [])) === undefined;
+    return (await this.#verify(command, [])) === undefined;
   }
 
   /** Runs all that would examine files if they were new, on their destinations. Returns the failures by destination. */
@@ -166,8 +145,8 @@ export class Checker {
       updates.push({ dest, type: 'Ran', kind: 'check', command });
       if (failure !== undefined) failures.set(dest, failure);
     }
-    for (const command of verifyCommands(inPlace)) {
-      const { reason } = (await this.#verify(command, command.files, updates)) ?? {};
+    for (const command of planVerification(inPlace)) {
+      const { reason } = (await this.#verify({ ...command, inputs: command.files }, updates)) ?? {};
       if (reason === undefined) continue;
       const { exit, output } = reason;
       for (const { dest } of command.files)
@@ -176,13 +155,8 @@ export class Checker {
     return { updates, failures };
   }
 
-  async #verify(
-    command: VerifyCommand<ManagedFile>,
-    files: readonly ManagedFile[],
-    updates: RecordUpdate[],
-  ): Promise<VerifyFailure | undefined> {
-    const { timeoutMs, revision, resource, user } = command;
-    const resources = files.map((file) => file.resource);
+  async #verify(command: PlannedCheck, updates: RecordUpdate[]): Promise<VerifyFailure | undefined> {
+    const resources = command.inputs.map((file) => file.resource);
     const failure = (exit: Exit, output: string): VerifyFailure => ({
       reason: {
         code: 'VerifyFailed',
@@ -194,18 +168,14 @@ export class Checker {
       prerequisites: prerequisitesIn(output),
       text: commandText(command.command),
       command,
-      files,
     });
     let context: CheckContext | undefined;
     try {
-      context = await this.#context(command.files, resource, user);
+      context = await this.#context(command);
     } catch (error) {
       return failure({ type: 'notStarted', program: 'the check', error: messageOf(error) }, '');
     }
-    const [{ ok, exit, output }, ran] = await this.#run('verify', command.command, timeoutMs, files, {
-      revision,
-      context,
-    });
+    const [{ ok, exit, output }, ran] = await this.#run(command, { context });
     for (const { dest } of command.files) updates.push({ dest, type: 'Ran', kind: 'verify', command: ran });
     return ok ? undefined : failure(exit, output);
   }
@@ -261,9 +231,12 @@ export class Checker {
       if (command === undefined) continue;
       try {
         // No file is passed, because the files in place need no `cleanup_cmd`.
-        const context = await this.#context([], resource, checkUserOf(resource, command));
+        const context = await this.#context({ files: [], resource, user: checkUserOf(resource, command) });
         const revision = file.record.value.applied?.revision ?? 0;
-        await this.#run('check', command, verifyTimeoutMs, [file], { staged: dest, context, revision });
+        await this.#run(
+          { kind: 'check', command, inputs: [file], timeoutMs: verifyTimeoutMs, revision },
+          { staged: dest, context },
+        );
       } catch (error) {
         this.#deps.log.debug({ dest, error: messageOf(error) }, "the files in place can't be checked");
       }
@@ -280,11 +253,11 @@ export class Checker {
     for (const file of files) this.#warnings.set(file, parse);
   }
 
-  async #context(
-    files: readonly ManagedFile[],
-    { service }: Resource,
-    user: string | undefined,
-  ): Promise<CheckContext | undefined> {
+  async #context({
+    files,
+    resource: { service },
+    user,
+  }: Pick<PlannedCheck, 'files' | 'resource' | 'user'>): Promise<CheckContext | undefined> {
     if (service === undefined || user === undefined) return undefined;
     const context = await this.#deps.services(service).checkContext?.(user);
     if (context !== undefined && service.cleanupCmd !== undefined)
@@ -294,11 +267,8 @@ export class Checker {
 
   /** The output of the result isn't redacted. */
   async #run(
-    kind: 'check' | 'verify',
-    command: CommandSpec,
-    timeoutMs: number,
-    files: readonly ManagedFile[],
-    target: Omit<CommandFiles, 'dests'>,
+    { kind, command, inputs: files, timeoutMs, revision }: Omit<PlannedCheck, 'files' | 'resource' | 'user'>,
+    target: Pick<CommandFiles, 'staged' | 'context'>,
   ): Promise<[CommandResult, CommandRecord]> {
     const { runCheck, runVerify, clock, log, sensitivity, listener, stopping: signal } = this.#deps;
     const resources = files.map(({ resource }) => resource);
@@ -307,7 +277,7 @@ export class Checker {
       runForFiles(
         kind === 'check' ? runCheck : runVerify,
         command,
-        { ...target, dests },
+        { ...target, dests, revision },
         { timeoutMs, signal },
       ),
     );
@@ -323,7 +293,6 @@ export class Checker {
       );
     const output = redactOutput(result.output, resources, sensitivity);
     log.debug({ command: shown, outcome: describeExit(exit), ms: durationMs, output }, 'command ran');
-    const { revision } = target;
     return [
       result,
       {
@@ -354,63 +323,6 @@ export function checkFailure(
   // nginx and Apache say this of a directive that belongs into another context.
   const hint = result.output.includes('not allowed here') ? mainFileHint : undefined;
   return { code: 'CheckFailed', exit: result.exit, output, isLocated: output === located, hint };
-}
-
-interface VerifyCommand<File> {
-  readonly command: CommandSpec;
-  readonly files: File[];
-  /** The resource of the first of the `files`. */
-  readonly resource: Resource;
-  /** See `checkUserOf`. */
-  readonly user: string | undefined;
-  /** Whether the command belongs to a `[[group]]`, and so gets the paths of all files that were swapped. */
-  readonly isOfGroup: boolean;
-  timeoutMs: number;
-  revision: number;
-}
-
-/** Whether a command is the `deferrableCheck` of a resource's service. One that the resource sets itself never is. */
-export function isDeferrable(resource: Resource, command: CommandSpec | undefined): boolean {
-  return (
-    command !== undefined &&
-    isDeepStrictEqual(command, resource.service?.deferrableCheck) &&
-    !resource.ownCommands?.some((own) => isDeepStrictEqual(own, command))
-  );
-}
-
-/** The distinct verify commands of files that are swapped together. */
-export function verifyCommands<File extends { readonly resource: Resource }>(
-  swapped: readonly FileInPlace<File>[],
-): Iterable<VerifyCommand<File>> {
-  const found = new Map<string, VerifyCommand<File>>();
-  for (const { file, resource = file.resource, revision, isChecked, recheckCmd } of swapped) {
-    const { combinedVerifyCmd, verifyCmd, roleVerifyCmd, verifyTimeoutMs, dest, groupName } = resource;
-    for (const spec of [isChecked ? undefined : combinedVerifyCmd, recheckCmd, verifyCmd, roleVerifyCmd]) {
-      if (spec === undefined) continue;
-      const command = substituteDest(spec, dest);
-      const isOfGroup = groupName !== undefined;
-      const isPerFile = !isOfGroup && PER_FILE.test(commandText(command));
-      const user = checkUserOf(resource, spec);
-      const id = JSON.stringify([command, user, isPerFile ? dest : '']);
-      const shared = found.get(id) ?? {
-        command,
-        files: [],
-        resource,
-        user,
-        isOfGroup,
-        timeoutMs: 0,
-        revision: 0,
-      };
-      found.set(id, shared);
-      shared.files.push(file);
-      shared.timeoutMs = Math.max(
-        shared.timeoutMs,
-        spec === recheckCmd ? resource.checkTimeoutMs : verifyTimeoutMs,
-      );
-      shared.revision = Math.max(shared.revision, revision);
-    }
-  }
-  return found.values();
 }
 
 /**

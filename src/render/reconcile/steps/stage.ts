@@ -11,7 +11,7 @@ import {
 } from '../../model/index.js';
 import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.js';
 import type { Change } from '../change.js';
-import { isDeferrable } from '../commands/checker.js';
+import { isDeferrable } from '../commands/check-plan.js';
 import type { GroupParts } from '../group-parts.js';
 import { setWarning } from '../listener.js';
 import { withoutBlocked } from '../rules/plan.js';

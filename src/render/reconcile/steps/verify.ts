@@ -6,7 +6,7 @@ import { tryReadDestination } from '../../disk/index.js';
 import { isEdited, type Reason } from '../../model/index.js';
 import { type Batch, BatchError, type BatchFailure, TRY_AGAIN } from '../batch.js';
 import type { Change } from '../change.js';
-import { type FileInPlace, isDeferrable } from '../commands/checker.js';
+import { type FileInPlace, isDeferrable } from '../commands/check-plan.js';
 import type { GroupParts } from '../group-parts.js';
 import type { Prepared } from './prepare.js';
 
