@@ -1,12 +1,12 @@
+import { clientApi, type FleetApi } from '../../src/fleet/api.js';
 import { FleetHooks } from '../../src/fleet/daemon/hooks.js';
 import { FleetReports } from '../../src/fleet/daemon/reports.js';
 import { FleetRequests } from '../../src/fleet/daemon/requests.js';
 import { FleetSlots } from '../../src/fleet/daemon/rollout-slots.js';
 import { type FleetDeps, FleetStore } from '../../src/fleet/daemon/store.js';
 import { ALIVE_PREFIX } from '../../src/fleet/keys.js';
+import { ProcessLeases } from '../../src/fleet/leases/process-leases.js';
 import { Session } from '../../src/fleet/queue/session.js';
-import { clientApi, type FleetApi } from '../../src/fleet/records/api.js';
-import { ProcessLeases } from '../../src/fleet/registration/process-leases.js';
 import type { Clock } from '../../src/lib/io/index.js';
 import { silentLog as log } from '../../src/lib/io/log.js';
 import { NodeClock, NodeRandom } from '../../src/lib/node/index.js';

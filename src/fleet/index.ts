@@ -7,17 +7,23 @@
  * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
  * - Queues (`queue/`): hosts wait in order for the slots of a rollout, and for the lock of a hook.
  * - Registration (`registration/`): a key that exists as long as a service passes its health check.
+ * - Followers (`followers/`): one `confetctl apply --follow` at a time writes a prefix, under a lease that survives it.
+ *
+ * All of them reach the store through `api.ts`, and renew their leases with `leases/lease.ts`.
  *
  * Hosts never call each other, and whatever another host has written is validated before use. `keys.ts` and
  * `rollout/record.ts` define the keys; start there. `daemon/` connects these parts to the daemon's store.
  */
 
+export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './api.js';
 export { FleetHooks } from './daemon/hooks.js';
 export { describeHost } from './daemon/host.js';
 export { FleetReports } from './daemon/reports.js';
 export { FleetRequests } from './daemon/requests.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
 export { FleetStore, type LocalMember } from './daemon/store.js';
+export { CLAIM_TTL_MS, followedPrefixes, PrefixClaim } from './followers/claim.js';
+export { type KeyLease, keyLease } from './followers/key-lease.js';
 export {
   type Cause,
   groupByCause,
@@ -54,21 +60,19 @@ export {
   type Variant,
   variantsOf,
 } from './hosts/totals.js';
-export { ALIVE_PREFIX, FOLLOWERS_PREFIX, followerKey, HOSTS_PREFIX, hostKeys } from './keys.js';
+export { ALIVE_PREFIX, followerKey, HOSTS_PREFIX, hostKeys } from './keys.js';
+export { currentProcess, type ProcessIdentity, ProcessLeases } from './leases/process-leases.js';
 export {
   DEPLOY_PERMISSIONS,
   DRAIN_PERMISSIONS,
   type FleetPermissions,
   hasPermissions,
 } from './permissions.js';
-export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './records/api.js';
 export { IgnoredRecord, parseRecord } from './records/parse.js';
 export type { HealthCheck } from './registration/health.js';
 export { probeCheckFactory } from './registration/probe-check.js';
-export { currentProcess, type ProcessIdentity, ProcessLeases } from './registration/process-leases.js';
 export { Registration } from './registration/registration.js';
 export { describeFailedRemoval, describeRegistration, roleAdvice } from './registration/state.js';
-export { registrationStore, remoteKeys } from './registration/store.js';
 export { type AskOptions, askHosts, GRACE_MS, type Replies } from './requests/ask.js';
 export { applyControl, type Control, type Controls } from './requests/control.js';
 export { ControlAnswerSchema } from './requests/control-answer.js';

@@ -3,8 +3,8 @@
 import { codeOf, RESERVED_DIRECTORY } from '../lib/index.js';
 import { bytesOf } from '../lib/text/index.js';
 import { putOp, rangeOp } from '../proto/index.js';
+import { type FleetApi, withPrefix } from './api.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from './keys.js';
-import { type FleetApi, withPrefix } from './records/api.js';
 import { ANSWERS_PREFIX, requestPrefix } from './requests/keys.js';
 
 /** Prefixes of keys, by the access to them. */

@@ -1,10 +1,10 @@
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderHostResponse, RenderStatusResponse } from '../../proto/generated/render.js';
+import { toEntry, withPrefix } from '../api.js';
 import { listHosts } from '../hosts/list.js';
 import { buildReport } from '../hosts/report.js';
 import { recordsOf } from '../hosts/writer.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
-import { toEntry, withPrefix } from '../records/api.js';
 import type { LocalMember } from './store.js';
 
 /** More records than this count as other hosts, even if the first are only copies from another store. */

@@ -1,9 +1,9 @@
 import { type Log, unlessAborted } from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import { withPrefix } from '../api.js';
 import { HostReporter, type HostReporterOptions } from '../hosts/reporter.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
-import { withPrefix } from '../records/api.js';
 import { type FollowDeps, follow } from '../records/follow.js';
 import type { FleetStore, LocalMember } from './store.js';
 

@@ -4,10 +4,10 @@ import { type Clock, type Log, sleep } from '../../lib/io/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
 import { openClusterClient, type SourceSpec } from '../../render/backends/index.js';
+import { clientApi, type FleetApi } from '../api.js';
+import { currentProcess, ProcessLeases } from '../leases/process-leases.js';
 import type { QueueDeps } from '../queue/queue.js';
 import { Session } from '../queue/session.js';
-import { clientApi, type FleetApi } from '../records/api.js';
-import { currentProcess, ProcessLeases } from '../registration/process-leases.js';
 
 /** Short enough that a lease can be renewed through another endpoint before it expires. */
 const REQUEST_TIMEOUT_MS = 2_000;

@@ -13,9 +13,9 @@ import type {
   LockRequest,
   SharedPosition,
 } from '../../render/hooks/index.js';
+import { type Entry, singleKey, toEntry } from '../api.js';
 import { HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
 import type { QueueDeps, Slot } from '../queue/queue.js';
-import { type Entry, singleKey, toEntry } from '../records/api.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord } from '../records/parse.js';
 import { HostsWait, type HostsWaitDeps } from './hosts-wait.js';

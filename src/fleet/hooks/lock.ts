@@ -2,9 +2,10 @@ import { sleep, type Timer } from '../../lib/io/index.js';
 import { printable } from '../../lib/text/index.js';
 import { deleteOp, modifiedAt } from '../../proto/index.js';
 import type { LockRequest } from '../../render/hooks/index.js';
+import { type Entry, singleKey } from '../api.js';
+import { renewUntilLost } from '../leases/lease.js';
 import { slotKey } from '../queue/keys.js';
 import { acquireSlot, type QueueDeps, type Slot } from '../queue/queue.js';
-import { type Entry, singleKey } from '../records/api.js';
 import { follow } from '../records/follow.js';
 import type { IgnoredRecord } from '../records/parse.js';
 
@@ -118,10 +119,6 @@ export async function keepLock(
   };
   extend(grantedAtMs);
   signal.addEventListener('abort', () => deadline?.cancel());
-  for (await sleep(clock, RENEW_MS, signal); !signal.aborted; await sleep(clock, RENEW_MS, signal)) {
-    const requestedAtMs = clock.monotonicMs();
-    const ttl = await api.leaseKeepAlive(lease).catch(() => undefined);
-    if (ttl === 0) release.abort();
-    else if (ttl !== undefined && !signal.aborted) extend(requestedAtMs);
-  }
+  await renewUntilLost({ id: lease, intervalMs: RENEW_MS, onRenewed: extend }, { api, clock }, signal);
+  release.abort();
 }

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { SourcePosition } from '../../render/backends/index.js';
-import type { Entry } from '../records/api.js';
+import type { Entry } from '../api.js';
 import { IgnoredRecord, parseRecord, RevisionSchema } from '../records/parse.js';
 
 const PositionSchema = v.object({

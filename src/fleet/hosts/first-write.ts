@@ -5,9 +5,8 @@
 import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import { type FleetApi, isUnreachable, singleKey, toEntry, withPrefix } from '../api.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
-import { type FleetApi, singleKey, toEntry, withPrefix } from '../records/api.js';
-import { isUnreachable } from '../registration/registration.js';
 import { isAheadOfStore } from './details.js';
 import { listHosts } from './list.js';
 import type { NameClaim } from './name-claim.js';

@@ -1,5 +1,5 @@
+import type { Entry } from '../api.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
-import type { Entry } from '../records/api.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import { type HostSummary, HostSummarySchema } from './summary.js';
 

@@ -3,11 +3,11 @@ import { type Clock, type Log, type Random, sleep } from '../../lib/io/index.js'
 import { bytesOf } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
+import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.js';
 import { ALIVE_PREFIX, hostKeys } from '../keys.js';
-import { type FleetApi, toEntry, withPrefix } from '../records/api.js';
-import type { ProcessLeases } from '../registration/process-leases.js';
-import { isUnreachable } from '../registration/registration.js';
-import { type RegistrationStore, registrationStore, type StoredKey } from '../registration/store.js';
+import { OnDemandLease } from '../leases/lease.js';
+import type { ProcessLeases } from '../leases/process-leases.js';
+import { compareAndSwap, readKey } from '../records/single-key.js';
 
 export interface NameClaimDeps {
   readonly api: FleetApi;
@@ -23,7 +23,7 @@ export interface NameClaimListener {
   failed(error: unknown): void;
 }
 
-type Holder = Pick<StoredKey, 'lease' | 'modRevision'> | undefined;
+type Holder = Pick<Entry, 'lease' | 'modRevision'> | undefined;
 
 /** Time until a host that has crashed is offline. */
 const TTL_MS = 15_000;
@@ -45,9 +45,8 @@ export class NameClaim {
   readonly id: string;
   readonly #wanted: string;
   readonly #deps: NameClaimDeps;
-  readonly #store: RegistrationStore;
   #name: string;
-  #lease: bigint | undefined;
+  readonly #lease: OnDemandLease;
   /** The earliest time at which the key can expire, by the monotonic clock. */
   #heldUntilMs = Number.NEGATIVE_INFINITY;
   /** Set while the host may return to the wanted name. */
@@ -57,7 +56,7 @@ export class NameClaim {
     this.id = String(deps.random.uint32());
     this.#wanted = this.#name = name;
     this.#deps = deps;
-    this.#store = registrationStore(deps.api);
+    this.#lease = new OnDemandLease(TTL_MS / 1_000, deps);
   }
 
   /** The name that the host holds, or tries to get. */
@@ -106,23 +105,19 @@ export class NameClaim {
   /** Deletes the key. Call it after `run` has ended. */
   async release(): Promise<void> {
     this.#heldUntilMs = Number.NEGATIVE_INFINITY;
-    if (this.#lease !== undefined) await this.#store.revoke(this.#lease);
+    await this.#lease.revoke();
   }
 
   /** Returns false if another host was faster. */
   async #renewOrClaim(): Promise<boolean> {
-    const store = this.#store;
-    if (this.#lease !== undefined && !(await store.renew(this.#lease))) this.#lease = undefined;
-    let holder: Holder = await store.read(ALIVE_PREFIX + this.#name);
-    if (holder !== undefined && holder.lease === this.#lease) return true;
+    const { api } = this.#deps;
+    await this.#lease.renew();
+    let holder: Holder = await readKey(api, ALIVE_PREFIX + this.#name);
+    if (holder !== undefined && holder.lease === this.#lease.id) return true;
     this.#heldUntilMs = Number.NEGATIVE_INFINITY;
     if (!this.isFree(holder)) holder = await this.#chooseSuffix();
-    if (this.#lease === undefined) {
-      const lease = this.#deps.leases.next();
-      await store.grant(lease, TTL_MS / 1_000);
-      this.#lease = lease;
-    }
-    return await store.put(ALIVE_PREFIX + this.#name, this.id, this.#lease, holder?.modRevision ?? 0);
+    const entry = { key: ALIVE_PREFIX + this.#name, value: this.id, lease: await this.#lease.acquire() };
+    return await compareAndSwap(api, entry, holder?.modRevision ?? 0);
   }
 
   /** Switches to the first name with a suffix that is free, and returns its key. */
@@ -140,7 +135,7 @@ export class NameClaim {
 
   async #returnIfFree(): Promise<void> {
     const { api, clock, log } = this.#deps;
-    if (this.#returnUntilMs === undefined || this.#lease === undefined) return;
+    if (this.#returnUntilMs === undefined || this.#lease.id === undefined) return;
     const host = this.#wanted;
     if (clock.monotonicMs() > this.#returnUntilMs) {
       this.#returnUntilMs = undefined;
@@ -151,12 +146,12 @@ export class NameClaim {
       return;
     }
     const key = ALIVE_PREFIX + host;
-    const holder = await this.#store.read(key);
+    const holder = await readKey(api, key);
     if (!this.isFree(holder)) return;
     const { succeeded } = await api.txn({
       compare: [modifiedAt(bytesOf(key), holder?.modRevision ?? 0)],
       success: [
-        putOp({ key: bytesOf(key), value: bytesOf(this.id), lease: this.#lease }),
+        putOp({ key: bytesOf(key), value: bytesOf(this.id), lease: this.#lease.id }),
         ...hostKeys(this.#name).map((other) => deleteOp({ key: bytesOf(other) })),
       ],
       failure: [],

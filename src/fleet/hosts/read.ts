@@ -3,8 +3,8 @@
 import { codeOf } from '../../lib/index.js';
 import { bytesOf } from '../../lib/text/index.js';
 import { rangeOp } from '../../proto/index.js';
+import { type Entry, type FleetApi, toEntry, withPrefix } from '../api.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
-import { type Entry, type FleetApi, toEntry, withPrefix } from '../records/api.js';
 import type { HostDetails } from './details.js';
 import { type HostList, listHosts } from './list.js';
 import { ALL_RESOURCES, type HostResources } from './resources.js';

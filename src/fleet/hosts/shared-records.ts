@@ -1,6 +1,6 @@
 import * as v from 'valibot';
+import type { Entry } from '../api.js';
 import { DETAILS_PREFIX, RESOURCES_PREFIX } from '../keys.js';
-import type { Entry } from '../records/api.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import { type HostDetails, HostDetailsSchema, NO_DETAILS } from './details.js';
 import type { Host } from './list.js';

@@ -3,9 +3,10 @@ import { codeOf } from '../../lib/index.js';
 import { bytesOf } from '../../lib/text/index.js';
 import { Compare, Compare_CompareTarget, type RequestOp } from '../../proto/generated/etcd_rpc.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
+import type { FleetApi } from '../api.js';
 import { ALIVE_PREFIX, DETAILS_PREFIX, HOSTS_PREFIX, RESOURCES_PREFIX } from '../keys.js';
-import type { FleetApi } from '../records/api.js';
-import type { ProcessLeases } from '../registration/process-leases.js';
+import { OnDemandLease } from '../leases/lease.js';
+import type { ProcessLeases } from '../leases/process-leases.js';
 import { detailsFingerprint, NO_DETAILS } from './details.js';
 import type { NameClaim } from './name-claim.js';
 import type { HostReport } from './report.js';
@@ -36,13 +37,14 @@ const HASH_LENGTH = 8;
  */
 export class RecordWriter {
   readonly #deps: RecordWriterDeps;
-  #lease: bigint | undefined;
+  readonly #lease: OnDemandLease;
   #written:
     | { readonly name: string; readonly summary: HostSummary; readonly modRevision: number }
     | undefined;
 
   constructor(deps: RecordWriterDeps) {
     this.#deps = deps;
+    this.#lease = new OnDemandLease(Math.ceil(deps.ttlMs / 1_000), deps);
   }
 
   /** Whether the store has records under the host's present name, as far as is known. */
@@ -55,7 +57,7 @@ export class RecordWriter {
     const written = this.hasWritten ? this.#written : undefined;
     const summary = summaryOf(report, source);
     if (written !== undefined && encode(written.summary) === encode(summary)) return true;
-    const lease = await this.#grant();
+    const lease = await this.#lease.acquire();
     const operations = [put(HOSTS_PREFIX + name, encode(summary), lease)];
     for (const [kind, prefix] of SHARED_RECORDS) {
       if (summary[kind] === written?.summary[kind]) continue;
@@ -71,8 +73,7 @@ export class RecordWriter {
 
   /** Renews the lease, and checks that the summary is still there: a restore may have brought back an older one. */
   async refresh(): Promise<boolean> {
-    if (this.#lease !== undefined && (await this.#deps.api.leaseKeepAlive(this.#lease)) <= 0)
-      this.#lease = undefined;
+    await this.#lease.renew();
     if (this.#written === undefined) return true;
     const { name, modRevision } = this.#written;
     const isUnchanged = modifiedAt(bytesOf(HOSTS_PREFIX + name), modRevision);
@@ -85,17 +86,8 @@ export class RecordWriter {
   async markStopped(): Promise<void> {
     if (this.#written === undefined) return;
     const { name, summary } = this.#written;
-    const stop = put(HOSTS_PREFIX + name, encode({ ...summary, stopped: true }), await this.#grant());
+    const stop = put(HOSTS_PREFIX + name, encode({ ...summary, stopped: true }), await this.#lease.acquire());
     await this.#commit(name, [], [stop, remove(ALIVE_PREFIX + name)]);
-  }
-
-  async #grant(): Promise<bigint> {
-    const { api, leases, ttlMs } = this.#deps;
-    if (this.#lease !== undefined) return this.#lease;
-    const ID = leases.next();
-    await api.leaseGrant({ ID, TTL: Math.ceil(ttlMs / 1_000) });
-    this.#lease = ID;
-    return ID;
   }
 
   /** Returns the revision, or undefined if a comparison has failed or the lease is gone. */
@@ -111,7 +103,7 @@ export class RecordWriter {
       return succeeded ? header?.revision : undefined;
     } catch (error) {
       if (codeOf(error) !== 'not_found') throw error;
-      this.#lease = undefined;
+      this.#lease.forget();
       return undefined;
     }
   }

@@ -3,7 +3,7 @@ import { sleep } from '../../lib/io/index.js';
 import type { KeyValue } from '../../proto/generated/etcd_kv.js';
 import { RangeRequest, type ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { deleteOp, putOp, rangeOp } from '../../proto/index.js';
-import { type ByteRange, singleKey, toEntry } from '../records/api.js';
+import { type ByteRange, singleKey, toEntry } from '../api.js';
 import { IgnoredRecord, NO_LEASE_REASON } from '../records/parse.js';
 import { aheadOf, slotKey, slotsOf, waitingKey } from './keys.js';
 import type { Session, SessionDeps, SessionLease } from './session.js';

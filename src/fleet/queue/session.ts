@@ -1,8 +1,9 @@
 import { ConfetdError, RESERVED_DIRECTORY } from '../../lib/index.js';
-import { type Clock, type Random, sleep, withTimeout } from '../../lib/io/index.js';
-import { type FleetApi, singleKey } from '../records/api.js';
+import { type Clock, type Random, withTimeout } from '../../lib/io/index.js';
+import { type FleetApi, singleKey } from '../api.js';
+import { renewUntilLost } from '../leases/lease.js';
+import type { ProcessLeases } from '../leases/process-leases.js';
 import { follow } from '../records/follow.js';
-import type { ProcessLeases } from '../registration/process-leases.js';
 
 export interface SessionDeps {
   readonly api: FleetApi;
@@ -77,13 +78,8 @@ export class Session {
     }
     const listener = { update: () => undefined, interrupted: () => lease.end() };
     void follow(singleKey(UNUSED_KEY), listener, this.#deps, lease.ended);
-    void this.#renew(lease);
-  }
-
-  async #renew(lease: SessionLease): Promise<void> {
-    const { api, clock } = this.#deps;
-    const { id, ended } = lease;
-    for (await sleep(clock, RENEW_MS, ended); !ended.aborted; await sleep(clock, RENEW_MS, ended))
-      if ((await api.leaseKeepAlive(id).catch(() => undefined)) === 0) lease.end();
+    void renewUntilLost({ id: lease.id, intervalMs: RENEW_MS }, this.#deps, lease.ended).then(() =>
+      lease.end(),
+    );
   }
 }

@@ -3,7 +3,7 @@ import {
   Compare_CompareResult,
   Compare_CompareTarget,
 } from '../../proto/generated/etcd_rpc.js';
-import type { ByteRange } from '../records/api.js';
+import type { ByteRange } from '../api.js';
 
 /** Holds if no key of the range has been put after `revision`. With 0, it holds if the range is empty. */
 export function notPutAfter({ key, rangeEnd }: ByteRange, revision: number): Compare {

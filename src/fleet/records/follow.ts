@@ -1,7 +1,7 @@
 import { type Backoff, backoffMs, ConfetdError } from '../../lib/index.js';
 import { type Clock, type Random, sleep, unlessAborted } from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { type ByteRange, type Entry, type FleetApi, type KeyChange, toEntry } from './api.js';
+import { type ByteRange, type Entry, type FleetApi, type KeyChange, toEntry } from '../api.js';
 
 export interface FollowDeps {
   readonly api: Pick<FleetApi, 'range' | 'watch'>;

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { parseJson, printableLine, truncated } from '../../lib/text/index.js';
-import type { Entry } from './api.js';
+import type { Entry } from '../api.js';
 
 /** A key below `/_confetd/` that makes no sense, and why, such as `it has no lease`. */
 export class IgnoredRecord {

@@ -1,10 +1,13 @@
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { type Clock, type Random, withTimeout } from '../../lib/io/index.js';
 import { bytesOf, byteText, wellFormed } from '../../lib/text/index.js';
+import type { KeyValue } from '../../proto/generated/etcd_kv.js';
+import { type FleetApi, isUnreachable } from '../api.js';
+import { OnDemandLease } from '../leases/lease.js';
+import type { ProcessLeases } from '../leases/process-leases.js';
+import { compareAndSwap, readKey } from '../records/single-key.js';
 import { type HealthCheck, watchHealth } from './health.js';
-import type { ProcessLeases } from './process-leases.js';
 import { type RegistrationState, roleAdvice } from './state.js';
-import type { RegistrationStore, StoredKey } from './store.js';
 
 /** A key that exists as long as its service is healthy. */
 export interface RegistrationOptions {
@@ -18,7 +21,7 @@ export interface RegistrationOptions {
 }
 
 export interface RegistrationDeps {
-  readonly store: RegistrationStore;
+  readonly api: Omit<FleetApi, 'watch'>;
   readonly leases: ProcessLeases;
   readonly clock: Clock;
   readonly random: Random;
@@ -44,7 +47,7 @@ export class Registration {
   /** Whether the key should exist. */
   #isWanted: boolean;
   #isClosed = false;
-  #lease: bigint | undefined;
+  readonly #lease: OnDemandLease;
   /** Whether the permission for the key has yet to be tested, because no put is due before the service is healthy. */
   #needsPermissionTest = true;
   /** Whether this registration has ever owned the key. */
@@ -62,6 +65,7 @@ export class Registration {
   constructor(options: RegistrationOptions, deps: RegistrationDeps) {
     this.#options = options;
     this.#deps = deps;
+    this.#lease = new OnDemandLease(options.ttl, deps);
     const { check, checkIntervalMs: intervalMs } = options;
     this.#isWanted = check === undefined;
     if (check !== undefined) {
@@ -87,7 +91,7 @@ export class Registration {
     const isDone = this.#done.then(() => true);
     if (await withTimeout(this.#deps.clock, timeoutMs, isDone)) return this.#removalRevision;
     // Without a lease there is nothing left to do.
-    this.#lease = undefined;
+    this.#lease.forget();
     this.#wake();
     return undefined;
   }
@@ -97,7 +101,7 @@ export class Registration {
     this.#healthError = error;
     this.#isWanted = error === '';
     if (this.#isWanted !== wasWanted) this.#wake();
-    else if (this.#lease === undefined && !this.#needsPermissionTest) this.#setUnhealthy();
+    else if (this.#lease.id === undefined && !this.#needsPermissionTest) this.#setUnhealthy();
   }
 
   async #run(): Promise<void> {
@@ -113,12 +117,12 @@ export class Registration {
       } catch (error) {
         const advice = codeOf(error) === 'permission_denied' ? `; ${roleAdvice(this.#options.key)}` : '';
         const reason = messageOf(error) + advice;
-        if (this.#healthError !== '' && this.#lease !== undefined && !this.#isClosed)
+        if (this.#healthError !== '' && this.#lease.id !== undefined && !this.#isClosed)
           this.#setState({ status: 'removing', reason: `${this.#healthError}; ${reason}` });
         else this.#setState({ status: isUnreachable(error) ? 'unreachable' : 'rejected', reason });
         delayMs = backoffMs(failures++, RETRY_BACKOFF, random);
       }
-      if (this.#isClosed && this.#lease === undefined) return;
+      if (this.#isClosed && this.#lease.id === undefined) return;
       if (this.#isWanted === isWanted) await this.#sleep(delayMs);
     }
   }
@@ -126,32 +130,30 @@ export class Registration {
   /** Fails if the store would reject the key. Writes nothing, because no key has the revision that the put requires. */
   async #testPermission(): Promise<void> {
     const { key, value } = this.#options;
-    await this.#deps.store.put(key, value, 0n, Number.MAX_SAFE_INTEGER).catch((error: unknown) => {
-      if (!isUnreachable(error)) throw error;
-    });
+    await compareAndSwap(this.#deps.api, { key, value, lease: 0n }, Number.MAX_SAFE_INTEGER).catch(
+      (error: unknown) => {
+        if (!isUnreachable(error)) throw error;
+      },
+    );
   }
 
   /** Renews the lease, and puts the key if it is missing. Returns the delay until the next renewal. */
   async #keepAlive(): Promise<number> {
-    const { store, clock, leases } = this.#deps;
+    const { api, clock } = this.#deps;
     const { key, ttl } = this.#options;
     const startMs = clock.monotonicMs();
-    if (this.#lease !== undefined && !(await store.renew(this.#lease))) this.#lease = undefined;
-    const stored = await store.read(key);
-    if (stored === undefined || stored.lease !== this.#lease) {
+    await this.#lease.renew();
+    const stored = await readKey(api, key);
+    if (stored === undefined || stored.lease !== this.#lease.id) {
       const conflict = stored && this.#findConflict(stored);
       if (conflict !== undefined) {
         this.#setState({ status: 'conflict', reason: conflict });
         return CONFLICT_POLL_MS;
       }
       // The lease comes first, so that the key never exists without one.
-      if (this.#lease === undefined) {
-        const lease = leases.next();
-        await store.grant(lease, ttl);
-        this.#lease = lease;
-      }
+      const lease = await this.#lease.acquire();
       if (!this.#isWanted) return 0;
-      if (!(await this.#put(this.#lease, stored?.modRevision ?? 0))) return CONTENTION_RETRY_MS;
+      if (!(await this.#put(lease, stored?.modRevision ?? 0))) return CONTENTION_RETRY_MS;
     }
     this.#hasOwnedKey = true;
     this.#setState({ status: 'registered', reason: '' });
@@ -161,7 +163,7 @@ export class Registration {
   async #put(lease: bigint, modRevision: number): Promise<boolean> {
     const { key, value } = this.#options;
     try {
-      const isPut = await this.#deps.store.put(key, value, lease, modRevision);
+      const isPut = await compareAndSwap(this.#deps.api, { key, value, lease }, modRevision);
       this.#mayExist ||= isPut;
       return isPut;
     } catch (error) {
@@ -171,21 +173,21 @@ export class Registration {
   }
 
   async #remove(): Promise<number> {
-    if (this.#lease !== undefined) {
+    if (this.#lease.id !== undefined) {
       try {
-        const revision = await this.#deps.store.revoke(this.#lease);
+        const revision = await this.#lease.revoke();
         if (this.#mayExist) this.#removalRevision = revision;
       } catch (error) {
         if (codeOf(error) !== 'not_found') throw error;
       }
-      this.#lease = undefined;
+      this.#lease.forget();
     }
     if (this.#healthError !== '') this.#setUnhealthy();
     return Number.POSITIVE_INFINITY;
   }
 
   /** Returns why the stored key must not be replaced, or undefined if it may be. */
-  #findConflict({ value, lease }: StoredKey): string | undefined {
+  #findConflict({ value, lease }: KeyValue): string | undefined {
     const isSame = value.equals(bytesOf(this.#options.value));
     const text = JSON.stringify(wellFormed(byteText(value)));
     if (lease === 0n) {
@@ -223,9 +225,4 @@ export class Registration {
       };
     });
   }
-}
-
-/** Whether the request got no response, as opposed to an error such as "permission denied". */
-export function isUnreachable(error: unknown): boolean {
-  return ['unavailable', 'deadline_exceeded', 'cancelled'].includes(codeOf(error) ?? '');
 }

@@ -3,12 +3,11 @@ import { type Clock, type Log, type Random, rateLimitedLog, sleep } from '../../
 import { bytesOf, printableLine } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../proto/index.js';
+import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.js';
 import { ALIVE_PREFIX } from '../keys.js';
-import { type Entry, type FleetApi, toEntry, withPrefix } from '../records/api.js';
+import type { ProcessLeases } from '../leases/process-leases.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
-import type { ProcessLeases } from '../registration/process-leases.js';
-import { isUnreachable } from '../registration/registration.js';
 import { hostMatcher } from './host-pattern.js';
 import { answerPrefix, REQUESTS_PREFIX, requestPrefix } from './keys.js';
 import {

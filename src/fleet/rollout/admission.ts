@@ -1,9 +1,9 @@
 import { codeOf, messageOf, RESERVED_DIRECTORY } from '../../lib/index.js';
 import type { Timer } from '../../lib/io/index.js';
 import type { SlotDecision, SlotRequest } from '../../render/index.js';
+import { singleKey } from '../api.js';
 import { PERMISSION_HINT } from '../keys.js';
 import { acquireSlot, type Slot } from '../queue/queue.js';
-import { singleKey } from '../records/api.js';
 import { type FollowListener, follow } from '../records/follow.js';
 import { changeRevision } from './change-revision.js';
 import { decide, type Place, type Situation, type Step } from './decide.js';

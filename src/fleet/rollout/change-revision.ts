@@ -1,7 +1,7 @@
 import { codeOf, toBytes } from '../../lib/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { SlotRequest } from '../../render/index.js';
-import type { FleetApi } from '../records/api.js';
+import type { FleetApi } from '../api.js';
 import { readSubtreeRanges } from '../subtree-ranges.js';
 
 type ObservedKeys = Pick<

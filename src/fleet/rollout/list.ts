@@ -1,4 +1,4 @@
-import type { Entry } from '../records/api.js';
+import type { Entry } from '../api.js';
 import { IgnoredRecord } from '../records/parse.js';
 import {
   blankRecord,

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { RESERVED_DIRECTORY } from '../../lib/index.js';
-import type { Entry } from '../records/api.js';
+import type { Entry } from '../api.js';
 import {
   AuthorSchema,
   IgnoredRecord,

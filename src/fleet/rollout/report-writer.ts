@@ -1,6 +1,7 @@
 import { type Backoff, backoffMs } from '../../lib/index.js';
 import { sleep } from '../../lib/io/index.js';
 import type { RolloutReport, SlotOutcome } from '../../render/index.js';
+import { renewLease } from '../leases/lease.js';
 import type { Change } from './admission.js';
 import { type Attempt, isSameTester, type Tester } from './record.js';
 import { afterOutcome, afterRecovery } from './results.js';
@@ -73,7 +74,7 @@ export class ReportWriter {
       if (isLast) break;
       // A store that is full rejects the halt, but renews leases. That keeps the next host waiting.
       if (this.#outcome?.type === 'failed' && this.#change !== undefined)
-        await api.leaseKeepAlive(this.#change.slot.lease).catch(() => undefined);
+        await renewLease(api, this.#change.slot.lease).catch(() => undefined);
       await sleep(clock, backoffMs(failures++, BACKOFF, random), this.#backoff.signal);
     }
     this.#writing = undefined;

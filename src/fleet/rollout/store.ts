@@ -2,13 +2,13 @@ import { ConfetdError } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type { Compare, RequestOp } from '../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp, rangeOp } from '../../proto/index.js';
+import { singleKey, toEntry } from '../api.js';
 import { ALIVE_PREFIX } from '../keys.js';
+import type { ProcessLeases } from '../leases/process-leases.js';
 import { slotsOf, waitingOf } from '../queue/keys.js';
 import type { QueueDeps, Slot } from '../queue/queue.js';
 import { hasLease, notPutAfter } from '../queue/txn.js';
-import { singleKey, toEntry } from '../records/api.js';
 import { IgnoredRecord } from '../records/parse.js';
-import type { ProcessLeases } from '../registration/process-leases.js';
 import {
   blankRecord,
   type Candidate,

@@ -2,9 +2,9 @@
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
+import { clientApi } from '../../../src/fleet/api.js';
 import { NO_DETAILS } from '../../../src/fleet/hosts/details.js';
-import { clientApi } from '../../../src/fleet/records/api.js';
-import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
+import { ProcessLeases } from '../../../src/fleet/leases/process-leases.js';
 import type { AnswerMessage, FleetAnswer } from '../../../src/fleet/requests/records.js';
 import { Responder } from '../../../src/fleet/requests/responder.js';
 import { silentLog } from '../../../src/lib/io/log.js';

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
+import { clientApi, type FleetApi, toEntry } from '../../../src/fleet/api.js';
 import { listHosts } from '../../../src/fleet/hosts/list.js';
 import { HostReporter } from '../../../src/fleet/hosts/reporter.js';
+import { ProcessLeases } from '../../../src/fleet/leases/process-leases.js';
 import { Session } from '../../../src/fleet/queue/session.js';
-import { clientApi, type FleetApi, toEntry } from '../../../src/fleet/records/api.js';
-import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { keyLease } from '../../../src/cli/confetctl/keys/apply/follow/key-lease.js';
 import { Client } from '../../../src/client/index.js';
+import { clientApi } from '../../../src/fleet/api.js';
+import { keyLease } from '../../../src/fleet/followers/key-lease.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
@@ -135,7 +136,7 @@ describe('apply follows a source', () => {
       random: new NodeRandom(),
     });
     onTestFinished(() => client.close());
-    const { lease } = keyLease(client, '/web/', 4_000, () => {});
+    const { lease } = keyLease(clientApi(client), '/web/', 4_000, () => {});
     await client.leaseGrant({ ID: lease, TTL: 9_999 });
     const setup = [
       'role add ci --deploy /web/',

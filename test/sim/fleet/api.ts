@@ -1,5 +1,4 @@
-import type { FleetApi } from '../../../src/fleet/records/api.js';
-import type { KeysAndLeases } from '../../../src/fleet/registration/store.js';
+import type { FleetApi } from '../../../src/fleet/api.js';
 import { toByteString } from '../../../src/lib/bytes.js';
 import { ConfetdError } from '../../../src/lib/errors.js';
 import { toKeyChange } from '../../../src/main/adapters/member-keys.js';
@@ -32,12 +31,11 @@ export class ClusterApi implements FleetApi {
     this.#machine = world.anyMachine(prng);
   }
 
-  range: KeysAndLeases['range'] = (request) => this.#call((member) => member.range(request));
-  txn: KeysAndLeases['txn'] = (request) => this.#call(async (member) => member.txn(request));
-  leaseGrant: KeysAndLeases['leaseGrant'] = (request) => this.#call((member) => member.leaseGrant(request));
-  leaseRevoke: KeysAndLeases['leaseRevoke'] = (request) =>
-    this.#call((member) => member.leaseRevoke(request));
-  leaseKeepAlive: KeysAndLeases['leaseKeepAlive'] = (id) => this.#call((member) => member.leaseKeepAlive(id));
+  range: FleetApi['range'] = (request) => this.#call((member) => member.range(request));
+  txn: FleetApi['txn'] = (request) => this.#call(async (member) => member.txn(request));
+  leaseGrant: FleetApi['leaseGrant'] = (request) => this.#call((member) => member.leaseGrant(request));
+  leaseRevoke: FleetApi['leaseRevoke'] = (request) => this.#call((member) => member.leaseRevoke(request));
+  leaseKeepAlive: FleetApi['leaseKeepAlive'] = (id) => this.#call((member) => member.leaseKeepAlive(id));
 
   watch: FleetApi['watch'] = ({ key, rangeEnd }, { revision }, listener) =>
     this.follow({

@@ -1,6 +1,6 @@
 import { HostReporter } from '../../../src/fleet/hosts/reporter.js';
+import { ProcessLeases } from '../../../src/fleet/leases/process-leases.js';
 import { Session } from '../../../src/fleet/queue/session.js';
-import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import { requestHandlers } from '../../../src/fleet/requests/handlers.js';
 import { type Handlers, Responder, type ResponderDeps } from '../../../src/fleet/requests/responder.js';
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';

@@ -1,4 +1,4 @@
-import type { FleetApi } from '../../../src/fleet/records/api.js';
+import type { FleetApi } from '../../../src/fleet/api.js';
 import { ConfetdError } from '../../../src/lib/errors.js';
 import { memberKeys } from '../../../src/main/adapters/member-keys.js';
 import type { RangeRequest, RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';

@@ -1,4 +1,5 @@
 import type { Client } from '../../../client/index.js';
+import { followedPrefixes } from '../../../fleet/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
@@ -6,7 +7,6 @@ import type { Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { type Report, withReport } from '../report.js';
-import { followedPrefixes } from './apply/follow/claim.js';
 import { review, tooLargeToCheck } from './apply/review.js';
 import { STEP_OVERHEAD_BYTES, transactionLimits } from './apply/write.js';
 import {

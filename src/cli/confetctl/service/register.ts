@@ -1,11 +1,10 @@
 import {
+  clientApi,
   describeFailedRemoval,
   describeRegistration,
   isHostPattern,
   ProcessLeases,
   Registration,
-  registrationStore,
-  remoteKeys,
 } from '../../../fleet/index.js';
 import { type FlagValues, flag } from '../../../lib/flags/index.js';
 import type { Clock } from '../../../lib/io/index.js';
@@ -89,7 +88,7 @@ export const register = command({
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
-        store: registrationStore(remoteKeys(client)),
+        api: clientApi(client),
         leases: new ProcessLeases(services.process, random.uint32()),
         clock,
         random,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 import { filesHandler } from '../../../../src/fleet/requests/files.js';
 import { Responder } from '../../../../src/fleet/requests/responder.js';
 import { silentLog, sleep } from '../../../../src/lib/io/index.js';

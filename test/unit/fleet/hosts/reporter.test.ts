@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/api.js';
 import { listHosts } from '../../../../src/fleet/hosts/list.js';
 import { HostReporter } from '../../../../src/fleet/hosts/reporter.js';
-import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/records/api.js';
-import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';

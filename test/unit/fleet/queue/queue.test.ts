@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { withPrefix } from '../../../../src/fleet/api.js';
 import { waitingKey } from '../../../../src/fleet/queue/keys.js';
 import { acquireSlot, type QueueRequest } from '../../../../src/fleet/queue/queue.js';
 import { SESSION_TTL_SECONDS } from '../../../../src/fleet/queue/session.js';
-import { withPrefix } from '../../../../src/fleet/records/api.js';
 import { sleep } from '../../../../src/lib/io/index.js';
 import { CompactionRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { Prng } from '../../../../src/store/raft/prng.js';

@@ -1,5 +1,5 @@
+import { type Entry, type FleetApi, toEntry } from '../../../../src/fleet/api.js';
 import { slotsOf, waitingOf } from '../../../../src/fleet/queue/keys.js';
-import { type Entry, type FleetApi, toEntry } from '../../../../src/fleet/records/api.js';
 import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 
 /** The slots that are held, and the number of waiting entries. */

@@ -1,7 +1,7 @@
+import type { FleetApi } from '../../../../src/fleet/api.js';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 import type { QueueDeps } from '../../../../src/fleet/queue/queue.js';
 import { Session } from '../../../../src/fleet/queue/session.js';
-import type { FleetApi } from '../../../../src/fleet/records/api.js';
-import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
 import type { Clock } from '../../../../src/lib/io/index.js';
 import { Prng } from '../../../../src/store/raft/prng.js';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withPrefix } from '../../../../src/fleet/records/api.js';
+import { withPrefix } from '../../../../src/fleet/api.js';
 import { follow } from '../../../../src/fleet/records/follow.js';
 import { DeleteRangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { bytes, put } from '../../store/member/single-member.js';

@@ -1,7 +1,17 @@
-import type { RegistrationStore, StoredKey } from '../../../../src/fleet/registration/store.js';
+import type { FleetApi } from '../../../../src/fleet/api.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { type Clock, sleep } from '../../../../src/lib/io/clock.js';
+import type { KeyValue } from '../../../../src/proto/generated/etcd_kv.js';
+import {
+  LeaseRevokeResponse,
+  type RangeRequest,
+  RangeResponse,
+  type TxnRequest,
+  TxnResponse,
+} from '../../../../src/proto/generated/etcd_rpc.js';
+
+type StoredKey = Pick<KeyValue, 'value' | 'lease' | 'modRevision'>;
 
 interface State {
   readonly keys: Map<string, StoredKey>;
@@ -13,7 +23,7 @@ interface State {
 const TIMEOUT_MS = 2_000;
 
 /** A cluster with etcd's rules for leases, in virtual time. */
-export class SimulatedStore implements RegistrationStore {
+export class SimulatedStore implements Omit<FleetApi, 'watch'> {
   readonly #clock: Clock;
   /**
    * `partitioned`: only the registration can't reach the cluster. `no quorum`: no client can, and no lease expires.
@@ -76,40 +86,47 @@ export class SimulatedStore implements RegistrationStore {
     this.revision += 1_000;
   }
 
-  read(key: string): Promise<StoredKey | undefined> {
-    return this.#request('read', () => this.#state.keys.get(key));
+  async range({ key }: RangeRequest): Promise<RangeResponse> {
+    const stored = await this.#request('read', () => this.#state.keys.get(key.toString()));
+    return RangeResponse.fromPartial({ kvs: stored === undefined ? [] : [stored] });
   }
 
-  grant(lease: bigint, ttl: number): Promise<void> {
+  leaseGrant({ ID, TTL }: { ID: bigint; TTL: number }): Promise<{ TTL: number }> {
     return this.#request('grant', () => {
-      if (this.#state.leases.has(lease)) throw etcdError('leaseExists');
-      this.addLease(lease, ttl);
+      if (this.#state.leases.has(ID)) throw etcdError('leaseExists');
+      this.addLease(ID, TTL);
+      return { TTL };
     });
   }
 
-  renew(lease: bigint): Promise<boolean> {
+  leaseKeepAlive(lease: bigint): Promise<number> {
     return this.#request('renew', () => {
       const found = this.#state.leases.get(lease);
       if (found !== undefined) this.addLease(lease, found.ttl);
-      return found !== undefined;
+      return found?.ttl ?? 0;
     });
   }
 
-  revoke(lease: bigint): Promise<number> {
+  leaseRevoke({ ID }: { ID: bigint }): Promise<LeaseRevokeResponse> {
     return this.#request('revoke', () => {
-      if (!this.#state.leases.has(lease)) throw etcdError('leaseNotFound');
-      this.#deleteLease(lease);
-      return this.revision;
+      if (!this.#state.leases.has(ID)) throw etcdError('leaseNotFound');
+      this.#deleteLease(ID);
+      return LeaseRevokeResponse.fromPartial({ header: { revision: this.revision } });
     });
   }
 
-  put(key: string, value: string, lease: bigint, modRevision: number): Promise<boolean> {
-    return this.#request('put', () => {
-      if ((this.#state.keys.get(key)?.modRevision ?? 0) !== modRevision) return false;
+  /** Supports only the compare-and-swap of one key. */
+  async txn({ compare, success }: TxnRequest): Promise<TxnResponse> {
+    const [expected, put] = [compare[0]?.targetUnion, success[0]?.request];
+    if (expected?.$case !== 'modRevision' || put?.$case !== 'requestPut') throw new Error('not supported');
+    const { key, value, lease } = put.value;
+    const succeeded = await this.#request('put', () => {
+      if ((this.#state.keys.get(key.toString())?.modRevision ?? 0) !== expected.value) return false;
       if (lease !== 0n && !this.#state.leases.has(lease)) throw etcdError('leaseNotFound');
-      this.set(key, value, lease);
+      this.set(key.toString(), value.toString(), lease);
       return true;
     });
+    return TxnResponse.fromPartial({ succeeded });
   }
 
   async #request<Result>(name: string, apply: () => Result): Promise<Result> {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 import {
   Registration,
   type RegistrationDeps,
@@ -42,7 +42,7 @@ function register(
 ): Registration {
   return new Registration(
     { key: KEY, value: VALUE, ttl: TTL, check: undefined, checkIntervalMs: 2_000, ...options },
-    { store, leases, clock, random: prng, onChange },
+    { api: store, leases, clock, random: prng, onChange },
   );
 }
 
@@ -192,7 +192,7 @@ describe('a registration', () => {
   });
 
   it('reports no removal if the store has rejected every put', async () => {
-    store.put = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
+    store.txn = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
     const registration = register();
     await clock.advance(1_000);
     expect(registration.state.status).toBe('rejected');
@@ -200,7 +200,7 @@ describe('a registration', () => {
   });
 
   it('assumes that the key may exist if the put has timed out', async () => {
-    store.put = () => Promise.reject(new ConfetdError('deadline_exceeded', 'no response'));
+    store.txn = () => Promise.reject(new ConfetdError('deadline_exceeded', 'no response'));
     const registration = register();
     await clock.advance(1_000);
     expect(await clock.until(registration.remove(5_000))).toBeGreaterThan(0);
@@ -209,7 +209,7 @@ describe('a registration', () => {
   it('explains on closing why the key remains', async () => {
     const registration = register();
     await clock.advance(100);
-    store.revoke = () =>
+    store.leaseRevoke = () =>
       Promise.reject(new ConfetdError('invalid_argument', 'etcdserver: user name is empty'));
     expect(await clock.until(registration.remove(5_000))).toBeUndefined();
     expect(describeFailedRemoval(registration.state)).toBe(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 import { DEPLOY_PERMISSIONS, hasPermissions } from '../../../../src/fleet/permissions.js';
-import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
 import { askHosts, type Replies } from '../../../../src/fleet/requests/ask.js';
 import type { FleetAnswer, FleetRequest } from '../../../../src/fleet/requests/records.js';
 import { type Handler, type Handlers, Responder } from '../../../../src/fleet/requests/responder.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import type { FleetApi } from '../../../../src/fleet/api.js';
 import { ALIVE_PREFIX } from '../../../../src/fleet/keys.js';
-import type { FleetApi } from '../../../../src/fleet/records/api.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { silentLog } from '../../../../src/lib/io/log.js';

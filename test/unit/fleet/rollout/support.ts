@@ -1,6 +1,6 @@
+import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/api.js';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 import { Session } from '../../../../src/fleet/queue/session.js';
-import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/records/api.js';
-import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
 import { afterAction, type RolloutAction } from '../../../../src/fleet/rollout/actions.js';
 import { listRollouts } from '../../../../src/fleet/rollout/list.js';
 import { ROLLOUTS_PREFIX } from '../../../../src/fleet/rollout/record.js';

@@ -1,13 +1,11 @@
 // `apply --interval` and `apply --follow`. The source, the writes, the renewals and the waits run independently, so that
 // none of them holds up another.
 
-import { ProcessLeases } from '../../../../../fleet/index.js';
+import { CLAIM_TTL_MS, clientApi, keyLease, PrefixClaim, ProcessLeases } from '../../../../../fleet/index.js';
 import { type Backoff, backoffMs } from '../../../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../../../lib/io/index.js';
 import { failure } from '../../../../exit-error.js';
 import type { Invocation } from '../../../command.js';
-import { CLAIM_TTL_MS, Claim } from './claim.js';
-import { keyLease } from './key-lease.js';
 import type { List } from './list.js';
 import { followLog } from './log.js';
 import { Ownership } from './ownership.js';
@@ -48,9 +46,10 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
     wake();
   };
   const log = followLog(deps);
-  const lease = keyLease(client, prefix, ttl, log.warn);
+  const api = clientApi(client);
+  const lease = keyLease(api, prefix, ttl, log.warn);
   const leases = new ProcessLeases(services.process, deps.random.uint32());
-  const claim = new Claim(client, leases, prefix, `${await deps.account()}@${services.hostname}`);
+  const claim = new PrefixClaim(api, leases, prefix, `${await deps.account()}@${services.hostname}`);
   const ownership = new Ownership(prefix, { claim, lease, clock, log, onAcquired: wake });
   const mayWrite = (): boolean => ownership.isHeld && !stop.signal.aborted;
   const waits = new Waits(invocation, settings, log);

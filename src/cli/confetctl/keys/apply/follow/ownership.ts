@@ -1,15 +1,14 @@
+import { CLAIM_TTL_MS, type KeyLease, type PrefixClaim } from '../../../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withTimeout } from '../../../../../lib/io/index.js';
 import { shellQuote } from '../../../../../lib/text/index.js';
-import { CLAIM_TTL_MS, type Claim } from './claim.js';
-import type { KeyLease } from './key-lease.js';
 import { type FollowLog, Problem } from './log.js';
 
 const RETRY_MS = 500;
 const RELEASE_TIMEOUT_MS = 2_000;
 
 interface OwnershipDeps {
-  readonly claim: Claim;
+  readonly claim: PrefixClaim;
   readonly lease: KeyLease;
   readonly clock: Clock;
   readonly log: FollowLog;

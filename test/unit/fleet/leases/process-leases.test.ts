@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { currentProcess, ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
+import { currentProcess, ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 
 const MAX_INT64 = 2n ** 63n - 1n;
 

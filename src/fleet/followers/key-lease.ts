@@ -1,13 +1,17 @@
 import { createHash } from 'node:crypto';
-import type { Client } from '../../../../../client/index.js';
-import { followerKey } from '../../../../../fleet/index.js';
-import { codeOf, messageOf } from '../../../../../lib/index.js';
-import type { KeyOwner } from '../plan.js';
+import { codeOf, messageOf } from '../../lib/index.js';
+import type { FleetApi } from '../api.js';
+import { followerKey } from '../keys.js';
+import { renewLease } from '../leases/lease.js';
 
 /** Enough for the seconds of a day. */
 const TTL_BITS = 17n;
 
-export interface KeyLease extends KeyOwner {
+export interface KeyLease {
+  /** The lease that the follower's keys get; 0 for none. */
+  readonly lease: bigint;
+  /** Whether the follower may change and delete the keys that have this lease. */
+  readonly owns: (lease: bigint) => boolean;
   /** Renews the lease, or creates it. Returns whether it is new, and therefore has no keys. */
   renew(): Promise<boolean>;
 }
@@ -18,7 +22,7 @@ export interface KeyLease extends KeyOwner {
  * Leases have no owner, so another user can create this one first, or attach a key to it.
  */
 export function keyLease(
-  client: Client,
+  api: FleetApi,
   prefix: string,
   ttlMs: number,
   warn: (text: string) => void,
@@ -28,12 +32,12 @@ export function keyLease(
   const lease = ttl === 0 ? 0n : (hash << TTL_BITS) | BigInt(ttl);
   const id = lease.toString(16);
   let knownTtl = ttl;
-  const renewed = ({ TTL }: { readonly TTL: number }): void => {
-    if (TTL > knownTtl)
+  const checkTtl = (actual: number): void => {
+    if (actual > knownTtl)
       warn(
-        `warning: the keys would outlast this follower by ${TTL} s instead of ${ttl} s. Unless that is the store's minimum, somebody else has created their lease: \`confetctl lease revoke ${id}\` deletes them, and the follower writes them again`,
+        `warning: the keys would outlast this follower by ${actual} s instead of ${ttl} s. Unless that is the store's minimum, somebody else has created their lease: \`confetctl lease revoke ${id}\` deletes them, and the follower writes them again`,
       );
-    knownTtl = TTL;
+    knownTtl = actual;
   };
   const explainDenial = (error: unknown): never => {
     if (codeOf(error) !== 'permission_denied') throw error;
@@ -46,11 +50,10 @@ export function keyLease(
     owns: (other) => other === 0n || other >> TTL_BITS === hash,
     async renew() {
       if (lease === 0n) return false;
-      const { signal } = new AbortController();
-      const result = await client.keepAlive({ id: lease, once: true, signal, renewed }).catch(explainDenial);
-      if (result === 'renewed') return false;
-      knownTtl = (await client.leaseGrant({ ID: lease, TTL: ttl })).TTL;
-      return true;
+      const result = await renewLease(api, lease).catch(explainDenial);
+      if (result === 'lost') knownTtl = (await api.leaseGrant({ ID: lease, TTL: ttl })).TTL;
+      else checkTtl(result);
+      return result === 'lost';
     },
   };
 }

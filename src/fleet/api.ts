@@ -1,12 +1,23 @@
-import type { Client } from '../../client/index.js';
-import { type ByteString, prefixEnd, toBytes, utf8ToByteString } from '../../lib/index.js';
-import { byteText } from '../../lib/text/index.js';
-import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
-import type { ResponseHeader } from '../../proto/generated/etcd_rpc.js';
-import { type KeysAndLeases, remoteKeys } from '../registration/store.js';
+import type { Client } from '../client/index.js';
+import { type ByteString, codeOf, prefixEnd, toBytes, utf8ToByteString } from '../lib/index.js';
+import { byteText } from '../lib/text/index.js';
+import { Event_EventType, type KeyValue } from '../proto/generated/etcd_kv.js';
+import type {
+  RangeRequest,
+  RangeResponse,
+  ResponseHeader,
+  TxnRequest,
+  TxnResponse,
+} from '../proto/generated/etcd_rpc.js';
 
 /** The calls of etcd's API that hosts cooperate through. A client and this process's own member both implement them. */
-export interface FleetApi extends KeysAndLeases {
+export interface FleetApi {
+  range(request: RangeRequest): Promise<RangeResponse>;
+  txn(request: TxnRequest): Promise<TxnResponse>;
+  leaseGrant(request: { readonly ID: bigint; readonly TTL: number }): Promise<{ readonly TTL: number }>;
+  leaseRevoke(request: { readonly ID: bigint }): Promise<{ readonly header: ResponseHeader | undefined }>;
+  /** The request behind `renewLease`. Returns the lease's TTL in seconds, or 0 if there is no such lease. */
+  leaseKeepAlive(id: bigint): Promise<number>;
   /** Delivers the changes that follow the read whose response has the header `after`. */
   watch(range: ByteRange, after: ResponseHeader, listener: ChangeListener): { close(): void };
 }
@@ -57,7 +68,22 @@ export function singleKey(key: string): ByteRange {
 /** A remote cluster as the fleet's store. */
 export function clientApi(client: Client): FleetApi {
   return {
-    ...remoteKeys(client),
+    range: (request) => client.range(request),
+    txn: (request) => client.txn(request),
+    leaseGrant: (request) => client.leaseGrant(request),
+    leaseRevoke: ({ ID }) => client.leaseRevoke(ID),
+    async leaseKeepAlive(id) {
+      let ttl = 0;
+      await client.keepAlive({
+        id,
+        once: true,
+        signal: new AbortController().signal,
+        renewed({ TTL }) {
+          ttl = TTL;
+        },
+      });
+      return ttl;
+    },
     watch(range, { clusterId, revision, raftTerm }, listener) {
       const handle = client.watch(
         { ...range, startRevision: revision + 1, clusterId, seen: { revision, raftTerm } },
@@ -83,4 +109,9 @@ export function clientApi(client: Client): FleetApi {
       return handle;
     },
   };
+}
+
+/** Whether the request got no response, as opposed to an error such as "permission denied". */
+export function isUnreachable(error: unknown): boolean {
+  return ['unavailable', 'deadline_exceeded', 'cancelled'].includes(codeOf(error) ?? '');
 }

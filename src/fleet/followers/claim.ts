@@ -1,40 +1,41 @@
-import type { Client } from '../../../../../client/index.js';
-import { FOLLOWERS_PREFIX, followerKey, type ProcessLeases, remoteKeys } from '../../../../../fleet/index.js';
-import { bytesOf, byteText, truncated } from '../../../../../lib/text/index.js';
-import { Compare_CompareResult } from '../../../../../proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp } from '../../../../../proto/index.js';
-import { prefixRange } from '../../../arguments.js';
+import { bytesOf, byteText, truncated } from '../../lib/text/index.js';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import { putOp } from '../../proto/index.js';
+import { type FleetApi, withPrefix } from '../api.js';
+import { FOLLOWERS_PREFIX, followerKey } from '../keys.js';
+import { OnDemandLease } from '../leases/lease.js';
+import type { ProcessLeases } from '../leases/process-leases.js';
+import { notPutAfter } from '../queue/txn.js';
+import { readKey } from '../records/single-key.js';
 
 /** A follower on another host takes over this long after the holder has died. */
 export const CLAIM_TTL_MS = 10_000;
-const ALL_CLAIMS = prefixRange(bytesOf(FOLLOWERS_PREFIX));
+const ALL_CLAIMS = RangeRequest.fromPartial(withPrefix(FOLLOWERS_PREFIX));
 const MAX_ATTEMPTS = 5;
 
 /** The right to write a prefix. Of the followers whose prefixes overlap, only one has it at a time. */
-export class Claim {
-  readonly #client: Client;
+export class PrefixClaim {
+  readonly #api: FleetApi;
   readonly #leases: ProcessLeases;
   readonly #key: string;
   readonly #account: string;
-  #lease: bigint | undefined;
+  readonly #lease: OnDemandLease;
 
-  constructor(client: Client, leases: ProcessLeases, prefix: string, account: string) {
-    this.#client = client;
+  constructor(api: FleetApi, leases: ProcessLeases, prefix: string, account: string) {
+    this.#api = api;
     this.#leases = leases;
     this.#key = followerKey(prefix);
     this.#account = account;
+    this.#lease = new OnDemandLease(CLAIM_TTL_MS / 1_000, { api, leases });
   }
 
   /** Acquires or renews the claim. Returns who prevents that, if anybody does. */
   async renew(): Promise<string | undefined> {
-    const client = this.#client;
-    const key = bytesOf(this.#key);
-    if (this.#lease !== undefined) {
-      if ((await remoteKeys(client).leaseKeepAlive(this.#lease)) === 0) this.#lease = undefined;
-      else if ((await client.range({ key })).kvs[0]?.lease === this.#lease) return undefined;
-    }
+    const api = this.#api;
+    if ((await this.#lease.renew()) && (await readKey(api, this.#key))?.lease === this.#lease.id)
+      return undefined;
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-      const { kvs, header } = await client.range(ALL_CLAIMS);
+      const { kvs, header } = await api.range(ALL_CLAIMS);
       for (const other of kvs) {
         const name = byteText(other.key);
         // A claim without a lease is a copy from another store.
@@ -43,16 +44,11 @@ export class Claim {
         if (holder !== undefined)
           return `${prefixOf(name)} is already followed by ${holder} (${truncated(byteText(other.value), 100)})`;
       }
-      this.#lease ??= (await client.leaseGrant({ ID: this.#leases.next(), TTL: CLAIM_TTL_MS / 1_000 })).ID;
-      const { succeeded } = await client.txn({
-        compare: [
-          {
-            ...modifiedAt(key, (header?.revision ?? 0) + 1),
-            ...ALL_CLAIMS,
-            result: Compare_CompareResult.Less,
-          },
-        ],
-        success: [putOp({ key, value: bytesOf(this.#account), lease: this.#lease })],
+      const lease = await this.#lease.acquire();
+      const { succeeded } = await api.txn({
+        compare: [notPutAfter(ALL_CLAIMS, header?.revision ?? 0)],
+        success: [putOp({ key: bytesOf(this.#key), value: bytesOf(this.#account), lease })],
+        failure: [],
       });
       if (succeeded) return undefined;
     }
@@ -60,16 +56,16 @@ export class Claim {
   }
 
   async release(): Promise<void> {
-    if (this.#lease !== undefined) await this.#client.leaseRevoke(this.#lease);
+    await this.#lease.revoke();
   }
 }
 
 /** The followed prefixes that have keys in common with these. Empty if the user may not read the claims. */
 export async function followedPrefixes(
-  client: Pick<Client, 'range'>,
+  api: Pick<FleetApi, 'range'>,
   prefixes: readonly string[],
 ): Promise<readonly string[]> {
-  const { kvs } = await client.range(ALL_CLAIMS).catch(() => ({ kvs: [] }));
+  const { kvs } = await api.range(ALL_CLAIMS).catch(() => ({ kvs: [] }));
   return kvs
     .map(({ key }) => byteText(key))
     .filter((claim) => prefixes.some((prefix) => overlaps(claim, followerKey(prefix))))
