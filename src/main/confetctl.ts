@@ -9,7 +9,7 @@ import { systemCode } from '../lib/index.js';
 import { accountName, importInitProcess } from '../lib/linux/index.js';
 import { nodeDns } from '../lib/net/index.js';
 import { NodeClock, NodeRandom } from '../lib/node/index.js';
-import { importLinuxHost } from '../render/service/index.js';
+import { importLinuxOs } from '../render/service/index.js';
 import { statusStream } from './adapters/status-stream.js';
 import { dropForeignVariables } from './own-environment.js';
 
@@ -46,7 +46,7 @@ const deps: CliDeps = {
   snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
   configDigest: async (confdir) =>
     (await import('../render/confdir/index.js')).requireConfigDigest(confdir, clock),
-  serviceHost: async () => (await importLinuxHost()).linuxHost(clock),
+  operatingSystem: async () => (await importLinuxOs()).linuxOs(clock),
   services: async () => (await import('./adapters/service-deps.js')).loadServiceDeps(),
   execute,
   interruptSignal,

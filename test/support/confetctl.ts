@@ -146,7 +146,7 @@ export class RunningCommand {
       },
       configDigest: async (confdir) =>
         (await import('../../src/render/confdir/digest.js')).requireConfigDigest(confdir, new NodeClock()),
-      serviceHost: () => Promise.reject(new Error('this test has no host')),
+      operatingSystem: () => Promise.reject(new Error('this test has no host')),
       execute: (command, variables) => captured(command, variables, onOutput),
       account: async () => 'tester',
       interruptSignal: () => this.#abort.signal,

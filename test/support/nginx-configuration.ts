@@ -1,13 +1,13 @@
 import { NodeClock } from '../../src/lib/node/clock.js';
-import { hostFiles } from '../../src/render/service/linux/files.js';
+import { linuxFiles } from '../../src/render/service/linux/files.js';
 import { type Configuration, readConfiguration } from '../../src/render/service/nginx/configuration.js';
-import { FileCache, type FileHost, Snapshot } from '../../src/render/service/nginx/files.js';
+import { FileCache, type FileDeps, Snapshot } from '../../src/render/service/nginx/files.js';
 
 /** Reads a configuration of nginx from the real disk, with the contents in `changed` in place of those at their paths. */
 export async function readNginx(
   main: string,
   changed: Readonly<Record<string, string | undefined>> = {},
-  host: FileHost = { files: hostFiles, clock: new NodeClock() },
+  host: FileDeps = { files: linuxFiles, clock: new NodeClock() },
   cache = new FileCache(host),
 ): Promise<Configuration> {
   const snapshot = new Snapshot(host, cache);

@@ -2,7 +2,7 @@ import type { HealthCheck, ProcessIdentity } from '../../fleet/index.js';
 import type { Clock, Dns, Random } from '../../lib/io/index.js';
 import type { LocalSocket } from '../../lib/local-socket/index.js';
 import type { RunCommand, StartChild } from '../../lib/subprocess/index.js';
-import type { Host, Probe } from '../../render/service/index.js';
+import type { OperatingSystem, Probe } from '../../render/service/index.js';
 import type { Output } from '../output/printer.js';
 import type { StatusStream } from '../progress.js';
 
@@ -90,11 +90,11 @@ export interface CliDeps {
   /** The sockets of the daemons on this host. */
   localSockets(): Promise<readonly LocalSocket[]>;
   isListening(address: { readonly host: string; readonly port: number }, timeoutMs: number): Promise<boolean>;
-  /** `snapshots`, `services` and `serviceHost` load their modules on first use. */
+  /** `snapshots`, `services` and `operatingSystem` load their modules on first use. */
   snapshots(): Promise<SnapshotFiles>;
   services(): Promise<RegisterDeps>;
   /** The host on which `service try` looks for a service. */
-  serviceHost(): Promise<Host>;
+  operatingSystem(): Promise<OperatingSystem>;
   /** The digest that a host reports if it has this configuration directory. Rejects if it has no conf.d. */
   configDigest(confdir: string): Promise<string>;
   /**

@@ -1,5 +1,5 @@
 import type { Clock } from '../../lib/io/index.js';
-import { linuxHost, type Probe, probe } from '../../render/service/index.js';
+import { linuxOs, type Probe, probe } from '../../render/service/index.js';
 import type { HealthCheck } from './health.js';
 
 /**
@@ -7,10 +7,10 @@ import type { HealthCheck } from './health.js';
  * caller counts the failures.
  */
 export function probeCheckFactory(clock: Clock): (spec: Probe) => HealthCheck {
-  const host = linuxHost(clock);
+  const os = linuxOs(clock);
   const { signal } = new AbortController();
   return (spec) => async () => {
-    const { ok, text } = await probe(spec, host, signal, 1);
+    const { ok, text } = await probe(spec, os, signal, 1);
     return ok ? undefined : text;
   };
 }

@@ -1,6 +1,6 @@
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { RenderDeps } from '../../render/index.js';
-import { createServices, type Host, linuxHost, type Services } from '../../render/service/index.js';
+import { createServices, linuxOs, type OperatingSystem, type Services } from '../../render/service/index.js';
 import { fileDeps } from './file-deps.js';
 
 /** The real implementations of the renderer's injected dependencies. */
@@ -11,7 +11,7 @@ export function renderDeps(clock: Clock, log: Log): RenderDeps {
 /** The services of this host. `command` says whether confetd runs one itself. */
 export function hostServices(
   clock: Clock,
-  command: Pick<Host, 'startsCommand' | 'supervised'> = {},
+  command: Pick<OperatingSystem, 'startsCommand' | 'supervised'> = {},
 ): Services {
-  return createServices({ ...linuxHost(clock), ...command });
+  return createServices({ ...linuxOs(clock), ...command });
 }

@@ -59,7 +59,7 @@ const command = object({
 });
 
 const SERVICE_ANSWER = {
-  status: word('unverified', 'active', 'rejected', 'stopped', 'restartRequired'),
+  status: word('unverified', 'active', 'rejected', 'stopped', 'notInEffect'),
   reason: text,
   output: text,
   steps: list<ServiceStep>(

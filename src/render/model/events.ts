@@ -10,7 +10,7 @@ export type Activity =
 /** What a service has done with its files, such as `active` in `nginx`. */
 export interface ServiceSummary {
   readonly name: string;
-  readonly status: ServiceResult['status'] | 'restartRequired';
+  readonly status: ServiceResult['status'] | 'notInEffect';
   readonly reason: string;
   readonly durationMs: number;
 }

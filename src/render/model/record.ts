@@ -118,7 +118,7 @@ export interface CommandRecord {
 }
 
 export interface ServiceAnswer {
-  readonly status: ServiceResult['status'] | 'restartRequired';
+  readonly status: ServiceResult['status'] | 'notInEffect';
   readonly reason: string;
   readonly output: string;
   readonly steps: readonly ServiceStep[];
@@ -299,8 +299,7 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
       const { notInEffect } = update;
       return {
         notInEffect,
-        service:
-          notInEffect || !record.service ? record.service : nowInEffect(record.service, 'restartRequired'),
+        service: notInEffect || !record.service ? record.service : nowInEffect(record.service, 'notInEffect'),
       };
     }
   }
@@ -351,7 +350,7 @@ function resultsOf(
   if (!isService) return { ...ran, notInEffect: undefined };
   const notInEffect = isUnreadable ? result.notInEffect && earlier : result.notInEffect?.get(dest);
   const answer: ServiceAnswer = {
-    status: notInEffect ? 'restartRequired' : status,
+    status: notInEffect ? 'notInEffect' : status,
     reason: notInEffect?.reason ?? reason,
     output,
     steps,

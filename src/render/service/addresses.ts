@@ -109,7 +109,7 @@ export function conflicts({ host, port }: Address, listener: Listener): boolean 
   if (host === '::') return isIPv6(address);
   if (address === '::') return true;
   if (address === '0.0.0.0') return !isIPv6(host);
-  // Host names aren't resolved, so they never count as a conflict.
+  // OperatingSystem names aren't resolved, so they never count as a conflict.
   return isIP(host) !== 0 && host === address;
 }
 

@@ -10,7 +10,7 @@ import {
 import { truncated } from '../../lib/text/index.js';
 import type { CommandAccount, StartInspector } from './check/inspector.js';
 import { runForFiles } from './command.js';
-import type { Host, ProcessInfo } from './host.js';
+import type { OperatingSystem, ProcessInfo } from './host.js';
 import type { CheckContext, ServiceSpec } from './types.js';
 
 const MAX_CONCURRENT = 8;
@@ -20,7 +20,7 @@ const EXIT_DIFFERENT = 1;
 
 export interface ComparedService {
   readonly spec: ServiceSpec;
-  readonly host: Host;
+  readonly os: OperatingSystem;
   readonly inspector: StartInspector;
   /** Undefined for a unit without a process. */
   readonly main: ProcessInfo | undefined;
@@ -45,10 +45,10 @@ export interface Comparison {
 /** Runs `compare_cmd`, and returns the answers by destination. All commands together get the timeout of a reload beyond their retries. */
 export function compareFiles(
   requests: readonly ComparisonRequest[],
-  { spec, host, inspector, main }: ComparedService,
+  { spec, os, inspector, main }: ComparedService,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Comparison>> {
-  const { clock } = host;
+  const { clock } = os;
   const timeoutMs = spec.reloadTimeoutMs;
   // A change may have thousands of files, but few accounts.
   const contexts = new Map<string, Promise<CheckContext>>();
@@ -64,7 +64,7 @@ export function compareFiles(
     const answers = await mapConcurrently(requests, MAX_CONCURRENT, async (request) => {
       for (let attempt = 0; ; attempt++) {
         const answer = await contextOf(request)
-          .then((context) => ask(request, context, host, { timeoutMs, signal: deadline }))
+          .then((context) => ask(request, context, os, { timeoutMs, signal: deadline }))
           .catch((error: unknown): Comparison => ({ state: 'unknown', detail: messageOf(error) }));
         const remainingMs = startMs + request.retryForMs - clock.monotonicMs();
         if (answer.state !== 'different' || remainingMs <= 0) return [request.dest, answer] as const;
@@ -78,16 +78,16 @@ export function compareFiles(
 async function ask(
   { command, dest, previous }: ComparisonRequest,
   context: CheckContext,
-  host: Host,
+  os: OperatingSystem,
   limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
 ): Promise<Comparison> {
   if (limits.signal.aborted) return { state: 'unknown', detail: 'no time was left to run it' };
   const run = (spec: CommandSpec) =>
-    runForFiles(host.run, spec, { dests: [dest], revision: 0, context }, limits);
+    runForFiles(os.run, spec, { dests: [dest], revision: 0, context }, limits);
   if (!hasPreviousPlaceholder(command)) return comparisonOf(await run(command));
   for (const content of previous.length === 0 ? [Buffer.alloc(0)] : previous) {
     const answer = comparisonOf(
-      await host.files.withPrivateCopy(content, context.credentials, (path) =>
+      await os.files.withPrivateCopy(content, context.credentials, (path) =>
         run(substitutePrevious(command, path)),
       ),
     );

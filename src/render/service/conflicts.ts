@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import type { FileAddress } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
 import type { Analysis } from './driver.js';
-import type { Host, ProcessInfo } from './host.js';
+import type { OperatingSystem, ProcessInfo } from './host.js';
 import { findPortConflicts } from './port-conflict.js';
 import type { ProcessLookup } from './process/find.js';
 import { isSamePidFile } from './process/systemd.js';
@@ -16,7 +16,7 @@ const MAX_TRIED_ADDRESSES = 1_024;
 type Conflicts = ReadonlyMap<string, string>;
 
 export interface ConflictDeps {
-  readonly host: Host;
+  readonly os: OperatingSystem;
   readonly inspector: StartInspector;
 }
 
@@ -25,19 +25,19 @@ export async function findConflicts(
   spec: ServiceSpec,
   lookup: ProcessLookup,
   analysis: Analysis,
-  { host, inspector }: ConflictDeps,
+  { os, inspector }: ConflictDeps,
 ): Promise<Conflicts> {
   if (lookup.state === 'unknown' || lookup.state === 'oneshot') return new Map();
   const main = lookup.state === 'running' ? lookup.main : undefined;
   // Without a unit, a service that seems stopped may run in another container, with another network.
   const isHere =
-    lookup.state !== 'stopped' || lookup.unit !== undefined || !(await host.processes.isContained());
+    lookup.state !== 'stopped' || lookup.unit !== undefined || !(await os.processes.isContained());
   // Each of these can fail by itself, as for lack of permission, and must not hide the results of the others.
   const searches = await Promise.allSettled([
     Promise.resolve(analysis.conflicts ?? []),
     findMovedPidFile(spec, analysis.pidFile, inspector),
-    isHere ? findForeignAddresses(analysis.localAddresses, host, main) : [],
-    findPortConflicts(spec, host, lookup, analysis.addresses),
+    isHere ? findForeignAddresses(analysis.localAddresses, os, main) : [],
+    findPortConflicts(spec, os, lookup, analysis.addresses),
   ]);
   return new Map(searches.flatMap((search) => (search.status === 'fulfilled' ? [...search.value] : [])));
 }
@@ -45,7 +45,7 @@ export async function findConflicts(
 /** HAProxy pauses all of its listeners while it tries to bind a new address, and Apache exits if it can't. */
 async function findForeignAddresses(
   addresses: readonly FileAddress[],
-  { sockets }: Host,
+  { sockets }: OperatingSystem,
   main: ProcessInfo | undefined,
 ): Promise<Conflicts> {
   const found = new Map<string, string>();

@@ -1,15 +1,15 @@
 import type { StartInspector } from './check/inspector.js';
 import type { Driver } from './driver.js';
 import { haproxyDriver } from './haproxy/driver.js';
-import type { Host } from './host.js';
+import type { OperatingSystem } from './host.js';
 import { nginxDriver } from './nginx/driver.js';
 import { recipeDriver } from './recipe-driver.js';
 import type { ServiceSpec } from './types.js';
 
-export type CreateDriver = (spec: ServiceSpec, host: Host, inspector: StartInspector) => Driver;
+export type CreateDriver = (spec: ServiceSpec, os: OperatingSystem, inspector: StartInspector) => Driver;
 
 /** Creates the driver that a service's recipe names. HAProxy's proof implies its driver. */
-export const createDriver: CreateDriver = ({ driver, proof }, host, inspector) => {
-  if (proof.type === 'haproxy') return haproxyDriver(proof.socket, host, inspector);
-  return driver === 'nginx' ? nginxDriver(host, inspector) : recipeDriver(host, inspector);
+export const createDriver: CreateDriver = ({ driver, proof }, os, inspector) => {
+  if (proof.type === 'haproxy') return haproxyDriver(proof.socket, os, inspector);
+  return driver === 'nginx' ? nginxDriver(os, inspector) : recipeDriver(os, inspector);
 };

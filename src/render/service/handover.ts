@@ -24,7 +24,7 @@ export interface Handover extends StepResult {
  * Resolves with undefined if there was nothing to wait for. Never ends a process.
  */
 export async function awaitHandover(
-  { spec, host: { clock }, state, signal }: TrackedService,
+  { spec, os: { clock }, state, signal }: TrackedService,
   main: ProcessInfo,
   replaced: readonly ProcessInfo[],
   graceMs: number,

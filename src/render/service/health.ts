@@ -16,12 +16,12 @@ export interface HealthTask extends TrackedService, ProbedChange {
 
 /** Runs the service's probe, if it has one. Returns `result` if it passes, and otherwise the failure. */
 export async function confirmByProbe(task: HealthTask, result: ServiceResult): Promise<ServiceResult> {
-  const { spec, host, state, change, steps, hasProbeFailedBefore, signal } = task;
+  const { spec, os, state, change, steps, hasProbeFailedBefore, signal } = task;
   const { probe: probeSpec } = spec;
   if (probeSpec === undefined) return result;
   const before = await findCurrent(task);
   const attempts = hasProbeFailedBefore ? BASELINE_ATTEMPTS : undefined;
-  const probed = await steps.record('probe', () => probe(probeSpec, host, signal, attempts));
+  const probed = await steps.record('probe', () => probe(probeSpec, os, signal, attempts));
   if (probed.ok) return result;
   if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
   const current = state.lastMain === undefined ? before : await findAgain(task, state.lastMain);
@@ -34,10 +34,10 @@ export async function confirmByProbe(task: HealthTask, result: ServiceResult): P
 
 /** Checks the service's health for the `healthyForMs` of the change. Returns the first failure, or else `result`. */
 export async function monitorHealth(task: HealthTask, result: ServiceResult): Promise<ServiceResult> {
-  const { host, change, steps, signal } = task;
+  const { os, change, steps, signal } = task;
   const { purpose, healthyForMs = 0 } = change;
   if (purpose !== 'change' || healthyForMs <= 0) return result;
-  const { clock } = host;
+  const { clock } = os;
   const untilMs = clock.monotonicMs() + healthyForMs;
   let unhealthy: ServiceResult | undefined;
   await steps.record('health', async () => {
@@ -53,13 +53,13 @@ export async function monitorHealth(task: HealthTask, result: ServiceResult): Pr
 }
 
 async function findFailure(task: HealthTask, result: ServiceResult): Promise<ServiceResult | undefined> {
-  const { spec, host, state, hasProbeFailedBefore, signal } = task;
+  const { spec, os, state, hasProbeFailedBefore, signal } = task;
   if (state.lastMain !== undefined) {
     const current = await findAgain(task, state.lastMain);
     if (isNotRunning(current))
       return rejectedOrStopped(state, current, { ...result, reason: 'it has exited' }, true);
   }
   if (spec.probe === undefined || hasProbeFailedBefore) return undefined;
-  const probed = await probe(spec.probe, host, signal);
+  const probed = await probe(spec.probe, os, signal);
   return probed.ok || signal.aborted ? undefined : judgeByProbe(result, probed, task);
 }

@@ -6,15 +6,15 @@ import type { SupervisedProgram } from './supervisor/program.js';
 /**
  * The operating system as services need it: processes, sockets, files and commands. Tests substitute a simulated host.
  */
-export interface Host {
+export interface OperatingSystem {
   readonly clock: Clock;
   readonly run: RunCommand;
   readonly launch: Launch;
   readonly http: SendHttp;
   readonly processes: Processes;
   readonly sockets: Sockets;
-  readonly files: HostFiles;
-  readonly accounts: HostAccounts;
+  readonly files: OsFiles;
+  readonly accounts: OsAccounts;
   /** Whether confetd runs a command once the files are there, which may be any of the services. */
   readonly startsCommand?: boolean;
   /** That command, if confetd stays to supervise it. */
@@ -63,7 +63,7 @@ export interface User {
 }
 
 /** Looks up users and groups by name or number; undefined if there is none. */
-export interface HostAccounts {
+export interface OsAccounts {
   /** The user that confetd runs as. */
   readonly ownUid: number;
   user(name: string): Promise<User | undefined>;
@@ -204,7 +204,7 @@ export interface FileIdentity {
   readonly version: string;
 }
 
-interface HostFile {
+interface OsFile {
   readonly text: string;
   /** Modification time in milliseconds since the Unix epoch. */
   readonly changedMs: number;
@@ -227,12 +227,12 @@ export interface FileStatus {
  * Files in the directories of services. Links by which a service's user could reach another user's file aren't
  * followed.
  */
-export interface HostFiles {
+export interface OsFiles {
   /**
    * Reads a small file, such as a PID file. Resolves with undefined if there is none, and rejects if it is longer than
    * 4 KiB or `maxBytes`.
    */
-  read(path: string, maxBytes?: number): Promise<HostFile | undefined>;
+  read(path: string, maxBytes?: number): Promise<OsFile | undefined>;
   /** The paths that match wildcards in the last part of a path, in order. A path without any stands for itself. */
   expand(pattern: string): Promise<readonly string[]>;
   /** The owner of a file, and an ID that is the same for all paths that lead to it. Undefined if it can't be found. */

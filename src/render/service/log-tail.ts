@@ -1,5 +1,5 @@
 import { lastLinesOf } from '../../lib/text/index.js';
-import type { Host } from './host.js';
+import type { OperatingSystem } from './host.js';
 import type { ServiceSpec } from './types.js';
 
 const MAX_LINES = 20;
@@ -11,26 +11,26 @@ const JOURNAL_TIMEOUT_MS = 5_000;
 type ReadLogTail = () => Promise<string>;
 
 /** Remembers the current end of a service's log file or journal. */
-export async function markLogEnd(spec: ServiceSpec, host: Host): Promise<ReadLogTail> {
+export async function markLogEnd(spec: ServiceSpec, os: OperatingSystem): Promise<ReadLogTail> {
   const { logFile = '' } = spec;
-  const end = await host.files.size(logFile);
-  const sinceMs = host.clock.wallMs();
+  const end = await os.files.size(logFile);
+  const sinceMs = os.clock.wallMs();
   return async () =>
     lastDistinctLines(
-      (await host.files.tail(logFile, end)) || (await readJournal(spec, host, sinceMs, MAX_JOURNAL_LINES)),
+      (await os.files.tail(logFile, end)) || (await readJournal(spec, os, sinceMs, MAX_JOURNAL_LINES)),
     );
 }
 
 /** Reads the journal of a service's unit since `sinceMs` (Unix time); '' without a unit or without systemd. */
 export async function readJournal(
   { unit }: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   sinceMs: number,
   maxLines: number,
 ): Promise<string> {
-  if (unit === undefined || !(await host.hasSystemd())) return '';
+  if (unit === undefined || !(await os.hasSystemd())) return '';
   const range = [`--since=@${(sinceMs / 1000).toFixed(3)}`, `--lines=${maxLines}`];
-  const journal = await host.run(
+  const journal = await os.run(
     ['journalctl', `--unit=${unit}`, ...range, '--output=cat', '--no-pager', '--quiet'],
     { timeoutMs: JOURNAL_TIMEOUT_MS },
   );

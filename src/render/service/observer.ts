@@ -3,7 +3,7 @@ import { conflicts } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
 import { CrashLoopDetector } from './crash-loop.js';
 import type { Driver } from './driver.js';
-import type { Host, Listener, ProcessInfo } from './host.js';
+import type { Listener, OperatingSystem, ProcessInfo } from './host.js';
 import {
   findMainProcess,
   type NotRunning,
@@ -34,7 +34,7 @@ export interface Subject {
 
 /** Follows the main process of one service over time, to know its unit, whether it has settled, and whether it keeps crashing. */
 export class ServiceObserver {
-  readonly #host: Host;
+  readonly #os: OperatingSystem;
   readonly #inspector: StartInspector;
   readonly #holders: SocketHolders;
   readonly #crashes: CrashLoopDetector;
@@ -46,11 +46,11 @@ export class ServiceObserver {
   #isSupervised = false;
   #lacksMainPid = false;
 
-  constructor(host: Host, inspector: StartInspector, holders: SocketHolders) {
-    this.#host = host;
+  constructor(os: OperatingSystem, inspector: StartInspector, holders: SocketHolders) {
+    this.#os = os;
     this.#holders = holders;
     this.#inspector = inspector;
-    this.#crashes = new CrashLoopDetector(host.clock);
+    this.#crashes = new CrashLoopDetector(os.clock);
   }
 
   get isCrashLooping(): boolean {
@@ -94,7 +94,7 @@ export class ServiceObserver {
       const lookup = await this.#lookUp(subject, signal);
       if (lookup.state === 'running') return this.#unlessChanging(subject, lookup, signal);
       if (lookup.state !== 'stopped' && lookup.state !== 'crashed') return lookup;
-      const ofUnit = lookup.unit === undefined ? lookup : await byUnitState(lookup, lookup.unit, this.#host);
+      const ofUnit = lookup.unit === undefined ? lookup : await byUnitState(lookup, lookup.unit, this.#os);
       const unidentified =
         ofUnit.state === 'unknown' ? undefined : await this.#findUnidentified(subject, lookup);
       // One look can miss a daemon that forks into the background, or see the sockets of a worker that is exiting.
@@ -112,7 +112,7 @@ export class ServiceObserver {
   /** Like {@link observe}, but for a service without a PID file, it saves the query to systemd while the same process runs. */
   async health(subject: Subject, signal: AbortSignal): Promise<Health> {
     const known =
-      subject.spec.pidFile === undefined && (await ifAlive(this.#crashes.current, this.#host.processes));
+      subject.spec.pidFile === undefined && (await ifAlive(this.#crashes.current, this.#os.processes));
     const lookup = known
       ? await this.#unlessChanging(subject, { state: 'running', main: known, hasPidFile: false }, signal)
       : await this.observe(subject, signal);
@@ -136,7 +136,7 @@ export class ServiceObserver {
 
   async #lookUp({ spec, driver, lastMain }: Subject, signal: AbortSignal): Promise<ProcessLookup> {
     const known = this.#crashes.current;
-    const lookup = await findMainProcess(this.withUnit(spec), this.#host, lastMain, signal, known);
+    const lookup = await findMainProcess(this.withUnit(spec), this.#os, lastMain, signal, known);
     if (lookup.state === 'stopped' && lookup.unit?.state !== 'deactivating') this.#crashes.reset();
     if (lookup.state !== 'running' || known === undefined || driver.listenAddresses === undefined)
       return lookup;
@@ -145,7 +145,7 @@ export class ServiceObserver {
 
   /** Whether a process that has written the PID file is a second instance that can't be reloaded, as after `haproxy -D`. */
   async #isBeside(named: ProcessInfo, known: ProcessInfo): Promise<boolean> {
-    const { processes } = this.#host;
+    const { processes } = this.#os;
     if (named.pid === known.pid || named.parent === known.pid || !(await ifAlive(known, processes)))
       return false;
     return (await workersOf(named, processes)).length === 0 && (await workersOf(known, processes)).length > 0;
@@ -157,18 +157,18 @@ export class ServiceObserver {
     lookup: Running,
     signal: AbortSignal,
   ): Promise<ProcessLookup> {
-    const [host, { main }] = [this.#host, lookup];
+    const [os, { main }] = [this.#os, lookup];
     const hasSettled = this.#settled === processKey(main);
-    const isStarting = !hasSettled && (await isInitializing(spec, lookup, host));
+    const isStarting = !hasSettled && (await isInitializing(spec, lookup, os));
     const shown = isStarting ? `its process ${main.pid} is starting` : await driver.transition?.(lookup);
     // Such a process isn't recorded, or a daemon that forks at its start would seem to have been replaced.
     if (shown !== undefined && !this.isCrashLooping) return inTransition(shown);
     await this.#record(spec, main, signal);
     if (this.isCrashLooping || (hasSettled && asksSystemd !== true)) return lookup;
 
-    const unit = await findUnit(this.withUnit(spec), host, signal);
+    const unit = await findUnit(this.withUnit(spec), os, signal);
     this.#lacksMainPid = unit?.state === 'active' && unit.mainPid === undefined;
-    const ofUnit = unit === undefined ? lookup : await byUnitState(lookup, unit, host);
+    const ofUnit = unit === undefined ? lookup : await byUnitState(lookup, unit, os);
     this.#settled = ofUnit.state === 'running' && unit?.state !== 'unknown' ? processKey(main) : undefined;
     return ofUnit;
   }
@@ -178,15 +178,15 @@ export class ServiceObserver {
     { spec, driver, isNew }: Subject,
     lookup: NotRunning,
   ): Promise<ProcessLookup | undefined> {
-    const host = this.#host;
-    if (isNew === true || host.startsCommand === true || lookup.unit?.sockets !== undefined) return undefined;
+    const os = this.#os;
+    if (isNew === true || os.startsCommand === true || lookup.unit?.sockets !== undefined) return undefined;
     const addresses = ((await driver.listenAddresses?.(spec)) ?? []).filter(
       ({ protocol }) => protocol !== 'udp',
     );
     if (addresses.length === 0) return undefined;
     // A start ends the workers that have outlived their main process. A process without a command line is exiting.
     const isOrphan = async ({ pid, group }: ProcessInfo): Promise<boolean> => {
-      const title = await host.processes.commandLine(pid);
+      const title = await os.processes.commandLine(pid);
       return (
         title === '' || (lookup.state === 'crashed' && (group === lookup.exitedPid || isWorker(spec, title)))
       );
@@ -200,8 +200,8 @@ export class ServiceObserver {
     for (const listener of held) {
       const isHidden = listener.processes.length === 0;
       if (!isHidden && (await Promise.all(listener.processes.map(isOrphan))).every(Boolean)) continue;
-      const advice = isHidden && (await host.processes.isContained()) ? SHARE_PROCESSES : pidFileHint(spec);
-      const found = `${await describeHolder(listener, host)} listens on its port ${listener.port}`;
+      const advice = isHidden && (await os.processes.isContained()) ? SHARE_PROCESSES : pidFileHint(spec);
+      const found = `${await describeHolder(listener, os)} listens on its port ${listener.port}`;
       const reason = `${lookup.reason}, but ${found}: if that is ${spec.name}, ${advice}; if not, free the port`;
       return { state: 'unknown', reason };
     }
@@ -209,7 +209,7 @@ export class ServiceObserver {
   }
 
   async #runningHealth({ spec, driver }: Subject, main: ProcessInfo): Promise<Health> {
-    const { processes, clock } = this.#host;
+    const { processes, clock } = this.#os;
     const startOf = async (process: ProcessInfo) => clock.wallMs() - (await processes.ageMs(process));
     const describe = async (master: ProcessInfo): Promise<Master> => ({
       process: processKey(master),
@@ -217,7 +217,7 @@ export class ServiceObserver {
     });
     // Old workers exit at any time after a reload, so only the newest one counts.
     const [newest] = driver.proofStrategy(spec).seesWorkers === true ? await workersOf(main, processes) : [];
-    const upgrade = driver.listenAddresses && (await findOldMaster(spec, main, this.#host));
+    const upgrade = driver.listenAddresses && (await findOldMaster(spec, main, this.#os));
     const [returned] = upgrade?.workers ?? [];
     return {
       ...(this.#crashLoopHealth() ?? { status: 'running', reason: `process ${main.pid}` }),
@@ -236,21 +236,21 @@ export class ServiceObserver {
   }
 
   async #record(spec: ServiceSpec, main: ProcessInfo, signal: AbortSignal): Promise<void> {
-    const host = this.#host;
+    const os = this.#os;
     const previous = this.#crashes.current;
     if (previous?.pid === main.pid && previous.started === main.started) return;
     await this.#inspector.remember(spec, main);
-    if (host.supervised !== undefined) this.#isSupervised = await isSupervised(main, host);
+    if (os.supervised !== undefined) this.#isSupervised = await isSupervised(main, os);
     // A container with systemd is a host of its own. There, units have their own mounts, and so has each start of confetd.
     this.#isInOtherContainer =
-      (await host.processes.isContained()) &&
-      !(await host.hasSystemd()) &&
-      (await host.processes.hasOtherMounts(main.pid));
-    if (spec.startCmd !== undefined && (await host.hasSystemd()))
-      this.#detectedUnit = await findOwningUnit(main.pid, spec, host, signal).catch(() => this.#detectedUnit);
-    const unit = await findUnit(this.withUnit(spec), host, signal);
-    const isHandover = (await ifAlive(previous, host.processes)) !== undefined;
-    const startedAtMs = host.clock.monotonicMs() - (await host.processes.ageMs(main));
+      (await os.processes.isContained()) &&
+      !(await os.hasSystemd()) &&
+      (await os.processes.hasOtherMounts(main.pid));
+    if (spec.startCmd !== undefined && (await os.hasSystemd()))
+      this.#detectedUnit = await findOwningUnit(main.pid, spec, os, signal).catch(() => this.#detectedUnit);
+    const unit = await findUnit(this.withUnit(spec), os, signal);
+    const isHandover = (await ifAlive(previous, os.processes)) !== undefined;
+    const startedAtMs = os.clock.monotonicMs() - (await os.processes.ageMs(main));
     // A concurrent call may have recorded this process, or a newer one, in the meantime.
     if (this.#crashes.current !== previous || signal.aborted) return;
     // While the unit is down, the process runs outside of it.

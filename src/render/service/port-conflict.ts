@@ -1,7 +1,7 @@
 import { isIPv4 } from 'node:net';
 import { type Address, addedAddresses, conflicts } from './addresses.js';
 import type { Analysis } from './driver.js';
-import type { Host, Listener, ProcessInfo } from './host.js';
+import type { Listener, OperatingSystem, ProcessInfo } from './host.js';
 import type { ProcessLookup } from './process/find.js';
 import { runsProgram } from './process/search.js';
 import { socketsOfTree } from './process/tree.js';
@@ -13,7 +13,7 @@ import type { ServiceSpec } from './types.js';
  */
 export async function findPortConflicts(
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   lookup: ProcessLookup,
   addresses: Analysis['addresses'],
 ): Promise<ReadonlyMap<string, string>> {
@@ -21,8 +21,8 @@ export async function findPortConflicts(
   const added = addedAddresses(addresses);
   if (added.length === 0) return found;
   const main = lookup.state === 'running' ? lookup.main : undefined;
-  const listeners = await host.sockets.listeners(main?.pid);
-  const own = main === undefined ? new Set<number>() : await socketsOfTree(main, host);
+  const listeners = await os.sockets.listeners(main?.pid);
+  const own = main === undefined ? new Set<number>() : await socketsOfTree(main, os);
   const protocols = protocolsInUse(
     addresses.before,
     listeners.filter(({ inode }) => own.has(inode)),
@@ -41,8 +41,8 @@ export async function findPortConflicts(
     if (listener === undefined) continue;
     // Only a driver knows that an address without a host is of IPv4 alone.
     const isIpv4 = address.host === undefined ? address.protocol !== undefined : isIPv4(address.host);
-    if (isIpv4 && listener.address === '::' && (await host.sockets.isIpv6Only(listener, main?.pid))) continue;
-    if (!owners.has(listener)) owners.set(listener, await findOwner(listener, host));
+    if (isIpv4 && listener.address === '::' && (await os.sockets.isIpv6Only(listener, main?.pid))) continue;
+    if (!owners.has(listener)) owners.set(listener, await findOwner(listener, os));
     const owner = owners.get(listener);
     if (lookup.state === 'stopped' && mayBeOwnListener(spec, owner, lookup.unit !== undefined)) continue;
     const name = owner === undefined ? 'another process' : `${owner.program} (process ${owner.pid})`;
@@ -69,9 +69,9 @@ function mayBeOwnListener(spec: ServiceSpec, owner: ProcessInfo | undefined, has
   return hasUnit ? owner?.pid === 1 : owner === undefined || runsProgram(spec, owner);
 }
 
-async function findOwner({ inode }: Listener, host: Host): Promise<ProcessInfo | undefined> {
-  for (const candidate of await host.processes.all()) {
-    const sockets = await host.sockets.openedBy(candidate.pid).catch(() => new Set<number>());
+async function findOwner({ inode }: Listener, os: OperatingSystem): Promise<ProcessInfo | undefined> {
+  for (const candidate of await os.processes.all()) {
+    const sockets = await os.sockets.openedBy(candidate.pid).catch(() => new Set<number>());
     if (sockets.has(inode)) return candidate;
   }
   return undefined;

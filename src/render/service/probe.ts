@@ -1,7 +1,7 @@
 import { type Backoff, backoffMs, formatSeconds, messageOf } from '../../lib/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { type CommandSpec, commandTitle, describeExit } from '../../lib/subprocess/index.js';
-import type { Host } from './host.js';
+import type { OperatingSystem } from './host.js';
 import type { Probe, ServiceChange, ServiceResult } from './types.js';
 
 const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
@@ -11,7 +11,7 @@ const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
  */
 export const BASELINE_ATTEMPTS = 5;
 
-type ProbeDeps = Pick<Host, 'clock' | 'run' | 'http' | 'sockets'>;
+type ProbeDeps = Pick<OperatingSystem, 'clock' | 'run' | 'http' | 'sockets'>;
 
 export interface ProbeResult {
   readonly ok: boolean;

@@ -19,7 +19,7 @@ type Entries = Map<string, NotInEffect>;
 
 /** Returns the files that still aren't in effect. An entry that hasn't changed stays the same object. */
 export async function recheck(task: RecheckTask, signal: AbortSignal): Promise<Entries> {
-  const { spec, host, files, main, holders } = task;
+  const { spec, os, files, main, holders } = task;
   const process = main === undefined ? '' : processKey(main);
   const remaining = await recheckRestarts(task, process, signal);
   // Nothing is known of another main process until it has been reloaded, which is the caller's job.
@@ -33,7 +33,7 @@ export async function recheck(task: RecheckTask, signal: AbortSignal): Promise<E
   const mounts = await findStaleMounts(
     others.map(({ dest }) => dest),
     main,
-    host,
+    os,
   );
   const recorded = others.flatMap(({ notInEffect }) => notInEffect.oldWorkers ?? []);
   const oldWorkers = [...new Map(recorded.map((worker) => [worker.pid, worker])).values()];

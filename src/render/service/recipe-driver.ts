@@ -2,17 +2,17 @@ import { addedAddresses, listenAddresses, usesVariables, type Variables } from '
 import { UNIT_USER } from './check/context.js';
 import type { StartInspector } from './check/inspector.js';
 import type { Analysis, Driver } from './driver.js';
-import type { Host } from './host.js';
+import type { OperatingSystem } from './host.js';
 import { createProofStrategy } from './proof/select.js';
 import { loadingOf } from './roles.js';
 import { compareStartupSettings } from './startup-settings.js';
 import type { ServiceSpec } from './types.js';
 
 /** The driver for any service: it finds addresses and settings in the changed files by the patterns of the recipe. */
-export function recipeDriver(host: Host, inspector: StartInspector): Driver {
+export function recipeDriver(os: OperatingSystem, inspector: StartInspector): Driver {
   return {
     locate: (spec) => Promise.resolve(spec),
-    proofStrategy: (spec) => createProofStrategy(spec, host, inspector),
+    proofStrategy: (spec) => createProofStrategy(spec, os, inspector),
 
     async analyze({ spec, files: changed, main }) {
       // The patterns describe the syntax of the configuration, not that of a map or a certificate.

@@ -10,7 +10,7 @@ import {
 import type { StartInspector } from './check/inspector.js';
 import { hideSecrets } from './check/secrets.js';
 import { describeDenial } from './denial.js';
-import type { Host, ProcessInfo } from './host.js';
+import type { OperatingSystem, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
 import { findMainProcess } from './process/find.js';
 import { findUnit } from './process/systemd.js';
@@ -23,7 +23,7 @@ const SIGNAL_HANDLER_TIMEOUT_MS = 3_000;
 
 interface ReloadTask {
   readonly spec: ServiceSpec;
-  readonly host: Host;
+  readonly os: OperatingSystem;
   readonly inspector: StartInspector;
   readonly change: Pick<ServiceChange, 'files'>;
 }
@@ -42,16 +42,16 @@ export interface ReloadResult {
 /** Whether `main` may be stopped: it is certain to be the service, and something would start it again. */
 export async function canRestart(
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   main: ProcessInfo,
   signal: AbortSignal,
 ): Promise<boolean> {
   if (spec.isSupervised === true) return true;
-  const unit = await findUnit(spec, host, signal);
+  const unit = await findUnit(spec, os, signal);
   if (unit !== undefined) return unit.disabledAs !== 'masked';
   // With `reload: 'restart'`, the lookup finds only a process that is certain to be the service.
-  const lookup = await findMainProcess({ ...spec, reload: 'restart' }, host, undefined, signal);
-  return lookup.state === 'running' && (spec.startCmd !== undefined || hasSupervisor(main, host));
+  const lookup = await findMainProcess({ ...spec, reload: 'restart' }, os, undefined, signal);
+  return lookup.state === 'running' && (spec.startCmd !== undefined || hasSupervisor(main, os));
 }
 
 /**
@@ -63,18 +63,18 @@ export async function reload(
   main: ProcessInfo,
   signal: AbortSignal,
 ): Promise<ReloadResult> {
-  const { spec, host } = task;
+  const { spec, os } = task;
   if (spec.reload === undefined)
     return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
-  if (spec.reload === 'restart') return stop(main, spec, host);
-  if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, host, signal);
+  if (spec.reload === 'restart') return stop(main, spec, os);
+  if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, os, signal);
   return reloadByCommand(spec.reload, task, main, signal);
 }
 
 /** Runs a reload command, for each file if it names one. `main` is undefined for a unit without a process. */
 export async function reloadByCommand(
   { command, asService }: ReloadCommand,
-  { spec, host, inspector, change: { files } }: ReloadTask,
+  { spec, os, inspector, change: { files } }: ReloadTask,
   main: ProcessInfo | undefined,
   signal: AbortSignal,
 ): Promise<ReloadResult> {
@@ -87,16 +87,16 @@ export async function reloadByCommand(
   const [first = command, ...others] = hasPlaceholder(command)
     ? files.map(({ dest }) => substituteDest(command, dest))
     : [];
-  let result = await runReload(first, spec, host, signal, context);
+  let result = await runReload(first, spec, os, signal, context);
   for (const next of others)
-    if (result.ok) result = { ...(await runReload(next, spec, host, signal, context)), notified: true };
+    if (result.ok) result = { ...(await runReload(next, spec, os, signal, context)), notified: true };
   return result;
 }
 
 async function runReload(
   command: CommandSpec,
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
   context?: CheckContext,
 ): Promise<ReloadResult> {
@@ -104,7 +104,7 @@ async function runReload(
     ok,
     exit,
     output: printed,
-  } = await host.run(command, {
+  } = await os.run(command, {
     ...(context && { context }),
     timeoutMs: spec.reloadTimeoutMs,
     signal,
@@ -127,10 +127,10 @@ export async function sendSignal(
   main: ProcessInfo,
   name: NodeJS.Signals,
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<ReloadResult> {
-  const { processes, clock } = host;
+  const { processes, clock } = os;
   if (!(await pollUntil(() => processes.handles(main.pid, name), SIGNAL_HANDLER_TIMEOUT_MS, clock))) {
     const text = `${name} would terminate ${main.program} (process ${main.pid}), which has no handler for it`;
     return { ok: false, text, output: '', notified: false };
@@ -140,9 +140,9 @@ export async function sendSignal(
     return signalled(main, name);
   } catch (error) {
     // Without root, a polkit rule may let confetd have systemd do the reload.
-    const unit = systemCode(error) === 'EPERM' ? await findUnit(spec, host, signal) : undefined;
+    const unit = systemCode(error) === 'EPERM' ? await findUnit(spec, os, signal) : undefined;
     return unit?.mainPid === main.pid
-      ? runReload(['systemctl', 'reload', '--', unit.name], spec, host, signal)
+      ? runReload(['systemctl', 'reload', '--', unit.name], spec, os, signal)
       : notSignalled(main, name, spec, error);
   }
 }
@@ -151,13 +151,13 @@ export async function sendSignal(
  * Stops a service, provided that it can be started again. The stop can't be aborted, because nothing else would start
  * the service.
  */
-async function stop(main: ProcessInfo, spec: ServiceSpec, host: Host): Promise<ReloadResult> {
-  if (spec.startCmd === undefined && !(await hasSupervisor(main, host))) {
+async function stop(main: ProcessInfo, spec: ServiceSpec, os: OperatingSystem): Promise<ReloadResult> {
+  if (spec.startCmd === undefined && !(await hasSupervisor(main, os))) {
     const text = `it has to be restarted, and ${spec.name} has no start_cmd`;
     return { ok: false, text, output: '', notified: false };
   }
   try {
-    await terminateProcesses([main], spec.reloadTimeoutMs, host);
+    await terminateProcesses([main], spec.reloadTimeoutMs, os);
     return signalled(main, 'SIGTERM');
   } catch (error) {
     if (systemCode(error) === 'EPERM') return notSignalled(main, 'SIGTERM', spec, error);

@@ -14,7 +14,7 @@ import { DrainObserver } from './drain/observer.js';
 import type { DrainObservation, DrainRequest } from './drain/types.js';
 import type { Analysis, Driver, FileUses } from './driver.js';
 import { type CreateDriver, createDriver } from './drivers.js';
-import type { Host, ProcessInfo } from './host.js';
+import type { OperatingSystem, ProcessInfo } from './host.js';
 import { markLogEnd } from './log-tail.js';
 import { ServiceObserver, type Subject } from './observer.js';
 import { OldWorkers } from './old-workers.js';
@@ -70,18 +70,18 @@ interface Found {
 
 /** What is known of an activation before the service has been looked up. */
 type ActivationRequest = Omit<ActivationContext, 'passesCheck'> &
-  Pick<Activation, 'host' | 'inspector' | 'change' | 'steps' | 'check'>;
+  Pick<Activation, 'os' | 'inspector' | 'change' | 'steps' | 'check'>;
 
 /** Creates the registry of a host's services, which lives as long as the renderer. */
-export function createServices(host: Host, driverOf: CreateDriver = createDriver): Services {
+export function createServices(os: OperatingSystem, driverOf: CreateDriver = createDriver): Services {
   const services = new Map<string, ManagedService>();
   const locks = new ServiceLocks();
-  const program = host.supervised;
+  const program = os.supervised;
   let supervised: SupervisedService | undefined;
   return (spec) => {
     if (spec.id === SUPERVISED_COMMAND && program !== undefined) {
       supervised ??= new SupervisedService(spec, {
-        host,
+        os,
         program,
         others: () => [...services.values()].map((service) => service.spec),
         exclusively: (task) => locks.supervised.run(task),
@@ -89,7 +89,7 @@ export function createServices(host: Host, driverOf: CreateDriver = createDriver
       supervised.configure(spec);
       return supervised;
     }
-    const service = services.get(spec.id) ?? new ManagedService(spec, host, locks, driverOf);
+    const service = services.get(spec.id) ?? new ManagedService(spec, os, locks, driverOf);
     services.set(spec.id, service);
     // The spec changes when conf.d is reloaded.
     service.configure(spec);
@@ -97,9 +97,9 @@ export function createServices(host: Host, driverOf: CreateDriver = createDriver
   };
 }
 
-/** A {@link Service} on a {@link Host}. It keeps the state between changes, each of which goes through {@link activate}. */
+/** A {@link Service} with a recipe. It keeps the state between changes, each of which goes through {@link activate}. */
 class ManagedService implements Service {
-  readonly #host: Host;
+  readonly #os: OperatingSystem;
   readonly #observer: ServiceObserver;
   readonly #inspector: StartInspector;
   readonly #state: ServiceState;
@@ -117,22 +117,22 @@ class ManagedService implements Service {
   #isRechecked = false;
   #isActivating = false;
 
-  constructor(spec: ServiceSpec, host: Host, locks: ServiceLocks, driverOf: CreateDriver) {
-    this.#host = host;
+  constructor(spec: ServiceSpec, os: OperatingSystem, locks: ServiceLocks, driverOf: CreateDriver) {
+    this.#os = os;
     this.#locks = locks;
     this.#spec = spec;
-    this.#inspector = new StartInspector(host);
+    this.#inspector = new StartInspector(os);
     this.#driverOf = driverOf;
-    this.#driver = driverOf(spec, host, this.#inspector);
-    const holders = new SocketHolders(host);
-    this.#observer = new ServiceObserver(host, this.#inspector, holders);
-    this.#drains = new DrainObserver(host, holders);
+    this.#driver = driverOf(spec, os, this.#inspector);
+    const holders = new SocketHolders(os);
+    this.#observer = new ServiceObserver(os, this.#inspector, holders);
+    this.#drains = new DrainObserver(os, holders);
     this.#state = {
       lastMain: undefined,
       hasCrashed: false,
       wasRestarted: false,
       portsBeforeChange: new Set(),
-      oldWorkers: new OldWorkers(host.processes),
+      oldWorkers: new OldWorkers(os.processes),
       holders,
       reloadsInPlace: true,
     };
@@ -145,14 +145,14 @@ class ManagedService implements Service {
   configure(spec: ServiceSpec): void {
     if (isDeepStrictEqual(spec, this.#spec)) return;
     this.#spec = spec;
-    this.#driver = this.#driverOf(spec, this.#host, this.#inspector);
+    this.#driver = this.#driverOf(spec, this.#os, this.#inspector);
   }
 
   async health(): Promise<Health> {
     const state = this.#state;
     const wasActivating = this.#isActivating;
     const health = await this.#inspect<Health>(async (signal) =>
-      (await this.#host.processes.visible())
+      (await this.#os.processes.visible())
         ? this.#observer.health(this.#subject(await this.#locate()), signal)
         : { status: 'unknown', reason: NO_PROC },
     );
@@ -181,7 +181,7 @@ class ManagedService implements Service {
     const pairs = await this.#inspect(async (signal) => {
       const spec = await this.#locate();
       // Only a process that is already known is used, because a lookup could run systemctl.
-      const main = await ifAlive(this.#state.lastMain, this.#host.processes);
+      const main = await ifAlive(this.#state.lastMain, this.#os.processes);
       return this.#driver.keyPairs?.({ spec, files, main }, signal);
     });
     return pairs ?? [];
@@ -192,17 +192,17 @@ class ManagedService implements Service {
   }
 
   async drainState(request: DrainRequest): Promise<DrainObservation | undefined> {
-    const [host, driver] = [this.#host, this.#driver];
+    const [os, driver] = [this.#os, this.#driver];
     if (driver.routing === undefined) return undefined;
     const observe = async (signal: AbortSignal): Promise<DrainObservation> => {
-      if (!(await host.processes.visible())) return { state: { state: 'unobservable', reason: NO_PROC } };
+      if (!(await os.processes.visible())) return { state: { state: 'unobservable', reason: NO_PROC } };
       const spec = await this.#locate();
       const lookup = await this.#observer.observe(this.#subject(spec), signal);
       return this.#drains.observe({ spec, lookup, driver, wasSeen: this.#observer.wasSeen }, request, signal);
     };
     const observation = await this.#drainMutex
       .run(() =>
-        withDeadline(host.clock, DRAIN_TIMEOUT_MS, undefined, (signal) =>
+        withDeadline(os.clock, DRAIN_TIMEOUT_MS, undefined, (signal) =>
           unlessAborted(observe(signal), signal),
         ),
       )
@@ -216,21 +216,20 @@ class ManagedService implements Service {
       const { baseline, ...prepared } =
         (await this.#inspect((signal) => this.#prepare(files, signal))) ?? PLAIN_RELOAD;
       const check = prepared.staysStopped || prepared.plan?.process === '' ? undefined : this.#spec.probe;
-      const probed =
-        check && (await probe(check, this.#host, new AbortController().signal, BASELINE_ATTEMPTS));
+      const probed = check && (await probe(check, this.#os, new AbortController().signal, BASELINE_ATTEMPTS));
       return { ...prepared, baseline: { polls: baseline?.polls ?? new Map(), probe: probed } };
     });
   }
 
   activate(change: ServiceChange, { passesCheck, ...context }: ActivationContext): Promise<ServiceResult> {
-    const host = this.#host;
-    const steps = new StepRecorder(host.clock);
-    const check = new DeferredCheck(passesCheck, host.clock);
-    const request = { ...context, host, inspector: this.#inspector, change, steps, check };
+    const os = this.#os;
+    const steps = new StepRecorder(os.clock);
+    const check = new DeferredCheck(passesCheck, os.clock);
+    const request = { ...context, os, inspector: this.#inspector, change, steps, check };
     return this.#whileLocked(async () => {
-      const beganAtMs = host.clock.monotonicMs();
+      const beganAtMs = os.clock.monotonicMs();
       try {
-        if (!(await host.processes.visible())) return await this.#activateWithoutProc(request);
+        if (!(await os.processes.visible())) return await this.#activateWithoutProc(request);
         return await activate(await this.#planActivation(request, beganAtMs));
       } catch (error) {
         return unobservable(error, steps, this.#state);
@@ -243,7 +242,7 @@ class ManagedService implements Service {
     return this.#inspect(async (signal) => {
       const spec = await this.#locate();
       // A process that is already known saves a lookup, which could run systemctl.
-      const known = await ifAlive(this.#state.lastMain, this.#host.processes);
+      const known = await ifAlive(this.#state.lastMain, this.#os.processes);
       const lookup = known === undefined ? await this.#observer.find(this.#subject(spec), signal) : undefined;
       const main = lookup?.state === 'running' ? lookup.main : known;
       return this.#driver.findShadowed?.({ spec: this.#observer.withUnit(spec), main }, dests, signal);
@@ -272,13 +271,13 @@ class ManagedService implements Service {
   recheck(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, NotInEffect>> {
     const unchanged = new Map(request.files.map(({ dest, notInEffect }) => [dest, notInEffect]));
     return this.#locks.of(this.#spec).run(async () => {
-      const [spec, host, replaced] = [await this.#locate(), this.#host, this.#replaced];
+      const [spec, os, replaced] = [await this.#locate(), this.#os, this.#replaced];
       const lookup = await this.#inspect((deadline) => this.#observer.observe(this.#subject(spec), deadline));
       if (lookup?.state !== 'running' && lookup?.state !== 'oneshot') return unchanged;
       const main = lookup.state === 'running' ? lookup.main : undefined;
       const mayHaveReloaded = !this.#isRechecked;
       this.#isRechecked = true;
-      const service = { spec: this.#observer.withUnit(spec), host, inspector: this.#inspector, main };
+      const service = { spec: this.#observer.withUnit(spec), os, inspector: this.#inspector, main };
       const holders = this.#driver.listenAddresses && this.#state.holders;
       return recheck({ ...request, ...service, replaced, holders, mayHaveReloaded }, signal).catch(
         () => unchanged,
@@ -322,7 +321,7 @@ class ManagedService implements Service {
       return !isInTransition(found.lookup);
     };
     if (isInTransition(found.lookup))
-      await pollUntil(hasSettled, this.#spec.reloadTimeoutMs, this.#host.clock, signal);
+      await pollUntil(hasSettled, this.#spec.reloadTimeoutMs, this.#os.clock, signal);
     return found;
   }
 
@@ -336,21 +335,20 @@ class ManagedService implements Service {
     inPlaceAtMs: number | undefined,
     signal: AbortSignal,
   ): Promise<ObservedService & { readonly sockets: readonly SocketUnit[] }> {
-    const host = this.#host;
+    const os = this.#os;
     const { hasCrashed, wasStopped, wasRestarted, pidBeforeChange } = this.#state;
     const logFile = await this.#findLogFile(located, lookup).catch(() => located.logFile);
-    const sockets = await findSocketUnits(located, lookup, host, signal);
+    const sockets = await findSocketUnits(located, lookup, os, signal);
     const spec = withSocketUnits({ ...this.#observer.withUnit(located), logFile }, sockets);
     const main = lookup.state === 'running' ? lookup.main : undefined;
     const isCrashLooping =
-      this.#observer.isCrashLooping && main !== undefined && (await canRestart(spec, host, main, signal));
+      this.#observer.isCrashLooping && main !== undefined && (await canRestart(spec, os, main, signal));
     const hasReadFiles =
       main === undefined ||
-      (inPlaceAtMs !== undefined &&
-        (await host.processes.ageMs(main)) < host.clock.monotonicMs() - inPlaceAtMs);
+      (inPlaceAtMs !== undefined && (await os.processes.ageMs(main)) < os.clock.monotonicMs() - inPlaceAtMs);
     const dests = files.map(({ dest }) => dest);
     const credentials =
-      main === undefined ? new Set<string>() : await findCredentials(dests, spec, main, host, signal);
+      main === undefined ? new Set<string>() : await findCredentials(dests, spec, main, os, signal);
     return {
       spec,
       lookup,
@@ -366,8 +364,8 @@ class ManagedService implements Service {
   }
 
   async #prepare(files: readonly FileChange[], signal: AbortSignal): Promise<Preparation> {
-    if (!(await this.#host.processes.visible())) {
-      const task = { ...(await this.#locateWithoutProc()), host: this.#host, change: { files }, signal };
+    if (!(await this.#os.processes.visible())) {
+      const task = { ...(await this.#locateWithoutProc()), os: this.#os, change: { files }, signal };
       return { ...PLAIN_RELOAD, staysStopped: await isStoppedWithoutProc(task) };
     }
     const service = await this.#describe(await this.#observe({}, signal), files, undefined, signal);
@@ -378,7 +376,7 @@ class ManagedService implements Service {
     const main = lookup.state === 'running' ? lookup.main : undefined;
     // Each of the three queries can fail, as for lack of permission, and must not hide the results of the others.
     const [conflicts, pressure, polls] = await Promise.all([
-      findConflicts(spec, lookup, analysis, { host: this.#host, inspector: this.#inspector }),
+      findConflicts(spec, lookup, analysis, { os: this.#os, inspector: this.#inspector }),
       main && this.#pressure(main, analysis).catch(() => undefined),
       main && this.#captureBaselines(spec, files, main, signal),
     ]);
@@ -446,7 +444,7 @@ class ManagedService implements Service {
     const service = await this.#describe(found, change.files, beganAtMs, signal);
     const { spec, lookup, sockets } = service;
     this.#state.lacksMainPid = this.#observer.lacksMainPid;
-    const plan = await withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, signal, (deadline) =>
+    const plan = await withDeadline(this.#os.clock, INSPECT_TIMEOUT_MS, signal, (deadline) =>
       planChange(driver, service, change, preparation?.plan, deadline),
     );
     if (change.purpose === 'change') this.#state.wasStopped = staysStopped(plan.action);
@@ -469,7 +467,7 @@ class ManagedService implements Service {
       plan,
       baseline: preparation?.baseline,
       isInOtherContainer: this.#observer.isInOtherContainer,
-      readLogTail: await markLogEnd(spec, this.#host),
+      readLogTail: await markLogEnd(spec, this.#os),
     };
   }
 
@@ -482,7 +480,7 @@ class ManagedService implements Service {
 
   /** If the configured log file is missing or empty, returns the file to which the service writes its standard error. */
   async #findLogFile({ logFile }: ServiceSpec, lookup: ProcessLookup): Promise<string | undefined> {
-    const { files, processes } = this.#host;
+    const { files, processes } = this.#os;
     if (logFile === undefined || lookup.state !== 'running' || (await files.size(logFile)) > 0)
       return logFile;
     return (await processes.errorFile(lookup.main.pid)) ?? logFile;
@@ -490,7 +488,7 @@ class ManagedService implements Service {
 
   /** Resolves with undefined on an error or a timeout, so that neither blocks a change or a status request. */
   #inspect<T>(action: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> {
-    return withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, undefined, (deadline) =>
+    return withDeadline(this.#os.clock, INSPECT_TIMEOUT_MS, undefined, (deadline) =>
       unlessAborted(action(deadline), deadline),
     ).catch(() => undefined);
   }

@@ -1,7 +1,7 @@
 // Services whose listening sockets belong to systemd, such as sshd with ssh.socket.
 
 import { listenAddresses } from './addresses.js';
-import type { Host } from './host.js';
+import type { OperatingSystem } from './host.js';
 import type { ProcessLookup } from './process/find.js';
 import { findUnit, type SocketUnit } from './process/systemd.js';
 import type { FileChange, ServiceResult, ServiceSpec } from './types.js';
@@ -10,12 +10,12 @@ import type { FileChange, ServiceResult, ServiceSpec } from './types.js';
 export async function findSocketUnits(
   spec: ServiceSpec,
   lookup: ProcessLookup,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<readonly SocketUnit[]> {
   if ('unit' in lookup) return lookup.unit?.sockets ?? [];
   if (lookup.state !== 'running' || spec.proof.type !== 'sockets') return [];
-  return (await findUnit(spec, host, signal))?.sockets ?? [];
+  return (await findUnit(spec, os, signal))?.sockets ?? [];
 }
 
 /**

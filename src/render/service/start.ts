@@ -5,7 +5,7 @@ import { UNIT_USER } from './check/context.js';
 import type { StartInspector } from './check/inspector.js';
 import { hideSecrets } from './check/secrets.js';
 import { describeDenial } from './denial.js';
-import type { Host, LaunchedCommand, ProcessInfo } from './host.js';
+import type { LaunchedCommand, OperatingSystem, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
 import { isWorker, runsProgram } from './process/search.js';
 import { findUnit, resetStartLimit, type Unit, unitsToStart } from './process/systemd.js';
@@ -31,7 +31,7 @@ export interface StartTask {
   readonly exitedPid: number | undefined;
   /** The addresses that the service listens on. */
   readonly addresses: readonly Address[];
-  readonly host: Host;
+  readonly os: OperatingSystem;
   /** See `Driver.startCommand`. */
   readonly commandFrom: (argv: readonly string[]) => CommandSpec | undefined;
   readonly inspector: StartInspector;
@@ -63,15 +63,15 @@ interface StartResult {
  * its start command.
  */
 export async function startService(task: StartTask, signal: AbortSignal): Promise<StartResult> {
-  const { spec, host, unit, lastMain } = task;
+  const { spec, os, unit, lastMain } = task;
   if (unit !== undefined) return startUnit(unit, task, signal);
-  if (spec.isSupervised === true && host.supervised !== undefined)
-    return restartCommand(host.supervised, task, signal);
+  if (spec.isSupervised === true && os.supervised !== undefined)
+    return restartCommand(os.supervised, task, signal);
   if (task.isInOtherContainer) return waitForContainer(task, signal);
   // If the orphans can't be terminated, the start command will report that the ports are in use.
-  await terminateProcesses(await findOrphans(task), ORPHAN_GRACE_MS, host).catch(() => undefined);
-  if (await hasSupervisor(lastMain, host)) {
-    const isGone = async (): Promise<boolean> => !(await hasSupervisor(lastMain, host));
+  await terminateProcesses(await findOrphans(task), ORPHAN_GRACE_MS, os).catch(() => undefined);
+  if (await hasSupervisor(lastMain, os)) {
+    const isGone = async (): Promise<boolean> => !(await hasSupervisor(lastMain, os));
     const main = await waitForMain(task, SUPERVISOR_TIMEOUT_MS, signal, isGone);
     if (main !== undefined)
       return { ok: true, text: `its supervisor has started process ${main.pid}`, output: '', main };
@@ -82,7 +82,10 @@ export async function startService(task: StartTask, signal: AbortSignal): Promis
 }
 
 /** Whether the parent of a main process is likely to restart it when it exits. */
-export async function hasSupervisor(main: ProcessInfo | undefined, { processes }: Host): Promise<boolean> {
+export async function hasSupervisor(
+  main: ProcessInfo | undefined,
+  { processes }: OperatingSystem,
+): Promise<boolean> {
   const parent = await processes.find(main?.parent ?? 1);
   return parent !== undefined && (parent.pid !== 1 || SUPERVISORS.includes(parent.program));
 }
@@ -112,26 +115,26 @@ async function waitForContainer(task: StartTask, signal: AbortSignal): Promise<S
 }
 
 async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Promise<StartResult> {
-  const { host, spec } = task;
-  await resetStartLimit(unit, host, signal);
+  const { os, spec } = task;
+  await resetStartLimit(unit, os, signal);
   const command = ['systemctl', 'restart', '--', ...unitsToStart(unit)];
-  const { ok, exit, output } = await host.run(command, { timeoutMs: spec.reloadTimeoutMs, signal });
+  const { ok, exit, output } = await os.run(command, { timeoutMs: spec.reloadTimeoutMs, signal });
   const text = `${commandTitle(command)}: ${describeExit(exit)}`;
   const denial = ok ? undefined : describeDenial(output);
   if (denial !== undefined) return { ok, text: `${text}: ${denial}`, output, isDenied: true };
   if (!ok) return { ok, text, output };
   // If the command coincides with a scheduled automatic restart, systemd counts it as one (observed with version 252).
   // That count would be taken for a crash with the current files.
-  if (unit.state === 'activating') await resetStartLimit(unit, host, signal);
+  if (unit.state === 'activating') await resetStartLimit(unit, os, signal);
   const main = await waitForMain(task, PID_FILE_TIMEOUT_MS, signal);
   if (main !== undefined) return { ok, text, output, main };
-  return { ok: (await findUnit(spec, host, signal))?.state === 'active', text, output };
+  return { ok: (await findUnit(spec, os, signal))?.state === 'active', text, output };
 }
 
 /** Runs the start command with what is known of the last main process: its account, variables, directory and options. */
 async function launch(
   startCmd: CommandSpec,
-  { host, spec, commandFrom, inspector }: StartTask,
+  { os, spec, commandFrom, inspector }: StartTask,
 ): Promise<{ readonly name: string; readonly launched: LaunchedCommand }> {
   // A service that ran without privileges must not come back as root. With a named `check_user`, it drops them itself.
   const context =
@@ -140,7 +143,7 @@ async function launch(
       : undefined;
   const argv = context && spec.hasDriverStart === true ? inspector.lastArguments(context) : [];
   const command = commandFrom(argv) ?? startCmd;
-  const launched = await host.launch(command, context);
+  const launched = await os.launch(command, context);
   const poll: LaunchedCommand['poll'] = async () => {
     const { exitCode, output } = await launched.poll();
     return { exitCode, output: hideSecrets(output, context?.secrets ?? {}, commandText(command)) };
@@ -171,7 +174,7 @@ async function startCommand(
 
 /** Waits for the main process to appear. Resolves with undefined at the timeout, or as soon as `hasFailed` is true. */
 async function waitForMain(
-  { host, find }: StartTask,
+  { os, find }: StartTask,
   ms: number,
   signal: AbortSignal,
   hasFailed?: () => Promise<boolean>,
@@ -181,7 +184,7 @@ async function waitForMain(
     main = await find();
     return main !== undefined || (await hasFailed?.()) === true;
   };
-  await pollUntil(isDecided, ms, host.clock, signal);
+  await pollUntil(isDecided, ms, os.clock, signal);
   return main;
 }
 
@@ -189,8 +192,8 @@ async function waitForMain(
  * Finds workers that have outlived their main process. They hold on to the ports, which keeps the service from
  * starting. They are in the main process's group, unless it was started in the foreground.
  */
-async function findOrphans({ spec, exitedPid, addresses, host }: StartTask): Promise<readonly ProcessInfo[]> {
-  const { processes, sockets } = host;
+async function findOrphans({ spec, exitedPid, addresses, os }: StartTask): Promise<readonly ProcessInfo[]> {
+  const { processes, sockets } = os;
   const ports = new Set(addresses.map(({ port }) => port));
   const blockingListeners = (await sockets.listeners()).filter(({ port }) => ports.has(port));
   const processesOfService = (await processes.all()).filter((candidate) => runsProgram(spec, candidate));

@@ -1,5 +1,5 @@
 /** What confetd remembers of a service from one change to the next, and the lookups of its process that use that. */
-import type { Host, ProcessInfo } from './host.js';
+import type { OperatingSystem, ProcessInfo } from './host.js';
 import type { OldWorkers } from './old-workers.js';
 import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import type { SocketHolders } from './process/holders.js';
@@ -38,18 +38,18 @@ export interface ServiceState {
 
 export interface TrackedService {
   readonly spec: ServiceSpec;
-  readonly host: Host;
+  readonly os: OperatingSystem;
   readonly state: ServiceState;
   readonly signal: AbortSignal;
 }
 
-export function findCurrent({ spec, host, state, signal }: TrackedService): Promise<ProcessLookup> {
-  return findMainProcess(spec, host, state.lastMain, signal);
+export function findCurrent({ spec, os, state, signal }: TrackedService): Promise<ProcessLookup> {
+  return findMainProcess(spec, os, state.lastMain, signal);
 }
 
 /** Returns `lastMain` if it still runs, and otherwise looks for the process that has replaced it. */
 export async function findAgain(service: TrackedService, lastMain: ProcessInfo): Promise<ProcessLookup> {
-  const main = await ifAlive(lastMain, service.host.processes);
+  const main = await ifAlive(lastMain, service.os.processes);
   return main === undefined ? findCurrent(service) : { state: 'running', main, hasPidFile: false };
 }
 

@@ -47,7 +47,7 @@ const RESULTS: Readonly<Record<ServiceAnswer['status'], api.ServiceStatus_Result
   active: api.ServiceStatus_Result.ACTIVE,
   rejected: api.ServiceStatus_Result.REJECTED,
   stopped: api.ServiceStatus_Result.NOT_RUNNING,
-  restartRequired: api.ServiceStatus_Result.RESTART_REQUIRED,
+  notInEffect: api.ServiceStatus_Result.RESTART_REQUIRED,
   unverified: api.ServiceStatus_Result.UNVERIFIED,
 };
 

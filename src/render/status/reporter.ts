@@ -423,7 +423,7 @@ function summaryOf({ reloader: name, result, durationMs }: Reload, file?: Manage
   const notInEffect = file && result.notInEffect?.get(file.dest);
   return {
     name,
-    status: notInEffect ? 'restartRequired' : result.status,
+    status: notInEffect ? 'notInEffect' : result.status,
     reason: notInEffect?.reason ?? result.reason,
     durationMs,
   };

@@ -142,7 +142,7 @@ function describeService(service: ServiceSummary | undefined): string {
   if (service === undefined) return '';
   const { name, status, reason, durationMs } = service;
   if (status === 'active') return ` · ${name} loaded it after ${duration(durationMs)}`;
-  if (status === 'restartRequired') return ` · not in effect: ${name}: ${reason}`;
+  if (status === 'notInEffect') return ` · not in effect: ${name}: ${reason}`;
   return status === 'stopped' ? ` · ${name} isn't running` : ` · unverified: ${name}: ${reason}`;
 }
 

@@ -3,7 +3,7 @@ import { join, relative } from 'node:path';
 import { expect } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { processList } from '../../../src/render/service/haproxy/command-socket.js';
-import { linuxHost } from '../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../src/render/service/linux/host.js';
 import type { Preparation, Service } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { FileChange, ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
@@ -28,7 +28,7 @@ export interface Setup {
 }
 
 const forever = new AbortController().signal;
-const host = linuxHost(new NodeClock());
+const host = linuxOs(new NodeClock());
 
 /** A real HAProxy in a directory of its own. With relative paths and Unix sockets, two can run the same files. */
 export class Instance {

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { findListeners } from '../../../src/render/service/haproxy/listeners.js';
-import { linuxHost } from '../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../src/render/service/linux/host.js';
 import { Prng } from '../../../src/store/raft/prng.js';
 import { claimPort } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
@@ -9,7 +9,7 @@ import { source } from '../../unit/render/service/haproxy/sources.js';
 import { Instance } from './instance.js';
 import { haproxyPrograms } from './programs.js';
 
-const { sockets } = linuxHost(new NodeClock());
+const { sockets } = linuxOs(new NodeClock());
 const SECTIONS = 12;
 
 /** Sections that spell their addresses in many ways, among lines that only look like `bind`. All use one port. */

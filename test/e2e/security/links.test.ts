@@ -20,7 +20,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRenderFiles } from '../../../src/render/disk/node-files.js';
-import { linuxHost } from '../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../src/render/service/linux/host.js';
 import { nodeResolver } from '../../../src/render/template/resolver.js';
 import { Child } from '../../support/child.js';
 import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
@@ -34,7 +34,7 @@ const DEFAULTS = { mode: 0o644, uid: undefined, gid: undefined };
 const REJECTED = { code: 'config' };
 
 const files = new NodeRenderFiles(new NodeClock(), silentLog);
-const host = linuxHost(new NodeClock());
+const host = linuxOs(new NodeClock());
 const forever = new AbortController().signal;
 const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
 const hasAcls = spawnSync('setfacl', ['--version']).status === 0;

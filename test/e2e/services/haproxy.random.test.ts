@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { CommandSocket, processList } from '../../../src/render/service/haproxy/command-socket.js';
-import { linuxHost } from '../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../src/render/service/linux/host.js';
 import type { Service } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
@@ -93,7 +93,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
       proofTimeoutMs: 5_000,
       healthyForMs: 500,
     };
-    service = createServices(linuxHost(new NodeClock()))(spec);
+    service = createServices(linuxOs(new NodeClock()))(spec);
     await eventually(() => fetchPage(), { what: () => haproxy.output });
   }
   const startWithMaster = (): Promise<void> => start('-W', '-S', 'unix@master.sock');
@@ -257,7 +257,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     const { daemon, put } = await startDaemon(join(directory, 'relay.sock'));
     const why = async (): Promise<string> =>
       (await daemon.confetctl('render', 'why', '--reveal', file)).stdout;
-    const socket = new CommandSocket(admin, 'worker', linuxHost(new NodeClock()).sockets, new NodeClock());
+    const socket = new CommandSocket(admin, 'worker', linuxOs(new NodeClock()).sockets, new NodeClock());
     const servers = async (): Promise<readonly string[]> => [
       ...(await socket.servers('web', forever)).keys(),
     ];
@@ -290,7 +290,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     const path = join(directory, 'master.sock');
     const { daemon, put: putFile } = await startDaemon(path);
     const put = (...servers: readonly ServerLine[]): Promise<void> => putFile(configuration(...servers));
-    const { sockets } = linuxHost(new NodeClock());
+    const { sockets } = linuxOs(new NodeClock());
     const workers = async (): Promise<unknown> => (await processList(path, sockets, forever))?.workers;
     // confetd can't diff the first file, because it doesn't know yet which configuration HAProxy is running.
     await put(['always', 0]);

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { linuxHost } from '../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../src/render/service/linux/host.js';
 import { createServices } from '../../../src/render/service/services.js';
 import { Child } from '../../support/child.js';
 import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
@@ -110,7 +110,7 @@ describe.skipIf(peer('nginx') === undefined)('nginx', () => {
     // This nginx may lack HTTP/3, so the change is only prepared.
     const conflictOf = async (listen: string) => {
       const dest = `${nginx.directory}/site`;
-      const service = createServices(linuxHost(new NodeClock()))({
+      const service = createServices(linuxOs(new NodeClock()))({
         name: 'nginx',
         id: nginx.directory,
         driver: 'nginx',

@@ -5,7 +5,7 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { linuxHost } from '../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../src/render/service/linux/host.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
@@ -49,7 +49,7 @@ describe.skipIf(peer('nginx') === undefined)('a proven reload of nginx', () => {
       proofTimeoutMs: 3_000,
       healthyForMs: 0,
     };
-    services = createServices(linuxHost(new NodeClock()));
+    services = createServices(linuxOs(new NodeClock()));
     service = services(spec);
     await eventually(() => fetchPage());
   });

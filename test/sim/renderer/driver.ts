@@ -1,7 +1,7 @@
 import type { FileAddress } from '../../../src/render/service/addresses.js';
 import type { StartInspector } from '../../../src/render/service/check/inspector.js';
 import type { Driver, RuntimeUpdate } from '../../../src/render/service/driver.js';
-import type { Host } from '../../../src/render/service/host.js';
+import type { OperatingSystem } from '../../../src/render/service/host.js';
 import { createProofStrategy } from '../../../src/render/service/proof/select.js';
 import type { FileChange } from '../../../src/render/service/types.js';
 import { mainFileOf } from './confd.js';
@@ -13,7 +13,7 @@ import type { World } from './world.js';
 interface DriverDeps {
   readonly world: World;
   readonly process: Process;
-  readonly host: Host;
+  readonly host: OperatingSystem;
   readonly inspector: StartInspector;
 }
 

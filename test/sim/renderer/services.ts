@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path';
 import { systemError } from '../../../src/lib/errors.js';
 import type { RunCommand } from '../../../src/lib/subprocess/types.js';
-import type { Host } from '../../../src/render/service/host.js';
+import type { OperatingSystem } from '../../../src/render/service/host.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceSpec } from '../../../src/render/service/types.js';
@@ -37,7 +37,7 @@ function programOf(world: World, { config = '' }: ServiceSpec): SimulatedService
 }
 
 /** Each call takes time and can fail for lack of descriptors, and the process can die before each effect. */
-function hostOf(world: World, process: Process): Host {
+function hostOf(world: World, process: Process): OperatingSystem {
   const { system, checks } = world;
   const dice = world.fork();
 

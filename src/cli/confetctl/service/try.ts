@@ -19,8 +19,8 @@ import {
   createDriver,
   createServices,
   findMainProcess,
-  type Host,
   loadingOf,
+  type OperatingSystem,
   type ProcessLookup,
   probe,
   runForFiles,
@@ -52,7 +52,7 @@ export const serviceTry = command({
     const { deps, globals } = invocation;
     const line = serviceLine(serviceNameArgument(invocation), set);
     const recipe = parseServiceLine(line, await loadRecipes(confdir, invocation), deps.env);
-    const checks = await runChecks(recipe, await deps.serviceHost());
+    const checks = await runChecks(recipe, await deps.operatingSystem());
     const indicators = showsUnicode(deps) ? { ok: '✓', failed: '✗' } : { ok: 'ok     ', failed: 'FAILED ' };
     const lines = checks.map(
       ({ about, ok, text }) =>
@@ -103,23 +103,23 @@ interface RecipeCheck {
 
 const LABEL_WIDTH = 'configuration'.length;
 
-async function runChecks(recipe: FilledRecipe, host: Host): Promise<readonly RecipeCheck[]> {
+async function runChecks(recipe: FilledRecipe, os: OperatingSystem): Promise<readonly RecipeCheck[]> {
   const configured = { ...recipe.spec, reloadTimeoutMs: COMMAND_TIMEOUT_MS };
-  const spec = await createDriver(configured, host, new StartInspector(host)).locate(configured, undefined);
+  const spec = await createDriver(configured, os, new StartInspector(os)).locate(configured, undefined);
   const { signal } = new AbortController();
-  const lookup = await findMainProcess(spec, host, undefined, signal);
+  const lookup = await findMainProcess(spec, os, undefined, signal);
   const main = { ...spec, ...loadingOf(spec, { role: 'main' }) };
   const checks: RecipeCheck[] = [
-    { about: 'installed', ...(await checkInstalled(recipe, host)) },
+    { about: 'installed', ...(await checkInstalled(recipe, os)) },
     { about: 'running', ...checkRunning(lookup) },
-    { about: 'configuration', ...(await checkConfiguration(recipe, spec, host, signal)) },
-    { about: 'proof', ...(await checkProof(main, host, lookup)) },
+    { about: 'configuration', ...(await checkConfiguration(recipe, spec, os, signal)) },
+    { about: 'proof', ...(await checkProof(main, os, lookup)) },
   ];
   if (main.compareCmd !== undefined && main.config !== undefined && lookup.state === 'running') {
-    const service = { spec: main, host, inspector: new StartInspector(host), main: lookup.main };
+    const service = { spec: main, os, inspector: new StartInspector(os), main: lookup.main };
     checks.push({ about: 'comparison', ...(await compare(main.compareCmd, main.config, service, signal)) });
   }
-  if (spec.probe !== undefined) checks.push({ about: 'probe', ...(await probe(spec.probe, host, signal)) });
+  if (spec.probe !== undefined) checks.push({ about: 'probe', ...(await probe(spec.probe, os, signal)) });
   return checks.map(({ about, ok, text }) => ({ about, ok, text: oneLine(text) }));
 }
 
@@ -136,13 +136,13 @@ function checkRunning(lookup: ProcessLookup): CheckResult {
   }
 }
 
-async function checkInstalled({ spec, versionCmd }: FilledRecipe, host: Host): Promise<CheckResult> {
+async function checkInstalled({ spec, versionCmd }: FilledRecipe, os: OperatingSystem): Promise<CheckResult> {
   const [program = spec.name] = spec.programs;
   if (versionCmd === undefined) {
-    const ok = await host.files.hasProgram(program);
+    const ok = await os.files.hasProgram(program);
     return { ok, text: ok ? program : `the program ${program} isn't installed here` };
   }
-  const { ok, exit, output } = await host.run(versionCmd, { timeoutMs: COMMAND_TIMEOUT_MS });
+  const { ok, exit, output } = await os.run(versionCmd, { timeoutMs: COMMAND_TIMEOUT_MS });
   const version = output.split('\n').find((line) => /\d/.test(line));
   return { ok, text: ok ? (version ?? program) : `${commandTitle(versionCmd)}: ${describeExit(exit)}` };
 }
@@ -151,18 +151,18 @@ async function checkInstalled({ spec, versionCmd }: FilledRecipe, host: Host): P
 async function checkConfiguration(
   { config, verifyCmd, checkUser }: FilledRecipe,
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<CheckResult> {
   if (verifyCmd === undefined) return { ok: true, text: 'there is no check for it' };
   let context: CheckContext | undefined;
   try {
-    context = await createServices(host)(spec).checkContext?.(checkUser);
+    context = await createServices(os)(spec).checkContext?.(checkUser);
   } catch (error) {
     return { ok: false, text: messageOf(error) };
   }
   const { ok, exit, output } = await runForFiles(
-    host.run,
+    os.run,
     verifyCmd,
     { dests: config === undefined ? [] : [config], revision: 0, context },
     { timeoutMs: COMMAND_TIMEOUT_MS, signal },
@@ -192,14 +192,18 @@ async function compare(
  * it is compared with a baseline from before the reload; without one, as after a start, it must show the configuration
  * as active. A log has nothing to show before a reload, so only its baseline is captured.
  */
-async function checkProof(spec: ServiceSpec, host: Host, lookup: ProcessLookup): Promise<CheckResult> {
+async function checkProof(
+  spec: ServiceSpec,
+  os: OperatingSystem,
+  lookup: ProcessLookup,
+): Promise<CheckResult> {
   // For a oneshot unit, the exit code of the reload command is the proof.
   if (lookup.state === 'oneshot') return { ok: true, text: 'can be read' };
   if (lookup.state !== 'running') return { ok: false, text: 'can be read only while the service is running' };
   if (spec.proof.type === 'exit' && spec.compareCmd !== undefined)
     return { ok: true, text: 'is the comparison' };
-  return withDeadline(host.clock, spec.proofTimeoutMs, undefined, async (signal) => {
-    const strategy = createDriver(spec, host, new StartInspector(host)).proofStrategy(spec);
+  return withDeadline(os.clock, spec.proofTimeoutMs, undefined, async (signal) => {
+    const strategy = createDriver(spec, os, new StartInspector(os)).proofStrategy(spec);
     await strategy.captureBaseline(lookup.main, signal);
     if (spec.proof.type === 'log') return { ok: true, text: 'can be read' };
     const poll = await strategy.captureBaseline(undefined, signal);

@@ -44,16 +44,16 @@ export async function compare(
   task: Activation,
   known: readonly ChangedFile[],
 ): Promise<readonly ChangedFile[]> {
-  const { spec, host, inspector, state, replaced, steps, signal } = task;
+  const { spec, os, inspector, state, replaced, steps, signal } = task;
   const dests = known.map(({ file }) => file.dest);
-  const stale = state.lastMain && (await findStaleMounts(dests, state.lastMain, host));
+  const stale = state.lastMain && (await findStaleMounts(dests, state.lastMain, os));
   const files = known.map((one) => ({ ...one, hasStaleMount: stale?.has(one.file.dest) === true }));
   const requests = files
     .filter(({ settings }) => hasStarted(task) || settings.state !== 'different')
     .flatMap(({ file }) => replaced.comparisonFor(spec, file) ?? []);
   if (requests.length === 0 || signal.aborted) return files;
   const step = await steps.record('compare', async () => {
-    const answers = await compareFiles(requests, { spec, host, inspector, main: state.lastMain }, signal);
+    const answers = await compareFiles(requests, { spec, os, inspector, main: state.lastMain }, signal);
     const compared = files.map((one) => ({ ...one, comparison: answers.get(one.file.dest) }));
     const problem = firstDetail(compared, 'different') ?? firstDetail(compared, 'unknown');
     return { ok: problem === undefined, text: problem ?? 'it runs with what the files say', compared };
@@ -73,11 +73,11 @@ function firstDetail(files: readonly ChangedFile[], state: Comparison['state']):
 
 /** Whether only a restart puts one of the files into effect, and that restart is allowed and possible. */
 export async function shouldRestart(task: Activation, files: readonly ChangedFile[]): Promise<boolean> {
-  const { spec, host, lookup, signal } = task;
+  const { spec, os, lookup, signal } = task;
   if (hasStarted(task) || lookup.state !== 'running' || signal.aborted) return false;
   return (
     files.some((changed) => changed.file.allowsRestart === true && whyNotInEffect(task, changed)) &&
-    canRestart(spec, host, lookup.main, signal)
+    canRestart(spec, os, lookup.main, signal)
   );
 }
 

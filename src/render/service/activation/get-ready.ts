@@ -36,20 +36,20 @@ export async function getReady(task: Attempt): Promise<Outcome | undefined> {
  * files, and its end would pass for the proof of this change. Every later reload reads the files that are in place.
  */
 async function waitForOtherReload(task: Attempt, main: ProcessInfo): Promise<boolean> {
-  const { spec, host, strategy, signal } = task;
+  const { spec, os, strategy, signal } = task;
   // An exit code is about confetd's own command, so no other reload can pass for it.
   if (typeof spec.reload !== 'object' || spec.proof.type === 'exit') return true;
   // Most services show a reload only by being busy. A service that is always busy has finished its reload by the
   // proof's timeout.
   if (strategy.seesEveryReload !== true)
     await pollUntil(
-      async () => !(await host.processes.isBusy(main.pid)),
+      async () => !(await os.processes.isBusy(main.pid)),
       proofTimeoutMs(task),
-      host.clock,
+      os.clock,
       signal,
     );
   const isIdle = async (): Promise<boolean> => (await strategy.isReloading?.(main)) !== true;
-  return pollUntil(isIdle, spec.reloadTimeoutMs, host.clock, signal);
+  return pollUntil(isIdle, spec.reloadTimeoutMs, os.clock, signal);
 }
 
 /**
@@ -57,11 +57,11 @@ async function waitForOtherReload(task: Attempt, main: ProcessInfo): Promise<boo
  * skipped if the same process was already seen listening on all ports of the old files.
  */
 async function recordPorts(task: Attempt, main: ProcessInfo): Promise<void> {
-  const { host, state, change, addresses } = task;
+  const { os, state, change, addresses } = task;
   const areKnown =
     main.pid === state.pidBeforeChange &&
     change.isResumed !== true &&
     addresses.before.every(({ port }) => state.portsBeforeChange.has(port));
   if (!areKnown)
-    state.portsBeforeChange = new Set((await host.sockets.listeners(main.pid)).map(({ port }) => port));
+    state.portsBeforeChange = new Set((await os.sockets.listeners(main.pid)).map(({ port }) => port));
 }

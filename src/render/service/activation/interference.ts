@@ -38,7 +38,7 @@ export class Interference {
     target: ProcessInfo | undefined,
     result: ServiceResult,
   ): Promise<ProcessLookup | undefined> {
-    const { spec, host, driver, observer, state, lookup, settle, signal } = this.#deps;
+    const { spec, os, driver, observer, state, lookup, settle, signal } = this.#deps;
     if (target === undefined || signal.aborted || this.#repetitions >= MAX_REPETITIONS) return undefined;
     // A process that is younger than the target has read the files. An older one returns when an upgrade is abandoned.
     if (result.status !== 'rejected' && (state.lastMain ?? target).started >= target.started)
@@ -46,7 +46,7 @@ export class Interference {
     const now = await settle();
     if (now.state === 'running' && (processKey(now.main) === processKey(target) || observer.isCrashLooping))
       return undefined;
-    const hasUnit = (await findUnit(spec, host, signal)) !== undefined;
+    const hasUnit = (await findUnit(spec, os, signal)) !== undefined;
     // Without systemd, the exit of most services may be their answer to the files.
     const isUnrelated = !result.notified || driver.survivesReloads === true;
     const isOthersDoing = {

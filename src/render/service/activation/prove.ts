@@ -27,7 +27,7 @@ export async function mayHaveLoaded(task: Attempt, sent: Unproved): Promise<bool
   // be that of somebody else's reload, which has followed ours during the check.
   if (main === undefined || isRejectedOutright !== true || task.strategy.seesWorkers !== true) return true;
   const old = new Set(sent.oldChildren?.map(processKey));
-  return (await task.host.processes.children(main.pid)).some((child) => !old.has(processKey(child)));
+  return (await task.os.processes.children(main.pid)).some((child) => !old.has(processKey(child)));
 }
 
 /** Runs the proof as a step, and records in the state of the service what it has shown. */
@@ -35,13 +35,13 @@ async function runProof(
   task: Attempt,
   unproved: Unproved,
 ): Promise<{ proof: ProofResult; result: ServiceResult }> {
-  const { spec, host, state, change, steps, addresses, isPartial, signal } = task;
+  const { spec, os, state, change, steps, addresses, isPartial, signal } = task;
   const expected =
     change.purpose === 'change'
       ? addedAddresses(addresses)
       : addresses.after.filter(({ port }) => state.portsBeforeChange.has(port));
   const request = {
-    host,
+    os,
     poll: unproved.poll,
     find: (lastMain: ProcessInfo) => findAgain(task, lastMain).then(mainProcess),
     addresses: isPartial ? [] : expected,

@@ -48,11 +48,11 @@ async function reloadProcess(task: Attempt, main: ProcessInfo): Promise<Sent> {
 }
 
 async function restart(task: Attempt, main: ProcessInfo): Promise<Sent> {
-  const { spec, host, action, signal } = task;
+  const { spec, os, action, signal } = task;
   const target = endsCrashLoop(action) ? undefined : main;
   const poll = await (endsCrashLoop(action) ? captureStartBaseline(task) : captureBaseline(task, main));
   if (poll === undefined || signal.aborted) return { result: notSent(task), target };
-  const unit = await findUnit(spec, host, signal);
+  const unit = await findUnit(spec, os, signal);
   if (unit?.state === 'unknown')
     return { result: resultOf(task, 'rejected', describeUnresponsiveSystemd(unit)), target };
   if (unit?.disabledAs === 'masked') {
@@ -74,9 +74,9 @@ async function restart(task: Attempt, main: ProcessInfo): Promise<Sent> {
 
 /** Reloads a unit that has no process. The state of the unit is the only proof. */
 async function reloadUnit(task: Attempt, unit: Unit): Promise<ServiceResult> {
-  const { spec, host, steps, signal } = task;
+  const { spec, os, steps, signal } = task;
   const { name } = unit;
-  await resetStartLimit(unit, host, signal);
+  await resetStartLimit(unit, os, signal);
   const { reload: method } = spec;
   const restart = { command: ['systemctl', 'restart', '--', name] };
   const command = typeof method === 'object' && 'command' in method ? method : restart;
@@ -84,7 +84,7 @@ async function reloadUnit(task: Attempt, unit: Unit): Promise<ServiceResult> {
     reloadByCommand(command, task, undefined, signal),
   );
   if (signal.aborted) return resultOf(task, 'unverified', STOPPING, { output, notified });
-  const { unit: reloaded, main } = await findUnitProcess(spec, host, signal);
+  const { unit: reloaded, main } = await findUnitProcess(spec, os, signal);
   const { state, mainPid } = reloaded ?? {};
   if (!ok || state !== 'active')
     return resultOf(task, 'rejected', ok ? `${name} is ${state}` : text, { output, notified });
@@ -98,7 +98,7 @@ async function reloadUnit(task: Attempt, unit: Unit): Promise<ServiceResult> {
 
 /** Returns a result if the service has no room for new workers. Waits for that briefly, since idle old workers exit soon. */
 async function requireWorkerSlots(task: Attempt, main: ProcessInfo): Promise<ServiceResult | undefined> {
-  const { workerSlots, change, host, signal } = task;
+  const { workerSlots, change, os, signal } = task;
   // A resumed change may be the rest of a rollback.
   const mayUseReserve = change.purpose === 'rollback' || change.isResumed === true;
   let slots: WorkerSlots | undefined;
@@ -106,7 +106,7 @@ async function requireWorkerSlots(task: Attempt, main: ProcessInfo): Promise<Ser
     slots = await workerSlots?.(main);
     return slots === undefined || slots.needed + (mayUseReserve ? 0 : rollbackReserve(slots)) <= slots.free;
   };
-  if ((await pollUntil(hasRoom, proofTimeoutMs(task), host.clock, signal)) || slots === undefined)
+  if ((await pollUntil(hasRoom, proofTimeoutMs(task), os.clock, signal)) || slots === undefined)
     return undefined;
   if (signal.aborted) return notSent(task);
   const { free, needed, remedy } = slots;
@@ -122,12 +122,12 @@ async function requireWorkerSlots(task: Attempt, main: ProcessInfo): Promise<Ser
  * without starting it. Each start makes a new main process, so one reset for each young process is enough.
  */
 async function resetStartLimitForCommand(task: Attempt, main: ProcessInfo): Promise<void> {
-  const { spec, host, state, signal } = task;
+  const { spec, os, state, signal } = task;
   if (typeof spec.reload !== 'object' || !('command' in spec.reload) || spec.unit === undefined) return;
   if (state.startLimitResetFor === processKey(main)) return;
-  const isYoung = (await host.processes.ageMs(main)) < START_LIMIT_PERIOD_MS;
-  const unit = isYoung ? await findUnit(spec, host, signal) : undefined;
-  if (unit !== undefined) await resetStartLimit(unit, host, signal);
+  const isYoung = (await os.processes.ageMs(main)) < START_LIMIT_PERIOD_MS;
+  const unit = isYoung ? await findUnit(spec, os, signal) : undefined;
+  if (unit !== undefined) await resetStartLimit(unit, os, signal);
   state.startLimitResetFor = processKey(main);
 }
 
@@ -138,8 +138,8 @@ function notSent(task: Attempt): ServiceResult {
   return resultOf(task, 'rejected', reason);
 }
 
-async function listChildren({ host, strategy }: Attempt, main: ProcessInfo): Promise<readonly ProcessInfo[]> {
-  return strategy.seesWorkers === true ? host.processes.children(main.pid) : [];
+async function listChildren({ os, strategy }: Attempt, main: ProcessInfo): Promise<readonly ProcessInfo[]> {
+  return strategy.seesWorkers === true ? os.processes.children(main.pid) : [];
 }
 
 /** Sends the reload as a step, or stops a service that has to be restarted. */
@@ -152,11 +152,11 @@ function send(task: Attempt, main: ProcessInfo): Promise<ReloadResult> {
 
 /** Uses the strategy's way of reloading in place of a signal, which has no result. Undefined if there is no such way. */
 async function reloadByStrategy(task: Attempt, main: ProcessInfo): Promise<ReloadResult | undefined> {
-  const { spec, host, strategy, signal } = task;
+  const { spec, os, strategy, signal } = task;
   const isBySignal = typeof spec.reload === 'object' && 'signal' in spec.reload;
   if (strategy.reload === undefined || !isBySignal) return undefined;
   const text = `its reload didn't finish within ${formatSeconds(spec.reloadTimeoutMs)}`;
-  return withDeadline(host.clock, spec.reloadTimeoutMs, signal, async (deadline) => {
+  return withDeadline(os.clock, spec.reloadTimeoutMs, signal, async (deadline) => {
     const answer = await strategy.reload?.(main, deadline);
     return answer ?? (deadline.aborted ? { ok: false, text, output: '', notified: true } : undefined);
   });

@@ -99,9 +99,9 @@ async function mayHeal(task: Activation, { status, notified, output }: ServiceRe
 
 /** Whether the main process from before the change still runs. */
 async function hasSurvived(task: Activation): Promise<boolean> {
-  const { host, lookup } = task;
+  const { os, lookup } = task;
   if (lookup.state !== 'running') return false;
-  return (await host.processes.find(lookup.main.pid))?.started === lookup.main.started;
+  return (await os.processes.find(lookup.main.pid))?.started === lookup.main.started;
 }
 
 /**

@@ -39,10 +39,10 @@ export async function start(
   { unit, exitedPid }: Pick<StartTask, 'unit' | 'exitedPid'>,
   signal: AbortSignal,
 ): Promise<Sent> {
-  const { spec, host, inspector, state, change, steps, isInOtherContainer } = task;
+  const { spec, os, inspector, state, change, steps, isInOtherContainer } = task;
   const request = {
     spec,
-    host,
+    os,
     inspector,
     commandFrom: (argv: readonly string[]) => task.driver.startCommand?.(argv),
     unit,

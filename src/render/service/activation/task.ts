@@ -204,8 +204,8 @@ export function withTimeout<T>(
   task: Attempt,
   call: (deadline: AbortSignal) => Promise<T> | undefined,
 ): Promise<T | undefined> {
-  const { host, signal } = task;
-  return withDeadline(host.clock, proofTimeoutMs(task), signal, (deadline) =>
+  const { os, signal } = task;
+  return withDeadline(os.clock, proofTimeoutMs(task), signal, (deadline) =>
     unlessAborted(Promise.resolve(call(deadline)), deadline),
   );
 }

@@ -12,13 +12,13 @@ import { type Attempt, type Outcome, proofTimeoutMs, resultOf, withTimeout } fro
 
 /** Changes the running process through its own interface. Returns undefined if that has failed. */
 export async function update(task: Attempt, planned: RuntimeUpdate): Promise<Outcome | undefined> {
-  const { host, lookup } = task;
+  const { os, lookup } = task;
   assert(lookup.state === 'running', 'an update is planned only for a running process');
   const { main } = lookup;
   const updated = await recordUpdate(task, (deadline) => planned.run(deadline));
   if (updated?.ok !== true) return undefined;
   // An update reaches only the newest worker.
-  const [, ...others] = await workersOf(main, host.processes);
+  const [, ...others] = await workersOf(main, os.processes);
   const staleHolders = await recordHandover(task, main, others);
   return { result: resultOf(task, 'active', updated.text, { notified: true }), target: main, staleHolders };
 }

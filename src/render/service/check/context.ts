@@ -1,7 +1,7 @@
 // A check has to see what the service sees: see docs/decisions/0026-checks-run-as-the-service.md.
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import { type Credentials, dropPrivileges } from '../../../lib/subprocess/index.js';
-import type { Host, ProcessStart, User } from '../host.js';
+import type { OperatingSystem, ProcessStart, User } from '../host.js';
 import type { CheckContext, ServiceSpec } from '../types.js';
 import { expandCommandLine, selectArguments } from './arguments.js';
 import { parseAssignments, parseEnvironmentFile } from './environment-file.js';
@@ -31,15 +31,15 @@ export async function contextOfUnit(
   spec: ServiceSpec,
   checkUser: string,
   unit: UnitSettings,
-  host: Host,
+  os: OperatingSystem,
 ): Promise<CheckContext> {
-  const { ownUid } = host.accounts;
-  const account = await (checkUser === UNIT_USER ? accountOfUnit(unit, host) : namedAccount(checkUser, host));
+  const { ownUid } = os.accounts;
+  const account = await (checkUser === UNIT_USER ? accountOfUnit(unit, os) : namedAccount(checkUser, os));
   const uid = account?.user.uid ?? ownUid;
-  const login = await loginVariables(account?.user, host);
+  const login = await loginVariables(account?.user, os);
   const base = { credentials: account?.credentials, inheritsVariables: false };
-  const unitUser = unit.user === undefined ? undefined : ((await host.accounts.user(unit.user)) ?? NOBODY);
-  const secrets = await readEnvironmentFiles(unit, uid, host);
+  const unitUser = unit.user === undefined ? undefined : ((await os.accounts.user(unit.user)) ?? NOBODY);
+  const secrets = await readEnvironmentFiles(unit, uid, os);
   // Root has written these settings for a program without privileges: they may name files of that account.
   if (uid === 0 && (unitUser?.uid ?? 0) !== 0)
     return { ...base, variables: login, secrets: {}, directory: '/', args: [] };
@@ -63,16 +63,14 @@ export async function contextOfProcess(
   spec: ServiceSpec,
   checkUser: string,
   start: ProcessStart | undefined,
-  host: Host,
+  os: OperatingSystem,
 ): Promise<CheckContext> {
-  const account = await (checkUser === UNIT_USER
-    ? accountOfProcess(start, host)
-    : namedAccount(checkUser, host));
+  const account = await (checkUser === UNIT_USER ? accountOfProcess(start, os) : namedAccount(checkUser, os));
   const credentials = account?.credentials;
-  const login = await loginVariables(account?.user, host);
+  const login = await loginVariables(account?.user, os);
   // confetd's own variables may contain the passwords of its backends.
   const inheritsVariables = credentials === undefined;
-  if (start === undefined || !isTrusted(start, credentials, host))
+  if (start === undefined || !isTrusted(start, credentials, os))
     return { credentials, inheritsVariables, variables: login, secrets: {}, directory: undefined, args: [] };
 
   const inherited = Object.entries(parseAssignments(start.environment)).filter(
@@ -94,8 +92,12 @@ export async function contextOfProcess(
 }
 
 /** A process can rewrite its variables and its arguments, so they count only for a command with no more privileges. */
-export function isTrusted({ uid }: ProcessStart, credentials: Credentials | undefined, host: Host): boolean {
-  return [0, host.accounts.ownUid, credentials?.uid].includes(uid);
+export function isTrusted(
+  { uid }: ProcessStart,
+  credentials: Credentials | undefined,
+  os: OperatingSystem,
+): boolean {
+  return [0, os.accounts.ownUid, credentials?.uid].includes(uid);
 }
 
 /**
@@ -131,22 +133,25 @@ interface Account {
 }
 
 /** `account` is `USER`, or `USER:GROUP` for another group than the user's own. */
-export async function namedAccount(account: string, host: Host): Promise<Account | undefined> {
-  if (host.accounts.ownUid !== 0) return undefined;
+export async function namedAccount(account: string, os: OperatingSystem): Promise<Account | undefined> {
+  if (os.accounts.ownUid !== 0) return undefined;
   const [name = '', group] = account.split(':');
-  const user = await host.accounts.user(name);
+  const user = await os.accounts.user(name);
   if (user === undefined)
     throw new ConfetdError(
       'config',
       `the check has to run as the user ${name}, who doesn't exist: create the user, or correct the service's settings`,
     );
   const { uid } = user;
-  const gid = (group === undefined ? undefined : await host.accounts.group(group)) ?? user.gid;
+  const gid = (group === undefined ? undefined : await os.accounts.group(group)) ?? user.gid;
   const groups = user.groups.map((id) => (id === user.gid ? gid : id));
   return uid === 0 ? undefined : { user, credentials: { uid, gid, groups, capabilities: [] } };
 }
 
-async function accountOfUnit(unit: UnitSettings, { accounts }: Host): Promise<Account | undefined> {
+async function accountOfUnit(
+  unit: UnitSettings,
+  { accounts }: OperatingSystem,
+): Promise<Account | undefined> {
   if (accounts.ownUid !== 0 || unit.user === undefined) return undefined;
   const missing = (what: string): never => {
     throw new ConfetdError(
@@ -169,7 +174,7 @@ async function accountOfUnit(unit: UnitSettings, { accounts }: Host): Promise<Ac
 /** A process that has dropped its privileges may have read its files as root. */
 async function accountOfProcess(
   start: ProcessStart | undefined,
-  { accounts }: Host,
+  { accounts }: OperatingSystem,
 ): Promise<Account | undefined> {
   if (accounts.ownUid !== 0 || start === undefined || start.uid === 0 || start.hasChangedUser)
     return undefined;
@@ -183,24 +188,31 @@ async function accountOfProcess(
 }
 
 /** Without HOME, a program such as Caddy keeps its data in the working directory. */
-async function loginVariables(other: User | undefined, { accounts }: Host): Promise<CheckVariables> {
+async function loginVariables(
+  other: User | undefined,
+  { accounts }: OperatingSystem,
+): Promise<CheckVariables> {
   const user = other ?? (await accounts.user(String(accounts.ownUid)));
   return user === undefined ? {} : { HOME: user.home, USER: user.name, LOGNAME: user.name };
 }
 
 /** Leaves out the files that belong to another account than root and `uid`, the user of the check. */
-async function readEnvironmentFiles(unit: UnitSettings, uid: number, host: Host): Promise<CheckVariables> {
+async function readEnvironmentFiles(
+  unit: UnitSettings,
+  uid: number,
+  os: OperatingSystem,
+): Promise<CheckVariables> {
   const variables: Record<string, string> = {};
   for (const { path: pattern, isOptional } of unit.environmentFiles) {
     const failure = (problem: string) =>
       new ConfetdError('config', `${unit.name} needs the environment file ${pattern}, ${problem}`);
     const missing = () => failure("which doesn't exist: create it, or write EnvironmentFile=-… in the unit");
-    const paths = await host.files.expand(pattern);
+    const paths = await os.files.expand(pattern);
     if (paths.length === 0 && !isOptional) throw missing();
     for (const path of paths) {
-      const file = await host.files.read(path, MAX_ENVIRONMENT_FILE_BYTES).catch((error: unknown) => {
+      const file = await os.files.read(path, MAX_ENVIRONMENT_FILE_BYTES).catch((error: unknown) => {
         // systemd reads it as root.
-        if (isOptional || (systemCode(error) === 'EACCES' && host.accounts.ownUid !== 0))
+        if (isOptional || (systemCode(error) === 'EACCES' && os.accounts.ownUid !== 0))
           return 'skipped' as const;
         throw failure(`which can't be read: ${messageOf(error)}`);
       });

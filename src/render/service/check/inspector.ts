@@ -1,4 +1,4 @@
-import type { Host, ProcessInfo, ProcessStart } from '../host.js';
+import type { OperatingSystem, ProcessInfo, ProcessStart } from '../host.js';
 import { isSamePidFile } from '../process/systemd.js';
 import type { CheckContext, ServiceSpec } from '../types.js';
 import { contextOfProcess, contextOfUnit, isTrusted, privilegedContext, UNIT_USER } from './context.js';
@@ -17,20 +17,20 @@ export interface CommandAccount {
  * gets its context here, and isn't run if that fails.
  */
 export class StartInspector {
-  readonly #host: Host;
+  readonly #os: OperatingSystem;
   /** How the last main process was started. See {@link remember}. */
   #lastStart: ProcessStart | undefined;
   #cached:
     | { readonly name: string; readonly settings: Promise<UnitSettings | undefined>; expiresAtMs: number }
     | undefined;
 
-  constructor(host: Host) {
-    this.#host = host;
+  constructor(os: OperatingSystem) {
+    this.#os = os;
   }
 
   /** Resolves with undefined if the service has no unit on this host. */
   async unit({ unit: name, pidFile, isUnitAssumed }: ServiceSpec): Promise<UnitSettings | undefined> {
-    if (name === undefined || !(await this.#host.hasSystemd())) return undefined;
+    if (name === undefined || !(await this.#os.hasSystemd())) return undefined;
     const unit = await this.#query(name);
     const isOfOtherInstance =
       isUnitAssumed === true &&
@@ -43,12 +43,12 @@ export class StartInspector {
   /** `main` is the main process, if the service is running. Rejects like `Service.checkContext`. */
   async context(spec: ServiceSpec, user: string, main: ProcessInfo | undefined): Promise<CheckContext> {
     const unit = await this.unit(spec);
-    if (unit !== undefined) return contextOfUnit(spec, user, unit, this.#host);
+    if (unit !== undefined) return contextOfUnit(spec, user, unit, this.#os);
     return contextOfProcess(
       spec,
       user,
       main === undefined ? this.#lastStart : await this.remember(spec, main),
-      this.#host,
+      this.#os,
     );
   }
 
@@ -66,7 +66,7 @@ export class StartInspector {
   /** The arguments of the last main process, if a command with this context may run them. */
   lastArguments({ credentials }: CheckContext): readonly string[] {
     const start = this.#lastStart;
-    return start !== undefined && isTrusted(start, credentials, this.#host) ? start.argv : [];
+    return start !== undefined && isTrusted(start, credentials, this.#os) ? start.argv : [];
   }
 
   /**
@@ -74,7 +74,7 @@ export class StartInspector {
    * the account is kept: the variables of other daemons may hold state, such as inherited sockets.
    */
   async remember({ checkArgs = [] }: ServiceSpec, main: ProcessInfo): Promise<ProcessStart | undefined> {
-    const start = await this.#host.processes.start(main.pid);
+    const start = await this.#os.processes.start(main.pid);
     // A process has no command line while it exits or re-executes itself.
     if (start === undefined || (start.commandLine === '' && this.#lastStart?.uid === start.uid)) return start;
     this.#lastStart =
@@ -83,12 +83,12 @@ export class StartInspector {
   }
 
   async #query(name: string): Promise<UnitSettings | undefined> {
-    const { clock } = this.#host;
+    const { clock } = this.#os;
     if (this.#cached?.name === name && clock.monotonicMs() < this.#cached.expiresAtMs)
       return this.#cached.settings;
     const query = {
       name,
-      settings: readUnitSettings(name, this.#host),
+      settings: readUnitSettings(name, this.#os),
       expiresAtMs: Number.POSITIVE_INFINITY,
     };
     this.#cached = query;

@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { describeExit } from '../../../lib/subprocess/index.js';
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 import { parseAssignments } from './environment-file.js';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
@@ -33,11 +33,11 @@ export interface UnitSettings {
  * Resolves with undefined if there is no such unit, or if it can't be started, as when it is masked. If systemd doesn't
  * respond, root gets the error `config`, because it would otherwise run the service's commands with its own account.
  */
-export async function readUnitSettings(name: string, host: Host): Promise<UnitSettings | undefined> {
-  const { ok, exit, output } = await host.run(['systemctl', 'show', `--property=${PROPERTIES}`, '--', name], {
+export async function readUnitSettings(name: string, os: OperatingSystem): Promise<UnitSettings | undefined> {
+  const { ok, exit, output } = await os.run(['systemctl', 'show', `--property=${PROPERTIES}`, '--', name], {
     timeoutMs: SYSTEMCTL_TIMEOUT_MS,
   });
-  if (!ok && host.accounts.ownUid === 0)
+  if (!ok && os.accounts.ownUid === 0)
     throw new ConfetdError(
       'config',
       `the account and the variables of ${name} aren't known, because systemctl show has failed (${describeExit(exit)}): check that systemd responds`,

@@ -1,6 +1,6 @@
 import { formatServerAddress } from '../../../lib/index.js';
 import { plural } from '../../../lib/text/index.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { unlessDenied } from '../process/holders.js';
 import { workersOf } from '../process/tree.js';
 import type { FileChange, NewContent } from '../types.js';
@@ -28,13 +28,13 @@ export interface AcceptedQuery {
 
 /** Finds the requests that a load balancer has accepted, and may still pass on to some servers. */
 export class AcceptedRequests {
-  readonly #host: Pick<Host, 'processes' | 'sockets' | 'clock'>;
+  readonly #os: Pick<OperatingSystem, 'processes' | 'sockets' | 'clock'>;
   readonly #history = new WorkerHistory();
   /** By the files of some workers and the peers of a drain, whether those files route to the peers. */
   readonly #routes = new WeakMap<readonly NewContent[], Map<string, boolean>>();
 
-  constructor(host: Pick<Host, 'processes' | 'sockets' | 'clock'>) {
-    this.#host = host;
+  constructor(os: Pick<OperatingSystem, 'processes' | 'sockets' | 'clock'>) {
+    this.#os = os;
   }
 
   /**
@@ -48,7 +48,7 @@ export class AcceptedRequests {
     isReload: boolean,
   ): Promise<void> {
     if (!isReload && this.#history.isEmpty) return;
-    const { processes, clock } = this.#host;
+    const { processes, clock } = this.#os;
     const classify = async () => {
       const children = main === undefined ? [] : await workersOf(main, processes);
       const current = await workers.current(children);
@@ -62,7 +62,7 @@ export class AcceptedRequests {
   }
 
   endChange(): void {
-    this.#history.end(this.#host.clock.monotonicMs());
+    this.#history.end(this.#os.clock.monotonicMs());
   }
 
   /** `drained` says only that no such request is left. */
@@ -111,14 +111,14 @@ export class AcceptedRequests {
   async #socketsOf(workers: readonly ProcessInfo[]): Promise<HeldSockets> {
     const held = new Map<ProcessInfo, ReadonlySet<number>>();
     for (const worker of workers) {
-      const inodes = await this.#host.sockets.heldBy(worker.pid).catch(unlessDenied);
+      const inodes = await this.#os.sockets.heldBy(worker.pid).catch(unlessDenied);
       if (inodes !== undefined) held.set(worker, inodes);
     }
     return held;
   }
 
   async #judgeBySockets(held: HeldSockets): Promise<ReadonlyMap<ProcessInfo, Accepted>> {
-    const { sockets, clock } = this.#host;
+    const { sockets, clock } = this.#os;
     const pids = [...held.keys()].map(({ pid }) => pid);
     const all = new Set([...held.values()].flatMap((inodes) => [...inodes]));
     const read = async () => ({
@@ -145,7 +145,7 @@ export class AcceptedRequests {
   /** Clients of HTTP/2 go on sending requests until they have got the worker's GOAWAY. */
   #isJustReplaced(worker: ProcessInfo): boolean {
     const generation = this.#history.of(worker);
-    const nowMs = this.#host.clock.monotonicMs();
+    const nowMs = this.#os.clock.monotonicMs();
     return generation !== undefined && nowMs - (generation.replacedByMs ?? nowMs) < ACTIVE_MS;
   }
 }

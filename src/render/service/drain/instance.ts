@@ -1,4 +1,4 @@
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { matchesStartOptions, runsProgram } from '../process/search.js';
 import type { ServiceSpec } from '../types.js';
 
@@ -10,7 +10,7 @@ import type { ServiceSpec } from '../types.js';
 export async function processesOfInstance(
   spec: ServiceSpec,
   main: ProcessInfo | undefined,
-  { processes }: Pick<Host, 'processes'>,
+  { processes }: Pick<OperatingSystem, 'processes'>,
 ): Promise<readonly ProcessInfo[]> {
   const all = (await processes.all()).filter(
     (info) => runsProgram(spec, info) || info.program === main?.program,

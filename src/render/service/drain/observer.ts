@@ -1,7 +1,7 @@
 import { messageOf } from '../../../lib/index.js';
 import { plural, truncatedList } from '../../../lib/text/index.js';
 import type { Driver } from '../driver.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import type { ProcessLookup } from '../process/find.js';
 import { type SocketHolders, unlessDenied } from '../process/holders.js';
 import { SHARE_PROCESSES, signOfHiddenProcess } from '../process/other-container.js';
@@ -38,17 +38,17 @@ export class DrainObserver {
   readonly changes = new RecentChanges();
   /** The owner of this observer tells it of each change. */
   readonly accepted: AcceptedRequests;
-  readonly #host: Host;
+  readonly #os: OperatingSystem;
   readonly #holders: SocketHolders;
   readonly #resolver: Resolver;
   readonly #sockets: SocketCounter;
 
-  constructor(host: Host, holders: SocketHolders) {
+  constructor(os: OperatingSystem, holders: SocketHolders) {
     this.#holders = holders;
-    this.accepted = new AcceptedRequests(host);
-    this.#host = host;
-    this.#resolver = new Resolver(host);
-    this.#sockets = new SocketCounter(host);
+    this.accepted = new AcceptedRequests(os);
+    this.#os = os;
+    this.#resolver = new Resolver(os);
+    this.#sockets = new SocketCounter(os);
   }
 
   /** Changes nothing, and never rejects. */
@@ -82,11 +82,11 @@ export class DrainObserver {
     signal: AbortSignal,
   ): Promise<Identification> {
     const { files: replaced, resolved } = this.changes.before(since);
-    const asked = addresses.some(hasHostName) ? await processesOfInstance(spec, main, this.#host) : [];
+    const asked = addresses.some(hasHostName) ? await processesOfInstance(spec, main, this.#os) : [];
     const { servers = [], hasAllResolved = false } =
       (await driver.servers?.({ spec, main, replaced, asked }, signal)) ?? {};
     const list = { servers: [...servers, ...resolved], hasAllResolved, isRunning: asked.length > 0 };
-    return identify(addresses, list, { resolver: this.#resolver, clock: this.#host.clock }, signal);
+    return identify(addresses, list, { resolver: this.#resolver, clock: this.#os.clock }, signal);
   }
 
   async #observe(
@@ -96,12 +96,12 @@ export class DrainObserver {
     dests: readonly string[],
     signal: AbortSignal,
   ): Promise<DrainState> {
-    const listProcesses = () => processesOfInstance(spec, main, this.#host);
+    const listProcesses = () => processesOfInstance(spec, main, this.#os);
     if (main === undefined) {
       const own = await listProcesses();
-      const other = await findUnidentified({ spec, wasSeen, own, dests }, targets.peers, this.#host);
+      const other = await findUnidentified({ spec, wasSeen, own, dests }, targets.peers, this.#os);
       if (other !== undefined) return other;
-      const sign = own.length === 0 ? await signOfHiddenProcess(this.#host) : undefined;
+      const sign = own.length === 0 ? await signOfHiddenProcess(this.#os) : undefined;
       if (sign !== undefined) throw new Unobservable(`it seems not to run, but ${sign}: ${SHARE_PROCESSES}`);
       if (own.length === 0) return { state: 'drained', reason: `${spec.name} isn't running` };
     }

@@ -1,5 +1,5 @@
 import { formatServerAddress, type ServerAddress } from '../../../lib/index.js';
-import type { Connection, Host, ProcessInfo } from '../host.js';
+import type { Connection, OperatingSystem, ProcessInfo } from '../host.js';
 import { unlessDenied } from '../process/holders.js';
 import { processKey } from '../process/tree.js';
 import type { WorkerReports } from './types.js';
@@ -14,14 +14,14 @@ type Held = ReadonlyMap<ProcessInfo, readonly Connection[]>;
 
 /** Counts the connections that processes hold to some servers. */
 export class SocketCounter {
-  readonly #host: Pick<Host, 'processes' | 'sockets' | 'accounts'>;
+  readonly #os: Pick<OperatingSystem, 'processes' | 'sockets' | 'accounts'>;
   /** By process and inode, whether it holds a socket. That doesn't change, and finding out takes a scan of its descriptors. */
   #known = new Map<string, Map<number, boolean>>();
   /** By the peers of a drain that hasn't ended, what the table of connections had when it was last read. */
   readonly #found = new Map<string, Held>();
 
-  constructor(host: Pick<Host, 'processes' | 'sockets' | 'accounts'>) {
-    this.#host = host;
+  constructor(os: Pick<OperatingSystem, 'processes' | 'sockets' | 'accounts'>) {
+    this.#os = os;
   }
 
   /**
@@ -51,7 +51,7 @@ export class SocketCounter {
   async #stillHeld(earlier: Held): Promise<Held> {
     const left = new Map<ProcessInfo, readonly Connection[]>();
     for (const [holder, connections] of earlier) {
-      const own = await this.#host.sockets.heldBy(holder.pid);
+      const own = await this.#os.sockets.heldBy(holder.pid);
       const open = connections.filter(({ inode }) => own.has(inode));
       if (open.length > 0) left.set(holder, open);
     }
@@ -60,7 +60,7 @@ export class SocketCounter {
 
   async #find(holders: readonly ProcessInfo[], peers: readonly ServerAddress[]): Promise<Held> {
     this.#known = new Map(holders.map(processKey).map((key) => [key, this.#known.get(key) ?? new Map()]));
-    const all = await this.#host.sockets.connections(
+    const all = await this.#os.sockets.connections(
       holders.map(({ pid }) => pid),
       peers,
     );
@@ -73,7 +73,7 @@ export class SocketCounter {
   }
 
   async #heldBy(holder: ProcessInfo, connections: readonly Connection[]): Promise<readonly Connection[]> {
-    const { processes, sockets, accounts } = this.#host;
+    const { processes, sockets, accounts } = this.#os;
     const known = this.#known.get(processKey(holder)) ?? new Map<number, boolean>();
     if (known.size > MAX_KNOWN) known.clear();
     if (connections.some(({ inode }) => !known.has(inode))) {

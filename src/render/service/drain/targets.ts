@@ -1,29 +1,29 @@
 import { isIP } from 'node:net';
 import { canonicalHost, type ServerAddress } from '../../../lib/index.js';
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 
 const LOOKUP_TTL_MS = 10_000;
 const MAX_LOOKUPS = 4_096;
 
 /** Resolves host names as this host does. The results are kept for a while, because a drain polls. */
 export class Resolver {
-  readonly #host: Pick<Host, 'sockets' | 'clock'>;
+  readonly #os: Pick<OperatingSystem, 'sockets' | 'clock'>;
   readonly #lookups = new Map<string, Promise<readonly string[]>>();
   #expiresAtMs = 0;
 
-  constructor(host: Pick<Host, 'sockets' | 'clock'>) {
-    this.#host = host;
+  constructor(os: Pick<OperatingSystem, 'sockets' | 'clock'>) {
+    this.#os = os;
   }
 
   /** Empty if the name can't be resolved. */
   async addresses(name: string): Promise<readonly string[]> {
     if (isIP(name) !== 0) return [canonicalHost(name)];
-    const nowMs = this.#host.clock.monotonicMs();
+    const nowMs = this.#os.clock.monotonicMs();
     if (nowMs >= this.#expiresAtMs || this.#lookups.size >= MAX_LOOKUPS) {
       this.#lookups.clear();
       this.#expiresAtMs = nowMs + LOOKUP_TTL_MS;
     }
-    const lookup = this.#lookups.get(name) ?? this.#host.sockets.resolve(name);
+    const lookup = this.#lookups.get(name) ?? this.#os.sockets.resolve(name);
     this.#lookups.set(name, lookup);
     return (await lookup).map(canonicalHost);
   }

@@ -1,7 +1,7 @@
 // A load balancer that confetd can't find, such as one in a container with a PID file of its own, looks stopped.
 import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin, type ServerAddress } from '../../../lib/index.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { readMounts } from '../process/copies.js';
 import { matchesStartOptions, runsProgram } from '../process/search.js';
 import type { ServiceSpec } from '../types.js';
@@ -26,9 +26,9 @@ interface MissingService {
 export async function findUnidentified(
   { spec, wasSeen, own, dests }: MissingService,
   peers: readonly ServerAddress[],
-  host: Host,
+  os: OperatingSystem,
 ): Promise<DrainState | undefined> {
-  const { processes, sockets } = host;
+  const { processes, sockets } = os;
   const ownPids = new Set(own.map(({ pid }) => pid));
   const others = (await processes.all()).filter((info) => runsProgram(spec, info) && !ownPids.has(info.pid));
   const pids = new Set(others.map(({ pid }) => pid));
@@ -52,18 +52,18 @@ export async function findUnidentified(
     const commandLine = await processes.commandLine(main.pid);
     if (commandLine === '') continue;
     if (wasSeen && (await matchesStartOptions(spec, processes, main, commandLine)) === false) continue;
-    if (await maySee(main, dests, host).catch(() => true))
+    if (await maySee(main, dests, os).catch(() => true))
       return { state: 'unobservable', reason: describe(main, 'runs in a container that can read its files') };
   }
   return undefined;
 }
 
 /** Whether one of the mounts of a process contains one of the files. */
-async function maySee({ pid }: ProcessInfo, dests: readonly string[], host: Host): Promise<boolean> {
-  const [ours, theirs] = [await readMounts('self', host), await readMounts(pid, host)];
+async function maySee({ pid }: ProcessInfo, dests: readonly string[], os: OperatingSystem): Promise<boolean> {
+  const [ours, theirs] = [await readMounts('self', os), await readMounts(pid, os)];
   if (ours === undefined || theirs === undefined) return true;
   for (const directory of new Set(dests.map((dest) => dirname(dest)))) {
-    const real = await followLinks(directory, host);
+    const real = await followLinks(directory, os);
     // A later mount hides an earlier one.
     const mount = ours.findLast(({ point }) => isWithin(point, real));
     if (mount === undefined) return true;
@@ -75,11 +75,11 @@ async function maySee({ pid }: ProcessInfo, dests: readonly string[], host: Host
   return false;
 }
 
-async function followLinks(path: string, host: Host, links = 0): Promise<string> {
+async function followLinks(path: string, os: OperatingSystem, links = 0): Promise<string> {
   if (path === dirname(path)) return path;
   if (links > MAX_LINKS) throw new Error('too many links');
-  const parent = await followLinks(dirname(path), host, links);
+  const parent = await followLinks(dirname(path), os, links);
   const entry = join(parent, basename(path));
-  const target = await host.files.linkTarget(entry);
-  return target === undefined ? entry : followLinks(resolve(parent, target), host, links + 1);
+  const target = await os.files.linkTarget(entry);
+  return target === undefined ? entry : followLinks(resolve(parent, target), os, links + 1);
 }

@@ -1,4 +1,4 @@
-import type { HostFiles } from '../host.js';
+import type { OsFiles } from '../host.js';
 import { type Configuration, joinPath } from './configuration.js';
 import { findDirectives, inheritance, nameOf } from './document.js';
 import { decode } from './tokenizer.js';
@@ -16,7 +16,7 @@ export interface Backends {
 }
 
 /** A backend is in use if it is a `listen` section, or if a rule can select it, whatever that rule's condition. */
-export async function analyzeBackends(configuration: Configuration, files: HostFiles): Promise<Backends> {
+export async function analyzeBackends(configuration: Configuration, files: OsFiles): Promise<Backends> {
   const { after: sources, problem, invocation } = configuration;
   const sections = sources.flatMap(({ document }) => document.sections);
   const selected = new Set(sections.filter(({ kind }) => kind === 'listen').map(nameOf));

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { certificateWithKey } from '../../../lib/net/index.js';
-import type { FileIdentity, Host } from '../host.js';
+import type { FileIdentity, OperatingSystem } from '../host.js';
 import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket.js';
 
 export const MAX_PEM_BYTES = 64 * 1024;
@@ -64,12 +64,12 @@ export interface LoadedCertificate {
 
 /** Knows the host names of HAProxy's certificates, and reads a file again only if it has changed. */
 export class HostNames {
-  readonly #host: Pick<Host, 'files'>;
+  readonly #os: Pick<OperatingSystem, 'files'>;
   /** By the version of a file. */
   #selectors = new Map<string, CertificateSelector>();
 
-  constructor(host: Pick<Host, 'files'>) {
-    this.#host = host;
+  constructor(os: Pick<OperatingSystem, 'files'>) {
+    this.#os = os;
   }
 
   /**
@@ -120,7 +120,7 @@ export class HostNames {
 
   async #readFile(path: string): Promise<CertificateSelector | undefined> {
     try {
-      const file = await this.#host.files.read(path, MAX_PEM_BYTES);
+      const file = await this.#os.files.read(path, MAX_PEM_BYTES);
       return file && selectorOf(new X509Certificate(file.text));
     } catch {
       return undefined;

@@ -1,6 +1,6 @@
 import { basename, dirname, isAbsolute } from 'node:path';
 import { mapConcurrently, messageOf, runInSlices } from '../../../lib/index.js';
-import type { FileIdentity, Host } from '../host.js';
+import type { FileIdentity, OperatingSystem } from '../host.js';
 import type { FileChange } from '../types.js';
 import { type Document, looksLikeConfiguration, parseDocument, type Source } from './document.js';
 
@@ -57,13 +57,13 @@ export function joinPath(directory: string, name: string): string {
 
 /** Reads the configuration of one HAProxy, and keeps it, so that the next call parses only what has changed. */
 export class ConfigurationReader {
-  readonly #host: Pick<Host, 'files' | 'clock'>;
+  readonly #os: Pick<OperatingSystem, 'files' | 'clock'>;
   /** By name, the files of the last call. `version` is undefined if the content came from a change. */
   #cache: ReadonlyMap<string, { readonly version: string | undefined; readonly document: Document }> =
     new Map();
 
-  constructor(host: Pick<Host, 'files' | 'clock'>) {
-    this.#host = host;
+  constructor(os: Pick<OperatingSystem, 'files' | 'clock'>) {
+    this.#os = os;
   }
 
   /** The contents in `changes` take the place of those on disk. */
@@ -117,7 +117,7 @@ export class ConfigurationReader {
     changes: readonly FileChange[],
     problems: string[],
   ): Promise<readonly Entry[]> {
-    const { files } = this.#host;
+    const { files } = this.#os;
     const identify = (name: string) => files.identify(`${root}${name}`);
     const located = await mapConcurrently(changes, STAT_CONCURRENCY, async (change) => ({
       change,
@@ -173,12 +173,12 @@ export class ConfigurationReader {
   ): Promise<Document> {
     const cached = this.#cache.get(name);
     if (identity !== undefined && cached?.version === identity.version) return cached.document;
-    const file = await this.#host.files.read(`${root}${name}`, Math.max(0, maxBytes));
+    const file = await this.#os.files.read(`${root}${name}`, Math.max(0, maxBytes));
     if (file === undefined) throw new Error('there is no such file');
     return this.#parse(Buffer.from(file.text), cached?.document);
   }
 
   async #parse(content: Buffer, previous: Document | undefined): Promise<Document> {
-    return runInSlices(parseDocument(content, previous), () => this.#host.clock.yield());
+    return runInSlices(parseDocument(content, previous), () => this.#os.clock.yield());
   }
 }

@@ -1,6 +1,6 @@
 import { messageOf, systemCode, systemError } from '../../../lib/index.js';
 import { sleep, withDeadline } from '../../../lib/io/index.js';
-import type { Host, ProcessInfo, Sockets } from '../host.js';
+import type { OperatingSystem, ProcessInfo, Sockets } from '../host.js';
 import { workersOf } from '../process/tree.js';
 import { parseCommandLine } from './command-line.js';
 import { CommandSocket, type ProcessList, processList } from './command-socket.js';
@@ -24,16 +24,16 @@ export interface Connection {
 /** Finds the socket of one HAProxy: the master socket of its command line, or else the one that the resource names. */
 export class Connector {
   readonly #configured: string;
-  readonly #host: Host;
+  readonly #os: OperatingSystem;
 
-  constructor(configured: string, host: Host) {
+  constructor(configured: string, os: OperatingSystem) {
     this.#configured = configured;
-    this.#host = host;
+    this.#os = os;
   }
 
   /** Waits until the socket responds, which it may not do just after a reload. Rejects if there is none. */
   async connect(main: ProcessInfo, signal: AbortSignal): Promise<Connection> {
-    const { clock, processes } = this.#host;
+    const { clock, processes } = this.#os;
     const { masterSocket } = parseCommandLine(await processes.commandLine(main.pid));
     const paths = masterSocket === undefined ? [this.#configured] : pathsOf(masterSocket, main);
     return withDeadline(clock, MASTER_TIMEOUT_MS, signal, async (deadline) => {
@@ -75,19 +75,19 @@ export class Connector {
   }
 
   async #connectToAny(paths: readonly string[], main: ProcessInfo, signal: AbortSignal): Promise<Connection> {
-    const host = this.#host;
+    const os = this.#os;
     let failure: unknown;
     // Any user can start a process that looks like HAProxy, and name any socket in its command line.
-    const user = await host.processes.untrustedUid(main.pid);
+    const user = await os.processes.untrustedUid(main.pid);
     for (const path of paths) {
       try {
         // All requests go to a socket of this one user, even if the process exits or the socket is replaced.
-        const owner = (path === this.#configured ? undefined : user) ?? (await host.sockets.owner(path));
+        const owner = (path === this.#configured ? undefined : user) ?? (await os.sockets.owner(path));
         const sockets: Pick<Sockets, 'request'> = {
-          request: (to, text, deadline) => host.sockets.request(to, text, deadline, owner),
+          request: (to, text, deadline) => os.sockets.request(to, text, deadline, owner),
         };
         const list = await processList(path, sockets, signal);
-        const socket = new CommandSocket(path, list === undefined ? 'worker' : 'master', sockets, host.clock);
+        const socket = new CommandSocket(path, list === undefined ? 'worker' : 'master', sockets, os.clock);
         await this.#requireOwn(path, main, list, socket, signal);
         return {
           socket,
@@ -95,7 +95,7 @@ export class Connector {
             list,
             ask: (command, deadline) => sockets.request(path, `${command}\n`, deadline),
           },
-          recipient: [0, host.accounts.ownUid].includes(owner) ? user : owner,
+          recipient: [0, os.accounts.ownUid].includes(owner) ? user : owner,
         };
       } catch (error) {
         failure = error;
@@ -112,7 +112,7 @@ export class Connector {
     socket: CommandSocket,
     signal: AbortSignal,
   ): Promise<void> {
-    const { processes } = this.#host;
+    const { processes } = this.#os;
     const pid = list?.master ?? Number(/^Pid: (\d+)$/m.exec(await socket.run(['show info'], signal))?.[1]);
     if (Number.isNaN(pid)) throw new Error(`unexpected response from ${path}`);
     for (const own of list === undefined ? [main, ...(await workersOf(main, processes))] : [main])

@@ -2,7 +2,7 @@
 // replace.
 import { messageOf, runInSlices, type Sliced } from '../../../lib/index.js';
 import { plural } from '../../../lib/text/index.js';
-import type { FileIdentity, Host } from '../host.js';
+import type { FileIdentity, OperatingSystem } from '../host.js';
 import {
   type HostNames,
   hasCertificate,
@@ -60,7 +60,7 @@ export interface DataDeps {
   readonly socket: CommandSocket;
   /** The user who controls the socket or the process. Undefined if that is root or confetd's own user. */
   readonly recipient: number | undefined;
-  readonly host: Pick<Host, 'files' | 'clock'>;
+  readonly os: Pick<OperatingSystem, 'files' | 'clock'>;
   readonly signal: AbortSignal;
 }
 
@@ -78,14 +78,14 @@ export async function planDataFiles(
   deps: DataDeps,
 ): Promise<DataPlan> {
   const { configuration, hostNames, allowsEdits } = options;
-  const { socket, host, recipient, signal } = deps;
-  const inventory = new Inventory({ socket, files: host.files, configuration, signal });
+  const { socket, os, recipient, signal } = deps;
+  const inventory = new Inventory({ socket, files: os.files, configuration, signal });
   const certificates = new CertificateFiles(inventory, configuration, deps);
   const patterns: PatternPlan[] = [];
   const links: DataPlan['links'][number][] = [];
   for (const file of files) {
     const { dest, after } = file;
-    const identity = await host.files.identify(dest);
+    const identity = await os.files.identify(dest);
     if (identity === undefined) throw new Error(`there is no ${dest}`);
     const maps = await inventory.copiesOf('map', dest, identity);
     const acls = (await inventory.copiesOf('acl', dest, identity)).filter(({ name }) =>
@@ -107,12 +107,12 @@ export async function planDataFiles(
     if (first === undefined) continue;
     const edit =
       allowsEdits && !file.isBeforeAssumed && copies.length === 1
-        ? await parseInSlices(dest, findEdit(first.kind, file.before, after), host)
+        ? await parseInSlices(dest, findEdit(first.kind, file.before, after), os)
         : undefined;
     patterns.push({
       ...file,
       copies,
-      change: edit ? { edit } : { whole: await parseCopies(file, copies, host) },
+      change: edit ? { edit } : { whole: await parseCopies(file, copies, os) },
     });
   }
   const renewals = await certificates.renewals();
@@ -126,10 +126,10 @@ export async function planDataFiles(
  * that follows completes it.
  */
 export async function updateDataFiles(plan: DataPlan, deps: DataDeps): Promise<readonly string[]> {
-  const { host, recipient } = deps;
+  const { os, recipient } = deps;
   // The swap may have given a file another owner.
   for (const { dest } of recipient === undefined ? [] : plan.links)
-    assertMayReceive(recipient, dest, (await host.files.identify(dest))?.uid);
+    assertMayReceive(recipient, dest, (await os.files.identify(dest))?.uid);
   const done: string[] = [];
   for (const patterns of plan.patterns)
     done.push(await withErrorPrefix(patterns.dest, () => updatePatterns(patterns, deps)));
@@ -141,14 +141,14 @@ export async function updateDataFiles(plan: DataPlan, deps: DataDeps): Promise<r
 
 const EDIT_RESULTS = { set: 'changed', add: 'added', del: 'removed' } as const;
 
-async function updatePatterns(plan: PatternPlan, { socket, host, signal }: DataDeps): Promise<string> {
+async function updatePatterns(plan: PatternPlan, { socket, os, signal }: DataDeps): Promise<string> {
   const { copies, change } = plan;
   const [first] = copies;
-  const deps = { socket, clock: host.clock, signal };
+  const deps = { socket, clock: os.clock, signal };
   const prefix = `${first?.kind === 'map' ? 'map' : 'ACL file'} without a reload`;
   if ('edit' in change && first !== undefined && (await editPatterns(first, change.edit, deps)))
     return `${prefix}: 1 line ${EDIT_RESULTS[change.edit.verb]}`;
-  const whole = 'whole' in change ? change.whole : await parseCopies(plan, copies, host);
+  const whole = 'whole' in change ? change.whole : await parseCopies(plan, copies, os);
   await replacePatterns(whole, deps);
   const names = copies.length > 1 ? `, under ${copies.length} names` : '';
   return `${prefix}: ${plural(whole[0]?.entries.length ?? 0, 'line')}${names}`;
@@ -157,9 +157,9 @@ async function updatePatterns(plan: PatternPlan, { socket, host, signal }: DataD
 async function parseCopies(
   { dest, before, after }: ReplacedFile,
   copies: PatternPlan['copies'],
-  host: DataDeps['host'],
+  os: DataDeps['os'],
 ): Promise<readonly Patterns[]> {
-  const parse = (kind: PatternKind, file: Buffer) => parseInSlices(dest, parsePatterns(kind, file), host);
+  const parse = (kind: PatternKind, file: Buffer) => parseInSlices(dest, parsePatterns(kind, file), os);
   const parsed: Patterns[] = [];
   for (const { kind, name } of copies) {
     const entries = await parse(kind, after);
@@ -170,7 +170,7 @@ async function parseCopies(
   return parsed;
 }
 
-function parseInSlices<T>(dest: string, work: Sliced<T>, { clock }: DataDeps['host']): Promise<T> {
+function parseInSlices<T>(dest: string, work: Sliced<T>, { clock }: DataDeps['os']): Promise<T> {
   return withErrorPrefix(dest, () => runInSlices(work, () => clock.yield()));
 }
 
@@ -210,7 +210,7 @@ class CertificateFiles {
     const mayBeSibling = dest.endsWith('.key') || !hasCertificate(text);
     for (const certificate of await this.#inventory.all('certificate')) {
       const key = certificate.stated !== undefined || mayBeSibling ? this.#keyPath(certificate) : undefined;
-      if (key !== undefined && (await this.#deps.host.files.identify(key))?.id === identity.id)
+      if (key !== undefined && (await this.#deps.os.files.identify(key))?.id === identity.id)
         use(certificate, key);
     }
     if (this.#affected.size > MAX_RENEWALS)
@@ -224,7 +224,7 @@ class CertificateFiles {
       const { name, path, stated } = certificate;
       if (stated?.hasExtraFiles) throw new Error(`${name} has options that only a reload applies`);
       for (const companion of COMPANION_SUFFIXES.map((suffix) => this.#siblings.pathOf(path, suffix)))
-        if (await this.#deps.host.files.identify(companion))
+        if (await this.#deps.os.files.identify(companion))
           throw new Error(`only a reload reads ${companion}`);
       const pem = await this.#read(path);
       const keyPath = this.#keyPath(certificate);
@@ -247,8 +247,8 @@ class CertificateFiles {
   async #read(path: string): Promise<string> {
     const changed = this.#texts.get(path);
     if (changed !== undefined) return changed;
-    const { host, recipient } = this.#deps;
-    const file = await host.files.read(path, MAX_PEM_BYTES);
+    const { os, recipient } = this.#deps;
+    const file = await os.files.read(path, MAX_PEM_BYTES);
     if (file === undefined) throw new Error(`there is no ${path}`);
     assertMayReceive(recipient, path, file.untrustedUid);
     return file.text;

@@ -3,7 +3,7 @@ import { addedAddresses, type FileAddress } from '../addresses.js';
 import { UNIT_USER } from '../check/context.js';
 import type { StartInspector } from '../check/inspector.js';
 import type { Analysis, AnalyzedChange, Driver } from '../driver.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { createProofStrategy } from '../proof/select.js';
 import type { ServiceSpec } from '../types.js';
 import { HostNames } from './certificates.js';
@@ -33,12 +33,12 @@ const DEFAULT_PID_FILE = '/run/haproxy.pid';
 const INTERRUPTED = "an earlier change wasn't completed, so the state of the running process isn't known";
 
 /** `socket` is the one to use if the command line names no master socket. */
-export function haproxyDriver(socket: string, host: Host, inspector: StartInspector): Driver {
-  const { files, processes } = host;
-  const reader = new ConfigurationReader(host);
-  const connector = new Connector(socket, host);
-  const draining = new DrainingServers(host.clock);
-  const planner = new UpdatePlanner(host, connector, draining);
+export function haproxyDriver(socket: string, os: OperatingSystem, inspector: StartInspector): Driver {
+  const { files, processes } = os;
+  const reader = new ConfigurationReader(os);
+  const connector = new Connector(socket, os);
+  const draining = new DrainingServers(os.clock);
+  const planner = new UpdatePlanner(os, connector, draining);
 
   /** By the command line of the main process, or else by the settings of the resource and the unit. */
   async function findInvocation(spec: ServiceSpec, main: ProcessInfo | undefined): Promise<Invocation> {
@@ -88,7 +88,7 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
       .filter(({ path, source }) => path.startsWith('/') && !oldPaths.has(path) && dests.has(source.path))
       .map(({ path, source }) => ({ dest: source.path, path }));
     const conflicts =
-      change.main && (await findSocketConflicts(sockets, change.main, host).catch(() => undefined));
+      change.main && (await findSocketConflicts(sockets, change.main, os).catch(() => undefined));
     return {
       addresses,
       localAddresses: addedAddresses({ before: addresses.before, after: local }),
@@ -117,7 +117,7 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
     signal: AbortSignal,
   ): Promise<Pick<Analysis, 'resolvedServers' | 'reloadWarnings'>> {
     if (main === undefined) return {};
-    const deps = { host, connector };
+    const deps = { os, connector };
     return {
       resolvedServers: await findResolvedServers(main, configuration, deps, signal),
       reloadWarnings: await findReloadLimitWarnings(main, configuration, deps, signal).catch(() => []),
@@ -145,10 +145,10 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
     return findPidFile((await mainFileReader.read(invocation, [])).after)?.path;
   }
   /** A reader keeps only the files of its last call. */
-  const mainFileReader = new ConfigurationReader(host);
-  const routingReader = new ConfigurationReader(host);
-  const stoppedReader = new ConfigurationReader(host);
-  const hostNames = new HostNames(host);
+  const mainFileReader = new ConfigurationReader(os);
+  const routingReader = new ConfigurationReader(os);
+  const stoppedReader = new ConfigurationReader(os);
+  const hostNames = new HostNames(os);
 
   return {
     survivesReloads: true,
@@ -183,14 +183,14 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
 
     async routing(query, signal) {
       const configuration = await routingReader.read(await findInvocation(query.spec, query.main), []);
-      return readRouting(query, configuration, { host, connector }, signal);
+      return readRouting(query, configuration, { os, connector }, signal);
     },
 
     async servers(query, signal) {
       const invocation = await findInvocation(query.spec, query.main);
       const before = await routingReader.read(invocation, query.replaced);
       const now = await routingReader.read(invocation, []);
-      return listServers(query, { now, before }, { host, connector }, signal);
+      return listServers(query, { now, before }, { os, connector }, signal);
     },
 
     workers: {
@@ -199,11 +199,11 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
         [...children].sort((a, b) => a.started - b.started || a.pid - b.pid).slice(-1),
       async routesWith(contents, { spec, main, targets }) {
         const changes = contents.map((content) => ({ ...content, before: undefined }));
-        const configuration = await new ConfigurationReader(host).read(
+        const configuration = await new ConfigurationReader(os).read(
           await findInvocation(spec, main),
           changes,
         );
-        return routesWith(contents, configuration, targets, host);
+        return routesWith(contents, configuration, targets, os);
       },
       reports({ spec, main, targets }, signal) {
         const read = async () => routingReader.read(await findInvocation(spec, main), []);
@@ -211,18 +211,18 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
           connect: async (deadline) => (await connector.connectToWorker(main, await read(), deadline)).socket,
           canQueue: async () => canQueue(await read()),
         };
-        return new SocketReports(source, targets, host, signal);
+        return new SocketReports(source, targets, os, signal);
       },
     },
 
     proofStrategy(spec) {
-      if (spec.proof.type !== 'haproxy') return createProofStrategy(spec, host, inspector);
+      if (spec.proof.type !== 'haproxy') return createProofStrategy(spec, os, inspector);
       const readConfiguration = async (main: ProcessInfo): Promise<Configuration> => {
         const running = await reader.read(await findInvocation(spec, main), []);
         // The paths of another user's process may lead nowhere for confetd.
         return running.after.length > 0 ? running : reader.read(await findInvocation(spec, undefined), []);
       };
-      return haproxyStrategy({ host, connector, draining, readConfiguration });
+      return haproxyStrategy({ os, connector, draining, readConfiguration });
     },
 
     async analyze(change, signal) {

@@ -1,6 +1,6 @@
 import { basename, isAbsolute } from 'node:path';
 import { mapConcurrently } from '../../../lib/index.js';
-import type { FileIdentity, HostFiles } from '../host.js';
+import type { FileIdentity, OsFiles } from '../host.js';
 import type { LoadedCertificate } from './certificates.js';
 import type { CommandSocket } from './command-socket.js';
 import { type Configuration, joinPath, STAT_CONCURRENCY } from './configuration.js';
@@ -18,7 +18,7 @@ type Kind = keyof typeof LISTINGS;
 
 interface InventoryDeps {
   readonly socket: CommandSocket;
-  readonly files: HostFiles;
+  readonly files: OsFiles;
   readonly configuration: Configuration;
   readonly signal: AbortSignal;
 }

@@ -1,6 +1,6 @@
 // Which key HAProxy uses with a certificate that doesn't have it in its own file.
 import { dirname, normalize } from 'node:path';
-import type { HostFiles } from '../host.js';
+import type { OsFiles } from '../host.js';
 import type { KeyPair, NewContent } from '../types.js';
 import { hasCertificate, hasPrivateKey, isPem, MAX_PEM_BYTES } from './certificates.js';
 import type { Configuration } from './configuration.js';
@@ -17,7 +17,7 @@ export function isHalf({ after }: NewContent): boolean {
 export async function findKeyPairs(
   configuration: Configuration,
   changed: readonly NewContent[],
-  files: Pick<HostFiles, 'read'>,
+  files: Pick<OsFiles, 'read'>,
 ): Promise<readonly KeyPair[]> {
   if (findUncertainPath(configuration.after) !== undefined) return [];
   const contents = new Map(changed.map(({ dest, after }) => [dest, after]));

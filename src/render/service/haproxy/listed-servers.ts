@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { canonicalHost, mapConcurrently, runInSlices, SliceBudget, type Sliced } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
 import type { ListedServer, ServerList, ServersQuery } from '../drain/types.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { parseServerStates, type RunningServer } from './command-socket.js';
 import type { Configuration, ConfigurationFile } from './configuration.js';
 import type { Connection, Connector } from './connection.js';
@@ -17,7 +17,7 @@ const CONCURRENCY = 4;
 const SERVERS_PER_SLICE = 1_000;
 
 interface Deps {
-  readonly host: Host;
+  readonly os: OperatingSystem;
   readonly connector: Connector;
 }
 
@@ -28,9 +28,9 @@ export async function listServers(
   deps: Deps,
   signal: AbortSignal,
 ): Promise<ServerList> {
-  const { host } = deps;
+  const { os } = deps;
   const { now, before } = configurations;
-  const written = await runInSlices(serversIn([...before.before, ...now.after]), () => host.clock.yield());
+  const written = await runInSlices(serversIn([...before.before, ...now.after]), () => os.clock.yield());
   const current = main && (await askCurrentWorker(main, now, deps, signal));
   if (current === undefined || asked.length === 0)
     return { servers: [...written, ...(current?.servers ?? [])], hasAllResolved: false };
@@ -40,7 +40,7 @@ export async function listServers(
   const answers =
     workers.length === 1 && workers[0]?.parent === main?.pid
       ? []
-      : await mapConcurrently(workers, CONCURRENCY, (one) => askWorker(one, current.master, host, signal));
+      : await mapConcurrently(workers, CONCURRENCY, (one) => askWorker(one, current.master, os, signal));
   return {
     servers: [...written, ...current.servers, ...answers.flatMap((servers) => servers ?? [])],
     hasAllResolved: !answers.includes(undefined) && ![...before.before, ...now.after].some(usesResolvers),
@@ -75,10 +75,10 @@ function usesResolvers({ document }: ConfigurationFile): boolean {
 function askCurrentWorker(
   main: ProcessInfo,
   configuration: Configuration,
-  { host, connector }: Deps,
+  { os, connector }: Deps,
   signal: AbortSignal,
 ) {
-  return withDeadline(host.clock, SOCKET_TIMEOUT_MS, signal, async (deadline) => {
+  return withDeadline(os.clock, SOCKET_TIMEOUT_MS, signal, async (deadline) => {
     const { socket, master } = await connector.connectToWorker(main, configuration, deadline);
     return { master, servers: (await socket.allServers(deadline)).flatMap(toListed) };
   }).catch(() => undefined);
@@ -88,7 +88,7 @@ function askCurrentWorker(
 async function askWorker(
   worker: ProcessInfo,
   master: Connection['master'],
-  { clock, processes }: Host,
+  { clock, processes }: OperatingSystem,
   signal: AbortSignal,
 ): Promise<readonly ListedServer[] | undefined> {
   try {

@@ -1,6 +1,6 @@
 // Where the files are that a configuration names: `default-path`, `crt-base`, crt-lists and `crt-store`.
 import { dirname } from 'node:path';
-import type { HostFiles } from '../host.js';
+import type { OsFiles } from '../host.js';
 import { type Configuration, joinPath } from './configuration.js';
 import { describeStatement, findDirectives, nameOf, type Section, type Source } from './document.js';
 import { argumentOf, decode } from './tokenizer.js';
@@ -68,7 +68,7 @@ export function findUncertainPath(sources: readonly Source[]): string | undefine
 /** The certificates of `bind` and `server` lines, their crt-lists, `crt-store` and `ssl-f-use`. Rejects if a list can't be read. */
 export async function findCertificates(
   configuration: Configuration,
-  files: Pick<HostFiles, 'read'>,
+  files: Pick<OsFiles, 'read'>,
 ): Promise<readonly Certificate[]> {
   return (await readCertificates(configuration, files)).certificates;
 }
@@ -76,7 +76,7 @@ export async function findCertificates(
 /** The certificates of each `bind` line, and those of the `ssl-f-use` lines of each frontend, in HAProxy's order. */
 export async function findOffers(
   configuration: Configuration,
-  files: Pick<HostFiles, 'read'>,
+  files: Pick<OsFiles, 'read'>,
 ): Promise<readonly (readonly Offer[])[]> {
   const { certificates, listeners } = await readCertificates(configuration, files);
   const stored = new Map(certificates.flatMap(({ name, path, stated }) => (stated ? [[name, path]] : [])));
@@ -87,7 +87,7 @@ export async function findOffers(
 
 async function readCertificates(
   configuration: Configuration,
-  files: Pick<HostFiles, 'read'>,
+  files: Pick<OsFiles, 'read'>,
 ): Promise<{
   readonly certificates: readonly Certificate[];
   readonly listeners: readonly (readonly Offer[])[];

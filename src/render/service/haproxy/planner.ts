@@ -1,6 +1,6 @@
 import { messageOf, runInSlices } from '../../../lib/index.js';
 import type { RuntimeUpdate } from '../driver.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import type { StepResult } from '../steps.js';
 import type { FileChange } from '../types.js';
 import { allowlistOf } from './allowlist.js';
@@ -31,7 +31,7 @@ type ChangedFile = ReplacedFile & { readonly atomicSet: number };
 
 /** Plans and runs the runtime updates of one HAProxy. */
 export class UpdatePlanner {
-  readonly #host: Host;
+  readonly #os: OperatingSystem;
   readonly #connector: Connector;
   readonly #draining: DrainingServers;
   readonly #hostNames: HostNames;
@@ -41,11 +41,11 @@ export class UpdatePlanner {
    */
   #lastFailed: ProcessInfo | undefined;
 
-  constructor(host: Host, connector: Connector, draining: DrainingServers) {
-    this.#host = host;
+  constructor(os: OperatingSystem, connector: Connector, draining: DrainingServers) {
+    this.#os = os;
     this.#connector = connector;
     this.#draining = draining;
-    this.#hostNames = new HostNames(host);
+    this.#hostNames = new HostNames(os);
   }
 
   /** Rejects, with the cause, if the change takes a reload. */
@@ -78,7 +78,7 @@ export class UpdatePlanner {
     main: ProcessInfo,
     signal: AbortSignal,
   ): Promise<UpdatePlan> {
-    const host = this.#host;
+    const os = this.#os;
     const dests = new Set(files.map(({ dest }) => dest));
     const isChanged = ({ change }: ConfigurationFile): boolean => dests.has(change?.dest ?? '');
     const sources = configuration.after.filter(isChanged);
@@ -100,7 +100,7 @@ export class UpdatePlanner {
           `changes of servers without a reload weren't tested with HAProxy ${version.major}.${version.minor}`,
         );
       servers = await runInSlices(serverChanges(configuration.after, backends.flat(), allowlist), () =>
-        host.clock.yield(),
+        os.clock.yield(),
       );
       // A reload is then what was asked for.
       const idle = sources.find(({ path }) => servers.every((change) => change.path !== path));
@@ -110,7 +110,7 @@ export class UpdatePlanner {
 
     const others = files.filter(({ dest }) => sources.every(({ path }) => path !== dest));
     const options = { configuration, hostNames: this.#hostNames, allowsEdits: allowlist !== undefined };
-    const data = await planDataFiles(others, options, { socket, recipient, host, signal });
+    const data = await planDataFiles(others, options, { socket, recipient, os, signal });
     const { root } = configuration.invocation;
     const links = [
       ...data.links,
@@ -120,21 +120,21 @@ export class UpdatePlanner {
   }
 
   async #run({ connection, steps, links }: UpdatePlan, signal: AbortSignal): Promise<StepResult> {
-    const host = this.#host;
+    const os = this.#os;
     const { socket, recipient } = connection;
     try {
       // A hard link, or a file that is mounted into a container, still has the previous content after the swap.
       for (const { dest, path } of links) {
-        const [written, read] = await Promise.all([host.files.identify(dest), host.files.identify(path)]);
+        const [written, read] = await Promise.all([os.files.identify(dest), os.files.identify(path)]);
         if (written?.id !== read?.id)
           throw new Error(`it reads ${path}, which is no longer the same file as ${dest}`);
       }
       const done: string[] = [];
       for (const { data, servers } of steps) {
-        done.push(...(await updateDataFiles(data, { socket, recipient, host, signal })));
+        done.push(...(await updateDataFiles(data, { socket, recipient, os, signal })));
         if (servers.length === 0) continue;
         await this.#draining.pause();
-        const result = await new ServerUpdate(socket, this.#draining, host.clock, signal).run(servers);
+        const result = await new ServerUpdate(socket, this.#draining, os.clock, signal).run(servers);
         this.#draining.deleteInBackground(socket);
         if (!result.ok) return result;
         done.push(result.text);

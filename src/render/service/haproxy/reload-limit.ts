@@ -1,6 +1,6 @@
 // HAProxy kills an old worker, and with it its connections, at the reload after `mworker-max-reloads` reloads.
 import { withDeadline } from '../../../lib/io/index.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import type { ServiceWarning } from '../types.js';
 import type { Configuration } from './configuration.js';
 import type { Connector } from './connection.js';
@@ -18,12 +18,12 @@ const SOCKET_TIMEOUT_MS = 1_000;
 export async function findReloadLimitWarnings(
   main: ProcessInfo,
   { after }: Pick<Configuration, 'after'>,
-  { host, connector }: { readonly host: Host; readonly connector: Connector },
+  { os, connector }: { readonly os: OperatingSystem; readonly connector: Connector },
   signal: AbortSignal,
 ): Promise<readonly ServiceWarning[]> {
   // Without an old worker, a reload needs no further request.
-  if ((await host.processes.children(main.pid)).length < 2) return [];
-  const connection = await withDeadline(host.clock, SOCKET_TIMEOUT_MS, signal, (deadline) =>
+  if ((await os.processes.children(main.pid)).length < 2) return [];
+  const connection = await withDeadline(os.clock, SOCKET_TIMEOUT_MS, signal, (deadline) =>
     connector.connect(main, deadline),
   );
   const list = connection.master?.list;

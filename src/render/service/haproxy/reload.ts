@@ -4,7 +4,7 @@
 import { sleep, withDeadline } from '../../../lib/io/index.js';
 import { secretsOfProcess } from '../check/context.js';
 import { hideSecrets } from '../check/secrets.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { workersOf } from '../process/tree.js';
 import type { ProofPoll } from '../proof/strategy.js';
 import type { ReloadResult } from '../reload.js';
@@ -38,8 +38,8 @@ const NO_SOCKET =
  * Whether the master process is in the middle of a reload. It accepts SIGUSR2 again only when the new worker has
  * loaded its files or has exited (seen in 2.6 to 3.4). Any user can see that, with or without a master socket.
  */
-export async function isReloading(main: ProcessInfo, host: Host): Promise<boolean> {
-  return !(await host.processes.catches(main.pid, 'SIGUSR2')) && (await listWorkers(main, host)).length > 0;
+export async function isReloading(main: ProcessInfo, os: OperatingSystem): Promise<boolean> {
+  return !(await os.processes.catches(main.pid, 'SIGUSR2')) && (await listWorkers(main, os)).length > 0;
 }
 
 /**
@@ -49,36 +49,36 @@ export async function isReloading(main: ProcessInfo, host: Host): Promise<boolea
 export async function reloadBySocket(
   ask: AskMaster,
   main: ProcessInfo,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<ReloadResult | undefined> {
   let response = await ask('reload', signal);
   while (response.startsWith('Success=0\n--\nAnother reload is still in progress')) {
-    await sleep(host.clock, RETRY_INTERVAL_MS, signal);
+    await sleep(os.clock, RETRY_INTERVAL_MS, signal);
     signal.throwIfAborted();
     response = await ask('reload', signal);
   }
   if (response.startsWith('Success=1\n'))
     return { ok: true, text: 'reload on its master socket', output: '', notified: true };
   if (!response.startsWith('Success=0\n')) return undefined;
-  return { ok: false, text: FAILED, output: await alertsIn(response, main, host), notified: true };
+  return { ok: false, text: FAILED, output: await alertsIn(response, main, os), notified: true };
 }
 
 /** Verifies a reload through the master socket. `before` is the list of processes from before it. */
-export function pollMaster(ask: AskMaster, before: ProcessList, host: Host): ProofPoll {
+export function pollMaster(ask: AskMaster, before: ProcessList, os: OperatingSystem): ProofPoll {
   return async (main, signal) => {
     const askOrEmpty = (command: string, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<string> =>
-      withDeadline(host.clock, timeoutMs, signal, (deadline) => ask(command, deadline).catch(() => ''));
+      withDeadline(os.clock, timeoutMs, signal, (deadline) => ask(command, deadline).catch(() => ''));
     const after = parseProcessList(await askOrEmpty('show proc'));
     if (after === undefined) return { state: 'pending', reason: 'no response from its master process' };
     const added = after.workers.find((pid) => !before.workers.includes(pid));
     if (added === undefined) {
       if (after.reloads <= before.reloads || after.failed === 0)
         return { state: 'pending', reason: NO_WORKER };
-      const output = await alertsIn(await askOrEmpty('show startup-logs'), main, host);
+      const output = await alertsIn(await askOrEmpty('show startup-logs'), main, os);
       return { state: 'rejected', reason: FAILED, output };
     }
-    if (await isReloading(main, host)) return LOADING;
+    if (await isReloading(main, os)) return LOADING;
     if (!(await askOrEmpty(`@!${added} show info`)).includes(`Pid: ${added}\n`)) return LOADING;
     for (const pid of before.workers) {
       const info = await askOrEmpty(`@!${pid} show info`, OLD_WORKER_TIMEOUT_MS);
@@ -89,14 +89,14 @@ export function pollMaster(ask: AskMaster, before: ProcessList, host: Host): Pro
 }
 
 /** Verifies a reload without a master socket: a new worker has outlived the loading. */
-export async function pollWorkers(before: ProcessInfo, host: Host): Promise<ProofPoll> {
-  const old = await listWorkers(before, host);
+export async function pollWorkers(before: ProcessInfo, os: OperatingSystem): Promise<ProofPoll> {
+  const old = await listWorkers(before, os);
   if (old.length === 0) return () => Promise.resolve({ state: 'rejected', reason: NO_MASTER });
   return async (main) => {
-    const added = (await listWorkers(main, host)).filter((pid) => !old.includes(pid));
-    if (await isReloading(main, host)) return LOADING;
+    const added = (await listWorkers(main, os)).filter((pid) => !old.includes(pid));
+    if (await isReloading(main, os)) return LOADING;
     // Listed again, because a worker may have failed in the meantime.
-    const workers = await listWorkers(main, host);
+    const workers = await listWorkers(main, os);
     return workers.some((pid) => added.includes(pid))
       ? ACTIVE
       : { state: 'pending', reason: NO_WORKER, output: NO_SOCKET };
@@ -104,17 +104,21 @@ export async function pollWorkers(before: ProcessInfo, host: Host): Promise<Proo
 }
 
 /** Verifies a start. HAProxy exits if its first worker fails to load the files. */
-export function pollStart(host: Host): ProofPoll {
+export function pollStart(os: OperatingSystem): ProofPoll {
   return async (main) =>
-    (await isReloading(main, host)) ? LOADING : { state: 'active', reason: 'it is running' };
+    (await isReloading(main, os)) ? LOADING : { state: 'active', reason: 'it is running' };
 }
 
-async function listWorkers(main: ProcessInfo, { processes }: Host): Promise<readonly number[]> {
+async function listWorkers(main: ProcessInfo, { processes }: OperatingSystem): Promise<readonly number[]> {
   return (await workersOf(main, processes)).map(({ pid }) => pid);
 }
 
 /** The alerts among HAProxy's messages, which may quote the values of its variables. */
-async function alertsIn(messages: string, main: ProcessInfo, { processes }: Host): Promise<string> {
+async function alertsIn(
+  messages: string,
+  main: ProcessInfo,
+  { processes }: OperatingSystem,
+): Promise<string> {
   const alerts = (messages.match(/^\[ALERT\].*\n/gm) ?? []).join('');
   const start = await processes.start(main.pid);
   return start === undefined ? alerts : hideSecrets(alerts, secretsOfProcess(start), start.commandLine);

@@ -4,7 +4,7 @@ import { withDeadline } from '../../../lib/io/index.js';
 import type { Targets } from '../drain/targets.js';
 import type { Routing, RoutingQuery } from '../drain/types.js';
 import { Unobservable } from '../drain/unobservable.js';
-import type { Host, HostFiles } from '../host.js';
+import type { OperatingSystem, OsFiles } from '../host.js';
 import type { NewContent } from '../types.js';
 import { analyzeBackends } from './backends.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
@@ -29,15 +29,15 @@ type Server = Pick<
 export async function readRouting(
   { main, targets }: RoutingQuery,
   configuration: Configuration,
-  { host, connector }: { readonly host: Host; readonly connector: Connector },
+  { os, connector }: { readonly os: OperatingSystem; readonly connector: Connector },
   signal: AbortSignal,
 ): Promise<Routing> {
-  const { clock } = host;
+  const { clock } = os;
   const running = await withDeadline(clock, SOCKET_TIMEOUT_MS, signal, async (deadline) =>
     askWorker((await connector.connectToWorker(main, configuration, deadline)).socket, deadline),
   ).catch(() => undefined);
   const servers = running ?? (await runInSlices(serversOfFiles(configuration), () => clock.yield()));
-  return { routes: await findRoutes(servers, configuration, targets, host) };
+  return { routes: await findRoutes(servers, configuration, targets, os) };
 }
 
 /** See `Workers.routesWith`. `configuration` has the versions in `files`, which may also be those of maps. */
@@ -45,11 +45,11 @@ export async function routesWith(
   files: readonly NewContent[],
   configuration: Configuration,
   targets: Targets,
-  { clock, files: disk }: Host,
+  { clock, files: disk }: OperatingSystem,
 ): Promise<boolean> {
   const byId = new Map<string | undefined, NewContent>();
   for (const file of files) byId.set((await disk.identify(file.dest))?.id ?? file.dest, file);
-  const read: HostFiles['read'] = async (path, maxBytes) => {
+  const read: OsFiles['read'] = async (path, maxBytes) => {
     const file = byId.get((await disk.identify(path))?.id);
     if (file === undefined) return disk.read(path, maxBytes);
     return file.after && { text: file.after.toString(), changedMs: 0, untrustedUid: undefined };
@@ -65,7 +65,7 @@ async function findRoutes(
   servers: readonly Server[],
   configuration: Configuration,
   targets: Targets,
-  { clock, files }: Pick<Host, 'clock' | 'files'>,
+  { clock, files }: Pick<OperatingSystem, 'clock' | 'files'>,
 ): Promise<readonly string[]> {
   const backends = await analyzeBackends(configuration, files);
   const routes: string[] = [];

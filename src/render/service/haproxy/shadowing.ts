@@ -1,6 +1,6 @@
 // Of the certificates of a listener that share a host name and a kind of key, HAProxy presents the first, without a warning.
 import { mapConcurrently } from '../../../lib/index.js';
-import type { HostFiles } from '../host.js';
+import type { OsFiles } from '../host.js';
 import type { ShadowedFiles } from '../types.js';
 import type { HostNames, LoadedCertificate } from './certificates.js';
 import { type Configuration, joinPath, STAT_CONCURRENCY } from './configuration.js';
@@ -10,7 +10,7 @@ import { findOffers, findUncertainPath, type Offer } from './paths.js';
 const SKIPPED = /^\.|\.(?:key|issuer|ocsp|sctl)$/;
 
 interface ShadowingDeps {
-  readonly files: HostFiles;
+  readonly files: OsFiles;
   readonly hostNames: HostNames;
   readonly signal: AbortSignal;
 }
@@ -61,7 +61,7 @@ export async function findShadowed(
 }
 
 /** A directory stands for its files, in the order of their names. */
-async function expand(offer: Offer, files: HostFiles): Promise<readonly (Offer & LoadedCertificate)[]> {
+async function expand(offer: Offer, files: OsFiles): Promise<readonly (Offer & LoadedCertificate)[]> {
   const file = await files.identify(offer.path);
   if (file?.isDirectory !== true) return [{ ...offer, file }];
   const names = (await files.list(offer.path)).filter((name) => !SKIPPED.test(name)).sort();

@@ -1,4 +1,4 @@
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { socketsOfTree } from '../process/tree.js';
 
 /** The flags of a listening socket in /proc/net/unix. */
@@ -12,12 +12,12 @@ const MAX_TABLE_BYTES = 16 << 20;
 export async function findSocketConflicts(
   added: readonly { readonly dest: string; readonly path: string }[],
   main: ProcessInfo,
-  host: Host,
+  os: OperatingSystem,
 ): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
   if (added.length === 0) return found;
-  const table = (await host.files.read(`/proc/${main.pid}/net/unix`, MAX_TABLE_BYTES))?.text ?? '';
-  const own = await socketsOfTree(main, host);
+  const table = (await os.files.read(`/proc/${main.pid}/net/unix`, MAX_TABLE_BYTES))?.text ?? '';
+  const own = await socketsOfTree(main, os);
   const foreign = new Set<string>();
   for (const line of table.split('\n')) {
     const [, , , flags, , , inode, ...words] = line.trim().split(' ');

@@ -1,5 +1,5 @@
 import { messageOf, runInSlices } from '../../../lib/index.js';
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 import type { StepResult } from '../steps.js';
 import { type CommandSocket, parseServerStates, type RunningServer } from './command-socket.js';
 import { type Configuration, joinPath } from './configuration.js';
@@ -9,7 +9,7 @@ import { argumentOf, decode } from './tokenizer.js';
 const MAX_STATE_BYTES = 64 << 20;
 
 interface CorrectionDeps {
-  readonly host: Pick<Host, 'files' | 'clock'>;
+  readonly os: Pick<OperatingSystem, 'files' | 'clock'>;
   readonly connect: () => Promise<CommandSocket>;
   readonly signal: AbortSignal;
 }
@@ -21,7 +21,7 @@ interface CorrectionDeps {
  */
 export async function correctLoadedState(
   configuration: Configuration,
-  { host, connect, signal }: CorrectionDeps,
+  { os, connect, signal }: CorrectionDeps,
 ): Promise<StepResult | undefined> {
   const loads = findDirectives(configuration.after, ['load-server-state-from-file']);
   if (loads.every(({ line }) => line.words[1] === 'none')) return undefined;
@@ -38,7 +38,7 @@ export async function correctLoadedState(
     if (left !== undefined) throw new Error(`${left}: ${responses.get(left) || 'no effect'}`);
     return { ok: true, text: `outdated values from its server state file: ${commands.length} corrected` };
   } catch (error) {
-    const saved = await readSavedStates(configuration, host).catch(() => undefined);
+    const saved = await readSavedStates(configuration, os).catch(() => undefined);
     if (saved !== undefined && findCorrections(configuration, saved).length === 0) return undefined;
     const text = `its servers may have outdated ports from its server state file, and confetd can't correct them (${messageOf(error)}): compare "show servers state" with the file`;
     return { ok: false, text };
@@ -48,7 +48,7 @@ export async function correctLoadedState(
 /** Reads the state files that the configuration can refer to. Rejects if it isn't certain which they are. */
 async function readSavedStates(
   { after, invocation }: Configuration,
-  { files, clock }: CorrectionDeps['host'],
+  { files, clock }: CorrectionDeps['os'],
 ): Promise<readonly RunningServer[]> {
   const valuesOf = (keyword: string): readonly string[] =>
     findDirectives(after, [keyword]).map((statement) => {

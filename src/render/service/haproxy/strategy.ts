@@ -1,4 +1,4 @@
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import type { ProofStrategy } from '../proof/strategy.js';
 import type { Configuration } from './configuration.js';
 import type { Connector } from './connection.js';
@@ -8,7 +8,7 @@ import { correctLoadedState } from './state-file.js';
 import { answersReload } from './version.js';
 
 interface StrategyDeps {
-  readonly host: Host;
+  readonly os: OperatingSystem;
   readonly connector: Connector;
   readonly draining: DrainingServers;
   /** Reads the files on disk. */
@@ -16,12 +16,7 @@ interface StrategyDeps {
 }
 
 /** Reloads HAProxy and verifies that, through its master socket if it has one. */
-export function haproxyStrategy({
-  host,
-  connector,
-  draining,
-  readConfiguration,
-}: StrategyDeps): ProofStrategy {
+export function haproxyStrategy({ os, connector, draining, readConfiguration }: StrategyDeps): ProofStrategy {
   const findMaster = async (main: ProcessInfo, signal: AbortSignal) =>
     (await connector.connect(main, signal).catch(() => undefined))?.master;
 
@@ -33,23 +28,23 @@ export function haproxyStrategy({
       // Draining servers stay behind in the old worker.
       await draining.pause();
       draining.clear();
-      if (main === undefined) return pollStart(host);
+      if (main === undefined) return pollStart(os);
       const master = await findMaster(main, signal);
-      return master === undefined ? pollWorkers(main, host) : pollMaster(master.ask, master.list, host);
+      return master === undefined ? pollWorkers(main, os) : pollMaster(master.ask, master.list, os);
     },
 
-    isReloading: (main) => isReloading(main, host),
+    isReloading: (main) => isReloading(main, os),
 
     async reload(main, signal) {
       const master = await findMaster(main, signal);
       if (master === undefined || !answersReload(master.list.version)) return undefined;
-      return reloadBySocket(master.ask, main, host, signal).catch(() => undefined);
+      return reloadBySocket(master.ask, main, os, signal).catch(() => undefined);
     },
 
     async correct(main, signal) {
       const configuration = await readConfiguration(main);
       const connect = async () => (await connector.connectToWorker(main, configuration, signal)).socket;
-      return correctLoadedState(configuration, { host, connect, signal });
+      return correctLoadedState(configuration, { os, connect, signal });
     },
   };
 }

@@ -4,7 +4,7 @@ import { runInSlices, SliceBudget, type Sliced } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
 import type { Targets } from '../drain/targets.js';
 import type { Accepted, WorkerReports } from '../drain/types.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { type CommandSocket, parseServerStates, type RunningServer } from './command-socket.js';
 import { lacksSocket } from './connection.js';
 import { parseStream } from './streams.js';
@@ -38,7 +38,7 @@ export interface ReportSource {
 export class SocketReports implements WorkerReports {
   readonly #source: ReportSource;
   readonly #targets: Targets;
-  readonly #host: Pick<Host, 'processes' | 'clock'>;
+  readonly #os: Pick<OperatingSystem, 'processes' | 'clock'>;
   readonly #signal: AbortSignal;
   #socket: Promise<CommandSocket> | undefined;
   readonly #workers = new Map<number, Promise<CommandSocket | undefined>>();
@@ -47,12 +47,12 @@ export class SocketReports implements WorkerReports {
   constructor(
     source: ReportSource,
     targets: Targets,
-    host: Pick<Host, 'processes' | 'clock'>,
+    os: Pick<OperatingSystem, 'processes' | 'clock'>,
     signal: AbortSignal,
   ) {
     this.#source = source;
     this.#targets = targets;
-    this.#host = host;
+    this.#os = os;
     this.#signal = signal;
   }
 
@@ -77,7 +77,7 @@ export class SocketReports implements WorkerReports {
     const budget = new SliceBudget(LINES_PER_SLICE);
     for (const server of servers) {
       const { backend, address, port, weight, disabled, isDrained } = server;
-      if (budget.consume(1)) await this.#host.clock.yield();
+      if (budget.consume(1)) await this.#os.clock.yield();
       if (address === '-' || !(await this.#targets.includes({ host: address, port }))) continue;
       // In an old worker, persistence may still lead to a server without weight.
       if (disabled || (!isOld && (weight === 0 || isDrained))) retired.push(server);
@@ -108,7 +108,7 @@ export class SocketReports implements WorkerReports {
 
   /** Undefined if the worker doesn't answer, or if its response is too long or incomplete. */
   async #list<T>(pid: number, commands: readonly string[], parse: (text: string) => Sliced<T>) {
-    const { clock } = this.#host;
+    const { clock } = this.#os;
     const found = this.#workers.get(pid) ?? this.#findWorker(pid).catch(() => undefined);
     this.#workers.set(pid, found);
     const socket = await found;
@@ -125,7 +125,7 @@ export class SocketReports implements WorkerReports {
   }
 
   async #findWorker(pid: number): Promise<CommandSocket | undefined> {
-    const { clock, processes } = this.#host;
+    const { clock, processes } = this.#os;
     const ownPid = (await processes.namespacePids(pid)).at(-1) ?? pid;
     return withDeadline(clock, GREETING_TIMEOUT_MS, this.#signal, async (deadline) => {
       this.#socket ??= this.#source.connect(deadline);

@@ -1,8 +1,8 @@
 import { findAccount, findGroup, findUser } from '../../../lib/linux/index.js';
-import type { HostAccounts } from '../host.js';
+import type { OsAccounts } from '../host.js';
 
 /** Accounts as the host's name service knows them. */
-export const linuxAccounts: HostAccounts = {
+export const linuxAccounts: OsAccounts = {
   ownUid: process.geteuid?.() ?? -1,
 
   async user(name) {

@@ -12,14 +12,14 @@ import {
 } from '../../../lib/fs/index.js';
 import { compileGlob, messageOf, systemCode } from '../../../lib/index.js';
 import { searchPath } from '../../../lib/subprocess/index.js';
-import type { HostFiles } from '../host.js';
+import type { OsFiles } from '../host.js';
 import { isShortage } from '../host-errors.js';
 
 const MAX_SMALL_BYTES = 4 * 1024;
 const MAX_TAIL_BYTES = 16 * 1024;
 const MAX_LINES_BYTES = 1 << 20;
 
-export const hostFiles: HostFiles = {
+export const linuxFiles: OsFiles = {
   async read(path, maxBytes = MAX_SMALL_BYTES) {
     let opened: OpenFile;
     // Links below the root directory of a process are resolved as that process sees them.

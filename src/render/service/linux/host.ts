@@ -2,15 +2,15 @@ import { access } from 'node:fs/promises';
 import type { Clock, SendHttp } from '../../../lib/io/index.js';
 import { importHttp } from '../../../lib/net/index.js';
 import { commandRunner } from '../../../lib/subprocess/index.js';
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 import { linuxAccounts } from './accounts.js';
-import { hostFiles } from './files.js';
+import { linuxFiles } from './files.js';
 import { launcher } from './launch.js';
 import { linuxProcesses } from './processes.js';
 import { linuxSockets } from './sockets.js';
 
-/** The real {@link Host}, based on /proc. */
-export function linuxHost(clock: Clock): Host {
+/** The real {@link OperatingSystem}, based on /proc. */
+export function linuxOs(clock: Clock): OperatingSystem {
   return {
     clock,
     run: commandRunner(clock),
@@ -18,7 +18,7 @@ export function linuxHost(clock: Clock): Host {
     http: probeClient(),
     processes: linuxProcesses,
     sockets: linuxSockets,
-    files: hostFiles,
+    files: linuxFiles,
     accounts: linuxAccounts,
     hasSystemd: () =>
       access('/run/systemd/system').then(

@@ -4,7 +4,7 @@ import type { StartInspector } from '../check/inspector.js';
 import type { Routing, RoutingQuery, ServerList, ServersQuery, Workers } from '../drain/types.js';
 import { Unobservable } from '../drain/unobservable.js';
 import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { createProofStrategy } from '../proof/select.js';
 import type { FileChange, KeyPair, ServiceSpec } from '../types.js';
 import { type Configuration, readConfiguration } from './configuration.js';
@@ -35,18 +35,18 @@ const NO_ANALYSIS: Analysis = {
 
 type Versions = Readonly<Record<'before' | 'after', Configuration>>;
 
-export function nginxDriver(host: Host, inspector: StartInspector): Driver {
-  const cache = new FileCache(host);
-  const instance = new Instance(host, cache);
+export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Driver {
+  const cache = new FileCache(os);
+  const instance = new Instance(os, cache);
   /** Unlike `cache`, it keeps all directives of a file. Only drains need those, so it stays empty until the first one. */
-  const fullCache = new FileCache(host, /^/);
-  const countSlots = workerSlotCounter(host.processes);
+  const fullCache = new FileCache(os, /^/);
+  const countSlots = workerSlotCounter(os.processes);
 
   async function analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis> {
     const { spec, files, main } = change;
     if (main !== undefined) instance.remember(main);
     const invocation = await instance.invocation(spec, main);
-    const snapshot = new Snapshot(host, cache, signal);
+    const snapshot = new Snapshot(os, cache, signal);
     for (const { dest } of files) await snapshot.addDestination(dest);
     const read = (version: keyof Versions) =>
       readConfiguration(
@@ -58,7 +58,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
     const before = (await keepsDirectives(files, after, snapshot)) ? after : await read('before');
     const versions = { before, after };
     snapshot.trimCache();
-    const startupSettings = await analyzeSettings(versions, change, host);
+    const startupSettings = await analyzeSettings(versions, change, os);
     const demand = demandOf(after, invocation);
     const isHarmless = (file: FileChange): boolean =>
       (file.role === 'certificate' || after.included.get(file.dest)?.isTopLevel === false) &&
@@ -72,13 +72,13 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
       startupSettings,
       workerCount: invocation.isCertain ? configuredWorkers(after) : undefined,
       workerSlots: (master) => countSlots(master, demand),
-      isReloadSafe: main !== undefined && files.every(isHarmless) && (await canReadLog(spec, main, host)),
+      isReloadSafe: main !== undefined && files.every(isHarmless) && (await canReadLog(spec, main, os)),
     };
   }
 
   async function listenAddresses(spec: ServiceSpec): Promise<readonly Address[]> {
     const { config } = await instance.invocation(spec, undefined);
-    const configuration = await readConfiguration(config, new Snapshot(host, cache), new Map());
+    const configuration = await readConfiguration(config, new Snapshot(os, cache), new Map());
     return findListens(configuration).map(({ host, port, protocol }) => ({
       host: host === '0.0.0.0' ? undefined : host,
       port,
@@ -89,7 +89,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
   /** Returns the account of nginx's workers. Undefined unless confetd runs as root, and the workers don't. */
   async function findWorkers(spec: ServiceSpec): Promise<KeyPair['reader']> {
     const name = await instance.workerUser(spec);
-    const account = name === undefined ? undefined : await namedAccount(name, host);
+    const account = name === undefined ? undefined : await namedAccount(name, os);
     if (account === undefined) return undefined;
     const { uid, gid, groups } = account.credentials;
     return { name: account.user.name, uid, groups: [gid, ...groups] };
@@ -97,7 +97,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
 
   async function routing({ spec, main, targets }: RoutingQuery, signal: AbortSignal): Promise<Routing> {
     const { config } = await instance.invocation(spec, main);
-    const snapshot = new Snapshot(host, fullCache, signal);
+    const snapshot = new Snapshot(os, fullCache, signal);
     const configuration = await readConfiguration(config, snapshot, new Map());
     snapshot.trimCache();
     if (!configuration.isComplete)
@@ -110,7 +110,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
   async function servers({ spec, main, replaced }: ServersQuery, signal: AbortSignal): Promise<ServerList> {
     const { config } = await instance.invocation(spec, main);
     const list = async (files: readonly FileChange[]) => {
-      const snapshot = new Snapshot(host, fullCache, signal);
+      const snapshot = new Snapshot(os, fullCache, signal);
       for (const { dest } of files) await snapshot.addDestination(dest).catch(() => undefined);
       const contents = new Map(files.map(({ dest, before }) => [dest, before]));
       return listServers(await readConfiguration(config, snapshot, contents));
@@ -122,12 +122,12 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
 
   const workers: Workers = {
     async current(children) {
-      const titles = await host.processes.commandLines(children.map(({ pid }) => pid));
+      const titles = await os.processes.commandLines(children.map(({ pid }) => pid));
       return children.filter((_child, at) => !isRetiredTitle(titles[at] ?? ''));
     },
     async routesWith(files, { spec, main, targets }, signal) {
       const { config } = await instance.invocation(spec, main);
-      const snapshot = new Snapshot(host, fullCache, signal);
+      const snapshot = new Snapshot(os, fullCache, signal);
       for (const { dest } of files) await snapshot.addDestination(dest);
       const contents = new Map(files.map(({ dest, after }) => [dest, after]));
       const configuration = await readConfiguration(config, snapshot, contents);
@@ -139,14 +139,14 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
     rejectsAsWhole: true,
     survivesReloads: true,
     oldWorkersSetting: 'worker_shutdown_timeout',
-    transition: (lookup) => findTransition(lookup, host),
+    transition: (lookup) => findTransition(lookup, os),
     listenAddresses: (spec) => listenAddresses(spec).catch(() => []),
     routing,
     servers,
     workers,
     async keyPairs({ spec, files, main }, signal) {
       const { config } = await instance.invocation(spec, main);
-      const snapshot = new Snapshot(host, cache, signal);
+      const snapshot = new Snapshot(os, cache, signal);
       const contents = new Map(files.map(({ dest, after }) => [dest, after]));
       for (const dest of contents.keys()) await snapshot.addDestination(dest);
       const configuration = await readConfiguration(config, snapshot, contents);
@@ -162,8 +162,8 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
       })),
     readWarnings: readNginxWarnings,
     proofStrategy(spec) {
-      const strategy = createProofStrategy(spec, host, inspector);
-      return spec.proof.type === 'workers' ? nginxStrategy(strategy, spec, host) : strategy;
+      const strategy = createProofStrategy(spec, os, inspector);
+      return spec.proof.type === 'workers' ? nginxStrategy(strategy, spec, os) : strategy;
     },
   };
 }
@@ -209,7 +209,7 @@ function findMovedPidFile({ before, after }: Versions, invocation: Invocation): 
 async function analyzeSettings(
   { before, after }: Versions,
   { files, main }: AnalyzedChange,
-  { processes, sockets }: Host,
+  { processes, sockets }: OperatingSystem,
 ): Promise<Analysis['startupSettings']> {
   if (main === undefined || !before.hasAllChanges || !after.hasAllChanges) return () => SAME;
   if (before === after && files.every(({ notInEffect }) => notInEffect === undefined)) return () => SAME;
@@ -240,7 +240,7 @@ async function analyzeSettings(
 async function canReadLog(
   { logFile }: ServiceSpec,
   { pid }: ProcessInfo,
-  { files, processes }: Host,
+  { files, processes }: OperatingSystem,
 ): Promise<boolean> {
   if (logFile === undefined) return false;
   try {

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
 import { compileGlob, runInSlices, SliceBudget } from '../../../lib/index.js';
-import type { FileStatus, Host } from '../host.js';
+import type { FileStatus, OperatingSystem } from '../host.js';
 import { type ParsedFile, parseFile } from './syntax.js';
 
 const MAX_FILE_BYTES = 8 << 20;
@@ -14,26 +14,26 @@ const TIMESTAMP_RESOLUTION_MS = 100;
 const RECENT_TEXTS = 4;
 const WILDCARD = /[*?[]/;
 
-export type FileHost = Pick<Host, 'files' | 'clock'>;
+export type FileDeps = Pick<OperatingSystem, 'files' | 'clock'>;
 
 /** The parsed files of one service, kept from one change to the next. */
 export class FileCache {
-  readonly #host: FileHost;
+  readonly #os: FileDeps;
   readonly #byPath = new Map<string, { readonly version: string; readonly file: ParsedFile }>();
   /** A new content is seen before its swap, on disk, and as the old content of the next change. */
   #recent: readonly { readonly text: string; readonly file: ParsedFile }[] = [];
   readonly #kept: RegExp | undefined;
 
   /** For `kept`, see `parseFile`. */
-  constructor(host: FileHost, kept?: RegExp) {
-    this.#host = host;
+  constructor(os: FileDeps, kept?: RegExp) {
+    this.#os = os;
     this.#kept = kept;
   }
 
   async parse(text: string): Promise<ParsedFile> {
     const entry = this.#recent.find((known) => known.text === text) ?? {
       text,
-      file: await runInSlices(parseFile(text, this.#kept), () => this.#host.clock.yield()),
+      file: await runInSlices(parseFile(text, this.#kept), () => this.#os.clock.yield()),
     };
     this.#recent = [entry, ...this.#recent.filter((other) => other !== entry)].slice(0, RECENT_TEXTS);
     return entry.file;
@@ -42,8 +42,8 @@ export class FileCache {
   async read(path: string, { version, changedMs }: FileStatus): Promise<ParsedFile> {
     const known = this.#byPath.get(path);
     if (known?.version === version) return known.file;
-    const isSettled = this.#host.clock.wallMs() - changedMs > TIMESTAMP_RESOLUTION_MS;
-    const file = await this.parse((await this.#host.files.read(path, MAX_FILE_BYTES))?.text ?? '');
+    const isSettled = this.#os.clock.wallMs() - changedMs > TIMESTAMP_RESOLUTION_MS;
+    const file = await this.parse((await this.#os.files.read(path, MAX_FILE_BYTES))?.text ?? '');
     if (isSettled) this.#byPath.set(path, { version, file });
     return file;
   }
@@ -58,7 +58,7 @@ export class FileCache {
  * whatever path leads to them, even if they don't exist yet. Methods reject for what can't be read, and beyond the limits.
  */
 export class Snapshot {
-  readonly #host: FileHost;
+  readonly #os: FileDeps;
   readonly #cache: FileCache;
   readonly #signal: AbortSignal | undefined;
   readonly #budget = new SliceBudget(STEPS_PER_SLICE);
@@ -73,8 +73,8 @@ export class Snapshot {
   #steps = 0;
   #bytes = 0;
 
-  constructor(host: FileHost, cache: FileCache, signal?: AbortSignal) {
-    this.#host = host;
+  constructor(os: FileDeps, cache: FileCache, signal?: AbortSignal) {
+    this.#os = os;
     this.#cache = cache;
     this.#signal = signal;
   }
@@ -87,7 +87,7 @@ export class Snapshot {
   step(count = 1): Promise<void> | undefined {
     this.#steps += count;
     if (this.isExhausted) throw new Error('the configuration is too large');
-    return this.#budget.consume(count) ? this.#host.clock.yield() : undefined;
+    return this.#budget.consume(count) ? this.#os.clock.yield() : undefined;
   }
 
   async addDestination(dest: string): Promise<void> {
@@ -153,7 +153,7 @@ export class Snapshot {
     if (/\[[:.=]/.test(segment)) throw new Error("character classes aren't supported");
     const glob = compileGlob(segment.replaceAll('[!', '[^'));
     const created = this.#newNames.size === 0 ? [] : this.#newNames.get(await this.#directoryId(directory));
-    const names = new Set([...(await this.#host.files.list(directory)), ...(created ?? [])]);
+    const names = new Set([...(await this.#os.files.list(directory)), ...(created ?? [])]);
     await this.step(names.size + 1);
     return [...names].filter(
       (name) => glob.matches(name) && (!name.startsWith('.') || glob.literal.startsWith('.')),
@@ -166,7 +166,7 @@ export class Snapshot {
   }
 
   async #status(path: string): Promise<FileStatus | undefined> {
-    if (!this.#statuses.has(path)) this.#statuses.set(path, await this.#host.files.status(path));
+    if (!this.#statuses.has(path)) this.#statuses.set(path, await this.#os.files.status(path));
     return this.#statuses.get(path);
   }
 
@@ -176,7 +176,7 @@ export class Snapshot {
    */
   async #locate(path: string, links = 0): Promise<string> {
     await this.step();
-    const target = await this.#host.files.linkTarget(path);
+    const target = await this.#os.files.linkTarget(path);
     if (target === undefined) return `${await this.#directoryId(dirname(path), links)}/${basename(path)}`;
     if (links >= MAX_LINKS) throw new Error('too many links');
     return this.#locate(resolveFrom(dirname(path), target), links + 1);

@@ -2,7 +2,7 @@ import { basename, dirname, resolve } from 'node:path';
 import { runToCompletion } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
 import { selectArguments } from '../check/arguments.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { runsProgram } from '../process/search.js';
 import type { ServiceSpec } from '../types.js';
 import { readTopLevel } from './configuration.js';
@@ -32,14 +32,14 @@ export interface Invocation {
 
 /** Finds the PID file, the log and the workers' account of one nginx. Methods reject if the host can't be examined. */
 export class Instance {
-  readonly #host: Host;
+  readonly #os: OperatingSystem;
   readonly #cache: FileCache;
   /** The master process that was last seen. A new configuration doesn't apply to it until it is reloaded. */
   #master: ProcessInfo | undefined;
   #pidFile: string | undefined;
 
-  constructor(host: Host, cache: FileCache) {
-    this.#host = host;
+  constructor(os: OperatingSystem, cache: FileCache) {
+    this.#os = os;
     this.#cache = cache;
   }
 
@@ -66,7 +66,7 @@ export class Instance {
 
   /** See `Driver.workerUser`. */
   async workerUser(spec: ServiceSpec): Promise<string | undefined> {
-    const { processes } = this.#host;
+    const { processes } = this.#os;
     const master = await this.#ifAlive(this.#master);
     // A master that isn't root ignores the directive.
     if (master !== undefined && (await processes.untrustedUid(master.pid)) !== undefined) return undefined;
@@ -80,7 +80,7 @@ export class Instance {
 
   /** Reads the options from the title of the master process, or else from the start command. */
   async invocation(spec: ServiceSpec, master: ProcessInfo | undefined): Promise<Invocation> {
-    const { processes } = this.#host;
+    const { processes } = this.#os;
     const { config = '', startCmd } = spec;
     const configured = parseOptions(
       startCmd === undefined ? '' : commandText(startCmd).replace(/['"]/g, ''),
@@ -92,7 +92,7 @@ export class Instance {
     // A unit may have mounts of its own, but those rarely hide its configuration.
     const isInContainer =
       (await processes.namespacePids(master.pid)).length > 1 ||
-      ((await processes.hasOtherMounts(master.pid)) && !(await this.#host.hasSystemd()));
+      ((await processes.hasOtherMounts(master.pid)) && !(await this.#os.hasSystemd()));
     if (isInContainer) return fallback;
     const { file, ...options } = parseOptions(title, await processes.workingDirectory(master.pid));
     if (file === undefined || file === config) return { ...options, config, isCertain: true };
@@ -103,13 +103,13 @@ export class Instance {
 
   async #readTopLevel(spec: ServiceSpec, master: ProcessInfo | undefined) {
     const invocation = await this.invocation(spec, master);
-    const { statements } = await readTopLevel(invocation.config, new Snapshot(this.#host, this.#cache));
+    const { statements } = await readTopLevel(invocation.config, new Snapshot(this.#os, this.#cache));
     return { invocation, directives: [...invocation.globals, ...statements] };
   }
 
   /** Looks for a master of root or of confetd's user, whose command line may state paths that no file does. */
   async #search(spec: ServiceSpec): Promise<ProcessInfo | undefined> {
-    const { processes } = this.#host;
+    const { processes } = this.#os;
     const { directives, invocation } = await this.#readTopLevel(spec, undefined);
     const pid = await this.#readPid(
       await this.#statedPidFile(spec, pidFileOf(directives, invocation), undefined),
@@ -128,7 +128,7 @@ export class Instance {
   }
 
   async #isMasterOf(spec: ServiceSpec, { pid }: ProcessInfo): Promise<boolean> {
-    const { processes } = this.#host;
+    const { processes } = this.#os;
     const title = await processes.commandLine(pid);
     if (!isMasterTitle(title) || (await processes.namespacePids(pid)).length > 1) return false;
     const { file, prefix } = parseOptions(title, await processes.workingDirectory(pid));
@@ -141,7 +141,7 @@ export class Instance {
     stated: string | undefined,
     master: ProcessInfo | undefined,
   ): Promise<string | undefined> {
-    const { processes, files } = this.#host;
+    const { processes, files } = this.#os;
     if (stated === undefined || stated === spec.pidFile || isGiven(spec, 'pid_file')) return spec.pidFile;
     const pid = await this.#readPid(stated);
     const title = pid === undefined || pid === master?.pid ? '' : await processes.commandLine(pid);
@@ -173,7 +173,7 @@ export class Instance {
   }
 
   async #chooseLog(stated: string | undefined, master: ProcessInfo | undefined): Promise<string | undefined> {
-    const { processes } = this.#host;
+    const { processes } = this.#os;
     if (master === undefined) return stated;
     // nginx makes its first log its standard error, unless it also logs to that.
     const actual = await processes.errorFile(master.pid);
@@ -184,12 +184,12 @@ export class Instance {
   }
 
   async #readPid(path: string | undefined): Promise<number | undefined> {
-    const file = path === undefined ? undefined : await this.#host.files.read(path).catch(() => undefined);
+    const file = path === undefined ? undefined : await this.#os.files.read(path).catch(() => undefined);
     return /^\d+\s*$/.test(file?.text ?? '') ? Number(file?.text) : undefined;
   }
 
   async #ifAlive(known: ProcessInfo | undefined): Promise<ProcessInfo | undefined> {
-    const found = known && (await this.#host.processes.find(known.pid));
+    const found = known && (await this.#os.processes.find(known.pid));
     return found?.started === known?.started ? found : undefined;
   }
 }

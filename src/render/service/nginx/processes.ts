@@ -1,5 +1,5 @@
 /** What nginx's processes say about themselves in their titles. OpenResty has the same titles, and Angie similar ones. */
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 import type { Running } from '../process/find.js';
 import { workersOf } from '../process/tree.js';
 
@@ -14,8 +14,11 @@ export function isRetiredTitle(title: string): boolean {
 }
 
 /** See `Driver.transition`. */
-export async function findTransition({ main, hasPidFile }: Running, host: Host): Promise<string | undefined> {
-  const { processes } = host;
+export async function findTransition(
+  { main, hasPidFile }: Running,
+  os: OperatingSystem,
+): Promise<string | undefined> {
+  const { processes } = os;
   // A master writes its PID file after it has read the configuration, and then sets its title.
   if (!hasPidFile && !isMasterTitle(await processes.commandLine(main.pid)))
     return `its process ${main.pid} is starting`;
@@ -32,13 +35,13 @@ export async function findTransition({ main, hasPidFile }: Running, host: Host):
   if (successor !== undefined && !hasPidFile)
     return `its binary is being upgraded, by process ${successor.pid}`;
   const isRetiring = titles.length > 0 && titles.every(isRetiredTitle);
-  return isRetiring && !(await isListening(main.pid, host))
+  return isRetiring && !(await isListening(main.pid, os))
     ? `its master process ${main.pid} is stopping, and waits for open connections`
     : undefined;
 }
 
 /** After SIGWINCH, the workers leave too, but the master keeps its sockets, and a reload starts new workers. */
-async function isListening(pid: number, { sockets }: Host): Promise<boolean> {
+async function isListening(pid: number, { sockets }: OperatingSystem): Promise<boolean> {
   const held = await sockets.openedBy(pid).catch(() => undefined);
   return (await sockets.listeners(pid)).some(({ inode }) => held?.has(inode));
 }

@@ -1,4 +1,4 @@
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { processKey } from '../process/tree.js';
 import type { ProofStrategy } from '../proof/strategy.js';
 import type { ServiceSpec } from '../types.js';
@@ -15,8 +15,8 @@ const SPAWN_FAILURE =
  * and started the workers, or has logged an error and given up. That line alone isn't enough: after one about a port
  * that is taken, nginx tries again. Its own errors have the level `emerg`, and those of its Lua module a lower one.
  */
-export function nginxStrategy(workers: ProofStrategy, spec: ServiceSpec, host: Host): ProofStrategy {
-  const { processes, files, clock } = host;
+export function nginxStrategy(workers: ProofStrategy, spec: ServiceSpec, os: OperatingSystem): ProofStrategy {
+  const { processes, files, clock } = os;
   const { logFile = '' } = spec;
   const isLoading = async ({ pid }: ProcessInfo): Promise<boolean> =>
     (await processes.isBusy(pid)) || processes.defers(pid, 'SIGHUP');

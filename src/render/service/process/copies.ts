@@ -2,7 +2,7 @@
 import { basename, dirname } from 'node:path';
 import { type Mount, parseMountInfo } from '../../../lib/fs/index.js';
 import { isWithin, mapConcurrently } from '../../../lib/index.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { isShortage } from '../host-errors.js';
 import type { ServiceSpec } from '../types.js';
 
@@ -23,7 +23,7 @@ export const STALE_MOUNT =
 export async function findStaleMounts(
   dests: readonly string[],
   { pid }: ProcessInfo,
-  { processes, files }: Host,
+  { processes, files }: OperatingSystem,
 ): Promise<ReadonlySet<string>> {
   if (dests.length === 0 || !(await processes.hasOtherMounts(pid))) return new Set();
   const unlessShortage = (error: unknown): null => {
@@ -53,7 +53,7 @@ export async function findStaleMounts(
 /** The mounts that a process has. Undefined if it has exited. Any user may read them. */
 export async function readMounts(
   pid: number | 'self',
-  { files }: Pick<Host, 'files'>,
+  { files }: Pick<OperatingSystem, 'files'>,
 ): Promise<readonly Mount[] | undefined> {
   const table = await files.read(`/proc/${pid}/mountinfo`, MAX_MOUNT_TABLE_BYTES);
   return table && parseMountInfo(table.text);
@@ -67,28 +67,23 @@ export async function findCredentials(
   dests: readonly string[],
   { unit }: ServiceSpec,
   main: ProcessInfo,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<ReadonlySet<string> | undefined> {
-  if (unit === undefined || !(await host.hasSystemd())) return new Set();
+  if (unit === undefined || !(await os.hasSystemd())) return new Set();
   // confetd's own unit hides the credentials of the others, but the root directory of their processes has them.
   const roots = ['', `/proc/${main.pid}/root`];
-  const found = await Promise.all(
-    roots.map((root) => host.files.identify(`${root}/run/credentials/${unit}`)),
-  );
+  const found = await Promise.all(roots.map((root) => os.files.identify(`${root}/run/credentials/${unit}`)));
   if (!found.some(Boolean)) return new Set();
 
   // `systemctl show` can't print these properties (seen with version 257).
   const path = unit.replace(/^\d|[^A-Za-z\d]/g, (character) => `_${character.charCodeAt(0).toString(16)}`);
   const object = ['org.freedesktop.systemd1', `/org/freedesktop/systemd1/unit/${path}`];
   const properties = ['org.freedesktop.systemd1.Service', 'LoadCredential', 'LoadCredentialEncrypted'];
-  const { ok, output } = await host.run(
-    ['busctl', '--json=short', 'get-property', ...object, ...properties],
-    {
-      timeoutMs: BUSCTL_TIMEOUT_MS,
-      signal,
-    },
-  );
+  const { ok, output } = await os.run(['busctl', '--json=short', 'get-property', ...object, ...properties], {
+    timeoutMs: BUSCTL_TIMEOUT_MS,
+    signal,
+  });
   if (!ok) return undefined;
   const sources = [...output.matchAll(/,("\/(?:\\.|[^"\\])*")\]/g)].map(([, text = '']) =>
     String(JSON.parse(text)),

@@ -1,5 +1,5 @@
 import { messageOf } from '../../../lib/index.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { isShortage } from '../host-errors.js';
 import type { ServiceSpec } from '../types.js';
 import {
@@ -46,26 +46,26 @@ export interface NotRunning {
  */
 export async function findMainProcess(
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   lastMain: ProcessInfo | undefined,
   signal: AbortSignal,
   lastSeen = lastMain,
 ): Promise<ProcessLookup> {
-  const file = await readPidFile(spec, host);
+  const file = await readPidFile(spec, os);
   if (file.main !== undefined) return { state: 'running', main: file.main, hasPidFile: true };
   if (file.isAmbiguous === true) return { state: 'unknown', reason: file.problem };
 
-  const { unit, main: unitMain } = await findUnitProcess(spec, host, signal);
+  const { unit, main: unitMain } = await findUnitProcess(spec, os, signal);
   if (unitMain !== undefined) return { state: 'running', main: unitMain, hasPidFile: false };
 
-  const { certain, possible } = await searchByProgram(spec, host, lastMain);
+  const { certain, possible } = await searchByProgram(spec, os, lastMain);
   // Uncertain candidates belong to other instances if the PID file shows that the service has crashed, or if the
   // service has custom settings. A restart must never guess, because it would terminate another
   // instance, such as libvirt's dnsmasq.
   const isDefaultInstance = spec.id === spec.name && spec.isCustomized !== true;
   const mayGuess = !file.stale && isDefaultInstance && spec.reload !== 'restart';
-  const trusted = await withoutUntrusted(certain, unit, host);
-  const candidates = trusted.length > 0 || !mayGuess ? trusted : await withoutUntrusted(possible, unit, host);
+  const trusted = await withoutUntrusted(certain, unit, os);
+  const candidates = trusted.length > 0 || !mayGuess ? trusted : await withoutUntrusted(possible, unit, os);
   const [main, ...others] = candidates;
   if (main !== undefined && others.length === 0) return { state: 'running', main, hasPidFile: false };
   if (main !== undefined) {
@@ -89,7 +89,7 @@ export async function findMainProcess(
     const reason = `systemd has no unit ${spec.unit}`;
     return { state: 'stopped', reason, unit, exitedPid };
   }
-  if (unit === undefined && !(await isInstalled(spec, host))) {
+  if (unit === undefined && !(await isInstalled(spec, os))) {
     const missing = `the program ${program} isn't installed here`;
     if (!file.stale) return { state: 'stopped', reason: missing, unit, exitedPid };
     const reason = `${file.problem}, and ${missing}: ${spec.name} seems to run in another container, where confetd can't reload it: ${SHARE_PROCESSES}`;
@@ -97,7 +97,7 @@ export async function findMainProcess(
   }
   const { unmatched } = file;
   const mayBeForeign = unit === undefined && unmatched !== undefined && unmatched.pid !== lastSeen?.pid;
-  const sign = mayBeForeign ? await signOfOtherContainer(unmatched, host) : undefined;
+  const sign = mayBeForeign ? await signOfOtherContainer(unmatched, os) : undefined;
   if (sign !== undefined) {
     const reason = `${file.problem}, but ${sign}: if ${spec.name} runs in another container, ${SHARE_PROCESSES}`;
     // A file from before this container's start may be left over, and must not keep the first files from being written.
@@ -105,12 +105,12 @@ export async function findMainProcess(
       ? { state: 'unknown', reason }
       : { state: 'stopped', reason, unit, exitedPid: undefined };
   }
-  if (file.stale && unmatched !== undefined && (await isOlderThanFile(unmatched, host))) {
+  if (file.stale && unmatched !== undefined && (await isOlderThanFile(unmatched, os))) {
     const reason = `${file.problem}, and that process is older than the file: if it is ${spec.name}, add its name to programs in services/${spec.name}.toml`;
     return { state: 'unknown', reason };
   }
   // The command of an earlier confetd may have left the file. Starting that service here would take the new one's ports.
-  const isLeftOver = host.startsCommand === true && lastSeen === undefined;
+  const isLeftOver = os.startsCommand === true && lastSeen === undefined;
   const hasCrashed =
     unit === undefined ? file.stale && !isLeftOver : unit.state === 'failed' || unit.state === 'activating';
   const pids = [...certain, ...possible].map(({ pid }) => pid).join(' or ');
@@ -129,14 +129,14 @@ export async function findMainProcess(
  */
 export async function findUnitProcess(
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<{ readonly unit: Unit | undefined; readonly main?: ProcessInfo | undefined }> {
   let missingPid: number | undefined;
   for (let query = 1; ; query++) {
-    const unit = await findUnit(spec, host, signal);
+    const unit = await findUnit(spec, os, signal);
     if (unit?.mainPid === undefined || unit.mainPid === missingPid) return { unit };
-    const main = await host.processes.find(unit.mainPid);
+    const main = await os.processes.find(unit.mainPid);
     if (main !== undefined || query === MAX_UNIT_QUERIES) return { unit, main };
     missingPid = unit.mainPid;
   }
@@ -149,14 +149,14 @@ export async function findUnitProcess(
 async function withoutUntrusted(
   found: readonly ProcessInfo[],
   unit: Unit | undefined,
-  { processes }: Host,
+  { processes }: OperatingSystem,
 ): Promise<readonly ProcessInfo[]> {
   if (unit === undefined || unit.state === 'active') return found;
   const users = await Promise.all(found.map(({ pid }) => processes.untrustedUid(pid)));
   return found.filter((_process, index) => users[index] === undefined);
 }
 
-async function isInstalled({ programs }: ServiceSpec, { files }: Host): Promise<boolean> {
+async function isInstalled({ programs }: ServiceSpec, { files }: OperatingSystem): Promise<boolean> {
   for (const program of programs) if (await files.hasProgram(program)) return true;
   return false;
 }
@@ -179,28 +179,28 @@ interface PidFile {
   readonly isAmbiguous?: boolean;
 }
 
-async function readPidFile(spec: ServiceSpec, host: Host): Promise<PidFile> {
+async function readPidFile(spec: ServiceSpec, os: OperatingSystem): Promise<PidFile> {
   const { pidFile: path } = spec;
   if (path === undefined) return { problem: 'it has no PID file', stale: false };
   try {
-    const file = await host.files.read(path);
+    const file = await os.files.read(path);
     // The check of some services, such as nginx -t, creates an empty file.
     if (file === undefined || file.text.trim() === '')
       return { problem: `no process has written the PID file ${path}`, stale: false };
     const [, digits] = /^\s*(\d+)\s*$/m.exec(file.text) ?? [];
     if (digits === undefined) return { problem: `the PID file ${path} contains no process ID`, stale: false };
     const pid = Number(digits);
-    const stale = file.changedMs > host.clock.wallMs() - (await host.processes.uptimeMs());
-    const named = await host.processes.find(pid);
+    const stale = file.changedMs > os.clock.wallMs() - (await os.processes.uptimeMs());
+    const named = await os.processes.find(pid);
     const isOwnedByFileOwner = (processes: readonly ProcessInfo[]) =>
-      allBelongTo(file.untrustedUid, processes, host);
+      allBelongTo(file.untrustedUid, processes, os);
     const foreign = {
       problem: `the PID file ${path} belongs to user ${file.untrustedUid}, but names process ${pid} of another user`,
       stale: false,
     };
     if (named !== undefined && runsProgram(spec, named))
       return (await isOwnedByFileOwner([named])) ? { main: named, problem: '', stale: false } : foreign;
-    const [containerized, ...others] = await findInContainers(pid, spec, host);
+    const [containerized, ...others] = await findInContainers(pid, spec, os);
     if (others.length > 0) {
       const problem = `the PID file ${path} names process ${pid}, and ${others.length + 1} containers run ${spec.name} as that process: set a reload_cmd for the right one`;
       return { problem, stale: false, isAmbiguous: true };
@@ -214,9 +214,9 @@ async function readPidFile(spec: ServiceSpec, host: Host): Promise<PidFile> {
     const unmatched = { pid, writtenMs: file.changedMs };
     if (named !== undefined) return { problem, stale, unmatched };
     // A service that has stopped cleanly since the file was read has removed it, and hasn't crashed.
-    if ((await host.files.read(path))?.text !== file.text) return { problem, stale: false };
+    if ((await os.files.read(path))?.text !== file.text) return { problem, stale: false };
     // The rest of this process group will be terminated before the service is started, so the file's owner must own it.
-    const survivors = (await host.processes.all()).filter(({ group }) => group === pid);
+    const survivors = (await os.processes.all()).filter(({ group }) => group === pid);
     return (await isOwnedByFileOwner(survivors)) ? { problem, stale, unmatched, exitedPid: pid } : foreign;
   } catch (error) {
     if (isShortage(error)) throw error;
@@ -231,18 +231,22 @@ async function readPidFile(spec: ServiceSpec, host: Host): Promise<PidFile> {
 async function allBelongTo(
   user: number | undefined,
   processes: readonly ProcessInfo[],
-  host: Host,
+  os: OperatingSystem,
 ): Promise<boolean> {
   if (user === undefined) return true;
-  const users = await Promise.all(processes.map(({ pid }) => host.processes.untrustedUid(pid)));
+  const users = await Promise.all(processes.map(({ pid }) => os.processes.untrustedUid(pid)));
   return users.every((uid) => uid === user);
 }
 
 /** Finds the service's processes that have `pid` inside their container, and a different PID on this host. */
-async function findInContainers(pid: number, spec: ServiceSpec, host: Host): Promise<readonly ProcessInfo[]> {
+async function findInContainers(
+  pid: number,
+  spec: ServiceSpec,
+  os: OperatingSystem,
+): Promise<readonly ProcessInfo[]> {
   const found: ProcessInfo[] = [];
-  for (const candidate of (await host.processes.all()).filter((info) => runsProgram(spec, info))) {
-    const pids = await host.processes.namespacePids(candidate.pid);
+  for (const candidate of (await os.processes.all()).filter((info) => runsProgram(spec, info))) {
+    const pids = await os.processes.namespacePids(candidate.pid);
     if (pids.length > 1 && pids.at(-1) === pid) found.push(candidate);
   }
   return found;

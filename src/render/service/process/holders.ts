@@ -7,7 +7,7 @@
  */
 import { isIPv6 } from 'node:net';
 import { systemCode } from '../../../lib/index.js';
-import type { Host, Listener, ProcessInfo } from '../host.js';
+import type { Listener, OperatingSystem, ProcessInfo } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 import { isWorker, runsProgram } from './search.js';
 import { ifAlive, type ProcessId, processKey, workersOf } from './tree.js';
@@ -33,7 +33,7 @@ export interface HeldListener {
  * remembers what it has read, and an ordinary change costs only one look at the kernel's list of listeners.
  */
 export class SocketHolders {
-  readonly #host: Host;
+  readonly #os: OperatingSystem;
   /** The listeners that the service had when `all` were the listeners of its network. */
   #own: { readonly main: string; readonly all: Set<number>; readonly own: Set<number> } | undefined;
   /** The old workers that were seen without a listener. A worker never opens one again. */
@@ -43,8 +43,8 @@ export class SocketHolders {
   /** By inode, the holders of the listeners that were last searched for. */
   #searched = new Map<number, readonly ProcessInfo[]>();
 
-  constructor(host: Host) {
-    this.#host = host;
+  constructor(os: OperatingSystem) {
+    this.#os = os;
   }
 
   /**
@@ -57,8 +57,8 @@ export class SocketHolders {
     replaced: readonly ProcessId[],
   ): Promise<StaleHolders | undefined> {
     // The parent changes when an old master exits.
-    const main = (await ifAlive(known, this.#host.processes)) ?? known;
-    const upgrade = await findOldMaster(spec, main, this.#host);
+    const main = (await ifAlive(known, this.#os.processes)) ?? known;
+    const upgrade = await findOldMaster(spec, main, this.#os);
     if (upgrade !== undefined) {
       const description = `the workers of its old master process ${upgrade.master.pid} still accept connections`;
       return { id: processKey(upgrade.master), description, oldWorkers: upgrade.workers };
@@ -88,7 +88,7 @@ export class SocketHolders {
       ({ processes }) => !processes.some(({ pid, parent }) => pid === main.pid || parent === main.pid),
     );
     if (foreign === undefined) return undefined;
-    const description = `${await describeHolder(foreign, this.#host)} also accepts connections on port ${foreign.port}`;
+    const description = `${await describeHolder(foreign, this.#os)} also accepts connections on port ${foreign.port}`;
     return { id: foreign.processes.map(processKey).join(), description, oldWorkers: [] };
   }
 
@@ -101,7 +101,7 @@ export class SocketHolders {
   }
 
   async #listeners(pid: number | undefined): Promise<readonly Listener[]> {
-    return (await this.#host.sockets.listeners(pid, 'tcp')).filter(({ protocol }) => protocol === 'tcp');
+    return (await this.#os.sockets.listeners(pid, 'tcp')).filter(({ protocol }) => protocol === 'tcp');
   }
 
   /**
@@ -109,7 +109,7 @@ export class SocketHolders {
    * inherited in the upgrade. A master that has started by itself as a daemon leads its group, and needs no search.
    */
   async #findOrphans(main: ProcessInfo, listeners: readonly Listener[]): Promise<readonly ProcessInfo[]> {
-    const { processes, sockets } = this.#host;
+    const { processes, sockets } = this.#os;
     const key = `${processKey(main)} ${main.parent}`;
     if (main.group === main.pid) return [];
     if (this.#orphans?.of === key) return this.#orphans.workers;
@@ -135,7 +135,7 @@ export class SocketHolders {
     workers: readonly ProcessId[],
     listeners: readonly Listener[],
   ): Promise<readonly ProcessInfo[]> {
-    const { processes, sockets } = this.#host;
+    const { processes, sockets } = this.#os;
     const accepts = async ({ pid }: ProcessInfo): Promise<boolean> => {
       // A worker that has a title changes it when it closes its listeners.
       if (spec.proof.type === 'workers') return isWorker(spec, await processes.commandLine(pid));
@@ -161,7 +161,7 @@ export class SocketHolders {
     replaced: readonly ProcessId[],
     listeners: readonly Listener[],
   ): Promise<ReadonlySet<number>> {
-    const { processes, sockets } = this.#host;
+    const { processes, sockets } = this.#os;
     const all = listeners.map(({ inode }) => inode);
     const known = this.#own;
     if (known?.main === processKey(main) && all.every((inode) => known.all.has(inode))) return known.own;
@@ -184,7 +184,7 @@ export class SocketHolders {
     pid: number | undefined,
   ): Promise<readonly HeldListener[]> {
     if (listeners.length === 0) return [];
-    const { processes } = this.#host;
+    const { processes } = this.#os;
     const found = new Map<number, readonly ProcessInfo[]>();
     for (const { inode } of listeners) {
       const known = this.#searched.get(inode);
@@ -192,12 +192,11 @@ export class SocketHolders {
       if (known !== undefined && !alive.includes(undefined)) found.set(inode, known);
     }
     const missing = listeners.map(({ inode }) => inode).filter((inode) => !found.has(inode));
-    for (const [inode, holders] of await searchProcesses(spec, missing, this.#host))
-      found.set(inode, holders);
+    for (const [inode, holders] of await searchProcesses(spec, missing, this.#os)) found.set(inode, holders);
     this.#searched = found;
 
     const open = new Set((await this.#listeners(pid)).map(({ inode }) => inode));
-    const hasSystemd = await this.#host.hasSystemd();
+    const hasSystemd = await this.#os.hasSystemd();
     return listeners.flatMap(({ inode, port }) => {
       const holders = found.get(inode) ?? [];
       const others = holders.filter((holder) => !hasSystemd || holder.pid !== 1);
@@ -214,7 +213,7 @@ export class SocketHolders {
 export async function findOldMaster(
   spec: ServiceSpec,
   main: ProcessInfo,
-  { processes }: Pick<Host, 'processes'>,
+  { processes }: Pick<OperatingSystem, 'processes'>,
 ): Promise<{ readonly master: ProcessInfo; readonly workers: readonly ProcessInfo[] } | undefined> {
   const master = await processes.find(main.parent);
   if (master?.program !== main.program) return undefined;
@@ -225,9 +224,12 @@ export async function findOldMaster(
 }
 
 /** Such as `haproxy (process 124, started by process 123)`. It is the master that an operator has to stop. */
-export async function describeHolder({ processes: [holder] }: HeldListener, host: Host): Promise<string> {
+export async function describeHolder(
+  { processes: [holder] }: HeldListener,
+  os: OperatingSystem,
+): Promise<string> {
   if (holder === undefined) return "a process that confetd can't see";
-  const parent = await host.processes.find(holder.parent);
+  const parent = await os.processes.find(holder.parent);
   const master = parent?.program === holder.program ? `, started by process ${parent.pid}` : '';
   return `${holder.program} (process ${holder.pid}${master})`;
 }
@@ -242,7 +244,7 @@ function takesFrom({ address }: Listener, ours: Listener): boolean {
 async function searchProcesses(
   spec: ServiceSpec,
   inodes: readonly number[],
-  { processes, sockets }: Host,
+  { processes, sockets }: OperatingSystem,
 ): Promise<ReadonlyMap<number, readonly ProcessInfo[]>> {
   const found = new Map(inodes.map((inode) => [inode, [] as ProcessInfo[]]));
   const all = inodes.length === 0 ? [] : (await processes.all()).toSorted((a, b) => a.started - b.started);

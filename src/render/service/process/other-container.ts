@@ -1,4 +1,4 @@
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 
 /** Docker's name server listens in the network namespace of each container, but runs outside of it. */
 const DOCKER_DNS = '127.0.0.11';
@@ -17,32 +17,33 @@ export interface UnmatchedPid {
  * A PID file on a shared volume holds a PID of another namespace, which here belongs to nothing or to an unrelated
  * process. That looks like a crash. Returns what speaks against one, or undefined.
  */
-export async function signOfOtherContainer(named: UnmatchedPid, host: Host): Promise<string | undefined> {
-  if (!(await host.processes.isContained())) return undefined;
-  return (await isOlderThanFile(named, host))
-    ? 'that process is older than the file'
-    : signOfHiddenProcess(host);
+export async function signOfOtherContainer(
+  named: UnmatchedPid,
+  os: OperatingSystem,
+): Promise<string | undefined> {
+  if (!(await os.processes.isContained())) return undefined;
+  return (await isOlderThanFile(named, os)) ? 'that process is older than the file' : signOfHiddenProcess(os);
 }
 
 /** Whether the process with that PID may have written the file. One that has reused the PID after a crash is younger. */
 export async function isOlderThanFile(
   { pid, writtenMs }: UnmatchedPid,
-  { processes, clock }: Host,
+  { processes, clock }: OperatingSystem,
 ): Promise<boolean> {
   const named = await processes.find(pid);
   return named !== undefined && (await processes.ageMs(named)) > clock.wallMs() - writtenMs;
 }
 
 /** Says what shows that confetd's container shares its network with processes that it can't see; undefined if nothing does. */
-export async function signOfHiddenProcess(host: Host): Promise<string | undefined> {
-  const port = (await host.processes.isContained()) ? await portOfHiddenProcess(host) : undefined;
+export async function signOfHiddenProcess(os: OperatingSystem): Promise<string | undefined> {
+  const port = (await os.processes.isContained()) ? await portOfHiddenProcess(os) : undefined;
   // A listener that was closed during the search has no process either.
-  if (port === undefined || port !== (await portOfHiddenProcess(host))) return undefined;
+  if (port === undefined || port !== (await portOfHiddenProcess(os))) return undefined;
   return `a process that confetd can't see listens on port ${port}`;
 }
 
 /** The containers of a pod share their ports, whether or not they share their processes. */
-async function portOfHiddenProcess({ processes, sockets }: Host): Promise<number | undefined> {
+async function portOfHiddenProcess({ processes, sockets }: OperatingSystem): Promise<number | undefined> {
   let listeners = (await sockets.listeners()).filter(
     ({ protocol, address }) => protocol === 'tcp' && address !== DOCKER_DNS,
   );

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { isWithin } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
-import type { Host, Processes, ProcessInfo } from '../host.js';
+import type { OperatingSystem, Processes, ProcessInfo } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 
 /** The kernel truncates program names to this length (TASK_COMM_LEN - 1). */
@@ -30,10 +30,10 @@ interface MatchingProcesses {
 /** Searches for the main process of a service by the name of its program. */
 export async function searchByProgram(
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   lastMain: ProcessInfo | undefined,
 ): Promise<MatchingProcesses> {
-  const { processes } = host;
+  const { processes } = os;
   const candidates = (await processes.all()).filter((info) => runsProgram(spec, info));
   const pids = new Set(candidates.map(({ pid }) => pid));
   const certain: ProcessInfo[] = [];
@@ -53,7 +53,7 @@ export async function searchByProgram(
       (byOptions !== true || pids.has(lastMain.pid))
     )
       continue;
-    const matches = byOptions ?? (await hasLogOpen(spec, host, main));
+    const matches = byOptions ?? (await hasLogOpen(spec, os, main));
     if (matches === true) certain.push(main);
     if (matches === undefined) possible.push(main);
   }
@@ -66,7 +66,7 @@ export async function searchByProgram(
  */
 async function hasLogOpen(
   { logFile, pidFile }: ServiceSpec,
-  { processes, files }: Host,
+  { processes, files }: OperatingSystem,
   { pid }: ProcessInfo,
 ): Promise<boolean | undefined> {
   if (logFile === undefined || (await files.size(logFile)) === 0) return undefined;

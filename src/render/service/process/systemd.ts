@@ -1,4 +1,4 @@
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
@@ -48,12 +48,12 @@ export interface SocketUnit {
  */
 export async function findUnit(
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<Unit | undefined> {
   const { unit, pidFile, isUnitAssumed } = spec;
-  if (unit === undefined || !(await host.hasSystemd())) return undefined;
-  const { ok, output } = await host.run(['systemctl', 'show', `--property=${UNIT_PROPERTIES}`, '--', unit], {
+  if (unit === undefined || !(await os.hasSystemd())) return undefined;
+  const { ok, output } = await os.run(['systemctl', 'show', `--property=${UNIT_PROPERTIES}`, '--', unit], {
     timeoutMs: SYSTEMCTL_TIMEOUT_MS,
     signal,
   });
@@ -72,7 +72,7 @@ export async function findUnit(
   const mainPid = Number(values.get('MainPID'));
   const disabledAs = DISABLED_AS.get(values.get('UnitFileState') ?? '');
   const triggers = values.get('TriggeredBy')?.split(' ') ?? [];
-  const sockets = disabledAs === 'masked' ? [] : await readSocketUnits(triggers, host, signal);
+  const sockets = disabledAs === 'masked' ? [] : await readSocketUnits(triggers, os, signal);
   const state = values.get('ActiveState') ?? '';
   const hasStarted =
     Number(values.get('ActiveEnterTimestampMonotonic')) >=
@@ -93,12 +93,12 @@ export async function findUnit(
 
 async function readSocketUnits(
   triggers: readonly string[],
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<readonly SocketUnit[]> {
   const sockets: SocketUnit[] = [];
   for (const name of triggers.filter((trigger) => trigger.endsWith('.socket'))) {
-    const { output } = await host.run(
+    const { output } = await os.run(
       ['systemctl', 'show', '--property=ActiveState,Result,Listen', '--', name],
       {
         timeoutMs: SYSTEMCTL_TIMEOUT_MS,
@@ -124,21 +124,21 @@ export function unitsToStart({ name, sockets = [] }: Unit): readonly string[] {
 export async function findOwningUnit(
   pid: number,
   spec: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const groups = await host.files.read(`/proc/${pid}/cgroup`);
+  const groups = await os.files.read(`/proc/${pid}/cgroup`);
   // Matches the line of cgroup v2, or systemd's line of v1. Processes that a unit has merely spawned are in its cgroup
   // too, hence the comparison with MainPID.
   const [, unit] = /^\d+:(?:name=systemd)?:.*\/([^/\n]+\.service)(?:\/|$)/m.exec(groups?.text ?? '') ?? [];
   if (unit === undefined || unit === spec.unit) return undefined;
-  const found = await findUnit({ ...spec, unit, isUnitAssumed: false }, host, signal);
+  const found = await findUnit({ ...spec, unit, isUnitAssumed: false }, os, signal);
   return found?.mainPid === pid ? unit : undefined;
 }
 
 /** Clears the unit's count of starts. systemd rejects a start beyond its limit, by default the sixth in ten seconds. */
-export async function resetStartLimit(unit: Unit, host: Host, signal: AbortSignal): Promise<void> {
-  await host.run(['systemctl', 'reset-failed', '--', ...unitsToStart(unit)], {
+export async function resetStartLimit(unit: Unit, os: OperatingSystem, signal: AbortSignal): Promise<void> {
+  await os.run(['systemctl', 'reset-failed', '--', ...unitsToStart(unit)], {
     timeoutMs: SYSTEMCTL_TIMEOUT_MS,
     signal,
   });

@@ -1,5 +1,5 @@
 import { systemCode } from '../../../lib/index.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { pollUntil } from '../poll.js';
 
 /**
@@ -9,22 +9,22 @@ import { pollUntil } from '../poll.js';
 export async function terminateProcesses(
   processes: readonly ProcessInfo[],
   timeoutMs: number,
-  host: Host,
+  os: OperatingSystem,
 ): Promise<void> {
   const signal = (target: ProcessInfo, name: NodeJS.Signals): void => {
     try {
-      host.processes.signal(target, name);
+      os.processes.signal(target, name);
     } catch (error) {
       if (systemCode(error) !== 'ESRCH') throw error;
     }
   };
   const survivors = async (): Promise<readonly ProcessInfo[]> => {
-    const current = await Promise.all(processes.map(({ pid }) => host.processes.find(pid)));
+    const current = await Promise.all(processes.map(({ pid }) => os.processes.find(pid)));
     return processes.filter(({ started }, index) => current[index]?.started === started);
   };
   for (const target of processes) signal(target, 'SIGTERM');
   // A lookup that fails, as for lack of descriptors, is repeated.
   const haveExited = async (): Promise<boolean> => (await survivors().catch(() => processes)).length === 0;
-  if (await pollUntil(haveExited, timeoutMs, host.clock)) return;
+  if (await pollUntil(haveExited, timeoutMs, os.clock)) return;
   for (const target of await survivors()) signal(target, 'SIGKILL');
 }

@@ -1,5 +1,5 @@
 /** Recognizes a service that somebody is starting, stopping or upgrading. Until it has settled, it gives no verdict on a file. */
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 import type { ProcessLookup, Running } from './find.js';
 import { describeUnit, type Unit } from './systemd.js';
@@ -20,12 +20,16 @@ export function isInTransition(lookup: ProcessLookup): boolean {
  * Corrects a lookup by the state of the service's unit. A start that is only queued leaves the unit `inactive`, so it counts
  * as stopped: at a boot, it waits for confetd.
  */
-export async function byUnitState(lookup: ProcessLookup, unit: Unit, host: Host): Promise<ProcessLookup> {
+export async function byUnitState(
+  lookup: ProcessLookup,
+  unit: Unit,
+  os: OperatingSystem,
+): Promise<ProcessLookup> {
   if (unit.state !== 'activating' && unit.state !== 'deactivating') return lookup;
   const hasProcess = lookup.state === 'running';
   // systemd is restarting a service that has crashed.
   if (unit.state === 'activating' && !hasProcess && (unit.isAwaitingRestart || unit.restarts)) return lookup;
-  if (!(await mayWaitForConfetd(unit, host))) return inTransition(describeUnit(unit));
+  if (!(await mayWaitForConfetd(unit, os))) return inTransition(describeUnit(unit));
   // A main process that is started later reads the files that are in place then.
   return hasProcess ? lookup : { state: 'stopped', reason: describeUnit(unit), unit, exitedPid: undefined };
 }
@@ -34,7 +38,7 @@ export async function byUnitState(lookup: ProcessLookup, unit: Unit, host: Host)
 export async function isInitializing(
   { reload, pidFile, reloadTimeoutMs }: ServiceSpec,
   { main, hasPidFile }: Running,
-  { processes }: Host,
+  { processes }: OperatingSystem,
 ): Promise<boolean> {
   if (typeof reload !== 'object' || !('signal' in reload)) return false;
   if (await processes.handles(main.pid, reload.signal)) return false;
@@ -42,7 +46,10 @@ export async function isInitializing(
   return (pidFile !== undefined && !hasPidFile) || (await processes.ageMs(main)) < reloadTimeoutMs;
 }
 
-async function mayWaitForConfetd({ name, startPrePid }: Unit, { processes, files }: Host): Promise<boolean> {
+async function mayWaitForConfetd(
+  { name, startPrePid }: Unit,
+  { processes, files }: OperatingSystem,
+): Promise<boolean> {
   // confetd may be one of the unit's own commands, as with `ExecStartPre=confetd --onetime`.
   const groups = await files.read('/proc/self/cgroup').catch(() => undefined);
   if (groups?.text.split(/[/\n]/).includes(name) === true) return true;

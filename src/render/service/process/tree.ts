@@ -1,4 +1,4 @@
-import type { Host, Listener, Processes, ProcessInfo } from '../host.js';
+import type { Listener, OperatingSystem, Processes, ProcessInfo } from '../host.js';
 
 /** Identifies a process even after its PID is reused. */
 export type ProcessId = Pick<ProcessInfo, 'pid' | 'started'>;
@@ -8,8 +8,8 @@ export function processKey({ pid, started }: ProcessId): string {
 }
 
 /** Returns a process and all of its running descendants. */
-export async function processTree(main: ProcessInfo, host: Host): Promise<readonly ProcessInfo[]> {
-  const all = await host.processes.all();
+export async function processTree(main: ProcessInfo, os: OperatingSystem): Promise<readonly ProcessInfo[]> {
+  const all = await os.processes.all();
   const tree = [main];
   // A breadth-first traversal: the array grows during the iteration.
   for (const { pid } of tree) tree.push(...all.filter(({ parent }) => parent === pid));
@@ -17,16 +17,16 @@ export async function processTree(main: ProcessInfo, host: Host): Promise<readon
 }
 
 /** Returns the inodes of all sockets that a process and its descendants have open. */
-export async function socketsOfTree(main: ProcessInfo, host: Host): Promise<ReadonlySet<number>> {
-  const tree = await processTree(main, host);
-  const sockets = await Promise.all(tree.map(({ pid }) => host.sockets.openedBy(pid)));
+export async function socketsOfTree(main: ProcessInfo, os: OperatingSystem): Promise<ReadonlySet<number>> {
+  const tree = await processTree(main, os);
+  const sockets = await Promise.all(tree.map(({ pid }) => os.sockets.openedBy(pid)));
   return new Set(sockets.flatMap((inodes) => [...inodes]));
 }
 
 /** Returns the listening sockets of a process and its descendants. */
-export async function listenersOfTree(main: ProcessInfo, host: Host): Promise<readonly Listener[]> {
-  const own = await socketsOfTree(main, host);
-  return (await host.sockets.listeners(main.pid)).filter(({ inode }) => own.has(inode));
+export async function listenersOfTree(main: ProcessInfo, os: OperatingSystem): Promise<readonly Listener[]> {
+  const own = await socketsOfTree(main, os);
+  return (await os.sockets.listeners(main.pid)).filter(({ inode }) => own.has(inode));
 }
 
 /** Returns the process as it is now; undefined if it has exited, even if its PID has been reused. */

@@ -1,4 +1,4 @@
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { readJournal } from '../log-tail.js';
 import { findMatches } from '../regex-search.js';
 import type { Proof, ServiceSpec } from '../types.js';
@@ -20,22 +20,26 @@ const NO_HISTORY: ErrorsByLog = { file: new EarlierErrors([]), journal: new Earl
  * journal are read: a file that syslog writes lacks the lines that a rule discards, and those that journald drops while
  * syslog's socket is full.
  */
-export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, host: Host): ProofStrategy {
+export function logStrategy(
+  proof: Proof & { type: 'log' },
+  spec: ServiceSpec,
+  os: OperatingSystem,
+): ProofStrategy {
   const { logFile = '' } = spec;
-  const journal = (sinceMs: number): Promise<string> => readJournal(spec, host, sinceMs, MAX_JOURNAL_LINES);
+  const journal = (sinceMs: number): Promise<string> => readJournal(spec, os, sinceMs, MAX_JOURNAL_LINES);
   /**
    * An open file isn't required: syslog writes the logs of some services, and others open theirs only to write a line.
    */
   const writesLog = async ({ pid }: ProcessInfo, recent: string): Promise<boolean> =>
-    (await host.processes.hasOpen(pid, logFile)) ||
+    (await os.processes.hasOpen(pid, logFile)) ||
     findMatches(recent, proof.loaded).length > 0 ||
     findMatches(await journal(0), proof.loaded).length > 0;
   /** `recent` is the end of the log file, which is enough if it shows a load. A log that shows none gets the other's errors. */
   const readHistory = async (recent: string): Promise<ErrorsByLog> => {
     let inFile = findEntries(recent, proof);
-    if (logFile !== '' && !showsLoad(inFile)) inFile = await readEntries(logFile, proof, host);
+    if (logFile !== '' && !showsLoad(inFile)) inFile = await readEntries(logFile, proof, os);
     if (logFile !== '' && !showsLoad(inFile))
-      inFile = [...(await readEntries(`${logFile}.1`, proof, host).catch(() => [])), ...inFile];
+      inFile = [...(await readEntries(`${logFile}.1`, proof, os).catch(() => [])), ...inFile];
     const inJournal = findEntries(await journal(0), proof);
     return {
       file: new EarlierErrors(showsLoad(inFile) ? inFile : inJournal),
@@ -46,11 +50,11 @@ export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
   let beforeChange = NO_HISTORY;
   return {
     async captureBaseline(before, _signal, change) {
-      if (logFile === '' && !(spec.unit !== undefined && (await host.hasSystemd())))
+      if (logFile === '' && !(spec.unit !== undefined && (await os.hasSystemd())))
         throw new Error('it has no log_file');
-      let position = await host.files.size(logFile);
-      const sinceMs = host.clock.wallMs();
-      const recent = await host.files.lines(logFile, Math.max(0, position - RECENT_BYTES));
+      let position = await os.files.size(logFile);
+      const sinceMs = os.clock.wallMs();
+      const recent = await os.files.lines(logFile, Math.max(0, position - RECENT_BYTES));
       if (before !== undefined && !(await writesLog(before, recent.text)))
         throw new Error(`it doesn't write to ${logFile || "systemd's journal"}: set its log_file`);
       const earlier = proof.refused === undefined ? NO_HISTORY : await readHistory(recent.text);
@@ -67,7 +71,7 @@ export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
       let hasLines = false;
       return async (_main, signal) => {
         while (!signal.aborted) {
-          const { text, end } = await host.files.lines(logFile, position);
+          const { text, end } = await os.files.lines(logFile, position);
           position = end;
           if (text === '') break;
           hasLines = true;
@@ -121,7 +125,7 @@ function showsLoad(entries: readonly LogEntry[]): boolean {
 async function readEntries(
   path: string,
   proof: Proof & { type: 'log' },
-  { files }: Host,
+  { files }: OperatingSystem,
 ): Promise<readonly LogEntry[]> {
   const size = await files.size(path);
   const chunks: (readonly LogEntry[])[] = [];

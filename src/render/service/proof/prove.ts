@@ -1,7 +1,7 @@
 import { formatSeconds, messageOf, systemCode } from '../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import type { Address } from '../addresses.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { isShortage } from '../host-errors.js';
 import { quoted } from '../quotes.js';
 import type { ServiceResult } from '../types.js';
@@ -24,7 +24,7 @@ const LIVENESS_INTERVAL_MS = 50;
 export const STOPPING = 'confetd is stopping and no longer monitors it';
 
 interface ProofTask {
-  readonly host: Host;
+  readonly os: OperatingSystem;
   readonly poll: ProofPoll;
   readonly find: FindMainAgain;
   /** Addresses that the service must listen on. */
@@ -46,7 +46,7 @@ export interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | '
  * has exited, or the proof times out.
  */
 export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSignal): Promise<ProofResult> {
-  const { clock } = task.host;
+  const { clock } = task.os;
   const start = clock.monotonicMs();
   const monitor = new LivenessMonitor(main, task.find, clock);
   const pollFor = (ms: number): Promise<PollResult> =>
@@ -98,9 +98,9 @@ async function pollUntilFinal(
   monitor: LivenessMonitor,
   deadline: AbortSignal,
 ): Promise<PollResult> {
-  const { host, poll } = task;
+  const { os, poll } = task;
   let last: PollResult = { state: 'pending', reason: 'no response' };
-  const startMs = host.clock.monotonicMs();
+  const startMs = os.clock.monotonicMs();
   while (!deadline.aborted && !monitor.hasExited) {
     if (await monitor.check()) {
       const polled = poll(monitor.main, deadline).catch(
@@ -113,12 +113,8 @@ async function pollUntilFinal(
       if (last.state === 'active') last = await requireListeners(last, task, monitor.main);
       if (last.state !== 'pending') break;
     }
-    const delayMs = (host.clock.monotonicMs() - startMs) * POLL_INTERVAL_SHARE;
-    await sleep(
-      host.clock,
-      Math.min(Math.max(delayMs, MIN_POLL_INTERVAL_MS), MAX_POLL_INTERVAL_MS),
-      deadline,
-    );
+    const delayMs = (os.clock.monotonicMs() - startMs) * POLL_INTERVAL_SHARE;
+    await sleep(os.clock, Math.min(Math.max(delayMs, MIN_POLL_INTERVAL_MS), MAX_POLL_INTERVAL_MS), deadline);
   }
   return last;
 }
@@ -129,11 +125,11 @@ async function pollUntilFinal(
  */
 async function requireListeners(
   active: PollResult,
-  { host, addresses }: ProofTask,
+  { os, addresses }: ProofTask,
   main: ProcessInfo,
 ): Promise<PollResult> {
   if (addresses.length === 0) return active;
-  const listeners = await host.sockets.listeners(main.pid);
+  const listeners = await os.sockets.listeners(main.pid);
   const open = new Set(listeners.flatMap(({ protocol, port }) => [`${protocol} ${port}`, `any ${port}`]));
   const missing = addresses.find(({ protocol = 'any', port }) => !open.has(`${protocol} ${port}`));
   return missing === undefined

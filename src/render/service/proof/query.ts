@@ -2,7 +2,7 @@ import { messageOf } from '../../../lib/index.js';
 import { commandTitle, describeExit } from '../../../lib/subprocess/index.js';
 import { truncated } from '../../../lib/text/index.js';
 import { hideSecrets } from '../check/secrets.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import type { CheckContext, Proof, ProofQuery } from '../types.js';
 import type { ProofStrategy } from './strategy.js';
 
@@ -15,7 +15,7 @@ const MAX_QUOTE_LENGTH = 100;
 /** Verifies the reload of a service that reports its loaded configuration when queried. A command runs in `contextOf`. */
 export function queryStrategy(
   proof: Proof & { type: 'query' },
-  host: Host,
+  os: OperatingSystem,
   contextOf: (main: ProcessInfo) => Promise<CheckContext>,
 ): ProofStrategy {
   const changes = new RegExp(proof.changes, 'gm');
@@ -25,7 +25,7 @@ export function queryStrategy(
       let context: CheckContext | undefined;
       const ask = async (main: ProcessInfo, timeoutMs: number, askSignal: AbortSignal): Promise<string> => {
         if ('command' in proof.query) context ??= await contextOf(main);
-        return sendQuery(proof.query, host, context, timeoutMs, askSignal);
+        return sendQuery(proof.query, os, context, timeoutMs, askSignal);
       };
       const quote = (text: string): string => {
         const shown = hideSecrets(text, context?.secrets ?? {}, describeQuery(proof.query));
@@ -68,20 +68,20 @@ function extract(pattern: RegExp | undefined, text: string): string {
 
 async function sendQuery(
   query: ProofQuery,
-  host: Host,
+  os: OperatingSystem,
   context: CheckContext | undefined,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<string> {
   if ('http' in query) {
     const url = new URL(query.http);
-    const response = await host.http({ method: 'GET', url, timeoutMs }, signal);
+    const response = await os.http({ method: 'GET', url, timeoutMs }, signal);
     if (response === undefined) throw new Error(`no response within ${timeoutMs / 1000} s`);
     if (response.status !== 200) throw new Error(`status ${response.status}`);
     return response.text;
   }
-  if ('socket' in query) return host.sockets.request(query.socket, `${query.send}\n`, signal);
-  const { ok, exit, output } = await host.run(query.command, {
+  if ('socket' in query) return os.sockets.request(query.socket, `${query.send}\n`, signal);
+  const { ok, exit, output } = await os.run(query.command, {
     timeoutMs,
     signal,
     ...(context && { context }),

@@ -1,5 +1,5 @@
 import type { StartInspector } from '../check/inspector.js';
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 import { logStrategy } from './log.js';
 import { queryStrategy } from './query.js';
@@ -8,19 +8,23 @@ import type { ProofStrategy } from './strategy.js';
 import { workersStrategy } from './workers.js';
 
 /** Creates the strategy for a service's `proof`: the way to verify that it has loaded its new files. */
-export function createProofStrategy(spec: ServiceSpec, host: Host, inspector: StartInspector): ProofStrategy {
+export function createProofStrategy(
+  spec: ServiceSpec,
+  os: OperatingSystem,
+  inspector: StartInspector,
+): ProofStrategy {
   const { proof } = spec;
   switch (proof.type) {
     case 'exit':
       return exitStrategy(spec);
     case 'workers':
-      return workersStrategy(proof.title, host);
+      return workersStrategy(proof.title, os);
     case 'sockets':
-      return socketsStrategy(host);
+      return socketsStrategy(os);
     case 'query':
-      return queryStrategy(proof, host, (main) => inspector.commandContext(spec, main));
+      return queryStrategy(proof, os, (main) => inspector.commandContext(spec, main));
     case 'log':
-      return logStrategy(proof, spec, host);
+      return logStrategy(proof, spec, os);
     default:
       // Any other proof belongs to a driver, which creates the strategy itself.
       return unverifiableStrategy(`a role can have the proof "${proof.type}" only if its recipe has it too`);

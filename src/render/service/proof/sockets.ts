@@ -1,4 +1,4 @@
-import type { Host, Listener, ProcessInfo } from '../host.js';
+import type { Listener, OperatingSystem, ProcessInfo } from '../host.js';
 import { listenersOfTree } from '../process/tree.js';
 import type { ProofStrategy } from './strategy.js';
 
@@ -6,9 +6,9 @@ import type { ProofStrategy } from './strategy.js';
  * Verifies the reload of a service that reopens its listening sockets when it loads a new configuration. Only TCP
  * counts: a UDP server socket can't be distinguished from one that is waiting for a DNS response.
  */
-export function socketsStrategy(host: Host): ProofStrategy {
+export function socketsStrategy(os: OperatingSystem): ProofStrategy {
   const tcpListeners = async (main: ProcessInfo): Promise<readonly Listener[]> =>
-    (await listenersOfTree(main, host)).filter(({ protocol }) => protocol === 'tcp');
+    (await listenersOfTree(main, os)).filter(({ protocol }) => protocol === 'tcp');
   return {
     async captureBaseline(before) {
       const old = new Set((before === undefined ? [] : await tcpListeners(before)).map(({ inode }) => inode));

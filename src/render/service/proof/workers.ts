@@ -1,4 +1,4 @@
-import type { Host, Listener, ProcessInfo } from '../host.js';
+import type { Listener, OperatingSystem, ProcessInfo } from '../host.js';
 import { isShortage } from '../host-errors.js';
 import { unlessDenied } from '../process/holders.js';
 import { processKey } from '../process/tree.js';
@@ -6,29 +6,29 @@ import { describeObservationError } from './prove.js';
 import type { ProofStrategy } from './strategy.js';
 
 /** Verifies the reload of a service that replaces its workers when it loads a new configuration. */
-export function workersStrategy(title: string, host: Host): ProofStrategy {
+export function workersStrategy(title: string, os: OperatingSystem): ProofStrategy {
   const pattern = new RegExp(title);
   const listWorkers = async (main: ProcessInfo): Promise<readonly ProcessInfo[]> => {
-    const children = await host.processes.children(main.pid);
-    const titles = await host.processes.commandLines(children.map(({ pid }) => pid));
+    const children = await os.processes.children(main.pid);
+    const titles = await os.processes.commandLines(children.map(({ pid }) => pid));
     return children.filter((_child, index) => pattern.test(titles[index] ?? ''));
   };
   return {
     seesWorkers: true,
 
     // nginx blocks its signals except while it waits for them, so also while a reload waits for a port or for DNS.
-    isReloading: (main) => host.processes.defers(main.pid, 'SIGHUP'),
+    isReloading: (main) => os.processes.defers(main.pid, 'SIGHUP'),
 
     async captureBaseline(before, _signal, change) {
       // All children count as old: one that was just forked doesn't have a worker's title yet.
       const old = new Set(
-        before === undefined ? [] : (await host.processes.children(before.pid)).map(processKey),
+        before === undefined ? [] : (await os.processes.children(before.pid)).map(processKey),
       );
       // Cached, because the kernel scans its table of all connections for it.
       let listeners: readonly Listener[] | undefined;
       const isListening = async ({ pid }: ProcessInfo, main: ProcessInfo): Promise<boolean> => {
-        const own = await host.sockets.openedBy(pid);
-        listeners ??= await host.sockets.listeners(main.pid);
+        const own = await os.sockets.openedBy(pid);
+        listeners ??= await os.sockets.listeners(main.pid);
         return listeners.some(({ inode }) => own.has(inode));
       };
       /**
@@ -37,7 +37,7 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
        * Neither keeps the listening sockets.
        */
       const hasTakenOver = async (added: readonly ProcessInfo[], main: ProcessInfo): Promise<boolean> => {
-        if (await host.processes.isBusy(main.pid)) return false;
+        if (await os.processes.isBusy(main.pid)) return false;
         // The reload may have opened other ports since the last poll.
         listeners = undefined;
         for (const worker of added) if (await isListening(worker, main)) return true;
@@ -69,7 +69,7 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
           // Without permission to see their sockets, it is still a proof if the old workers exit or change their titles.
           return { state: 'pending', reason: describeObservationError(error), isInconclusive: true };
         }
-        const isTitleAmbiguous = pattern.test(await host.processes.commandLine(main.pid));
+        const isTitleAmbiguous = pattern.test(await os.processes.commandLine(main.pid));
         if (isTitleAmbiguous && (await hasTakenOver(added, main).catch(unlessDenied)) === false)
           return { state: 'pending', reason: 'no new workers that listen' };
         return { state: 'active', reason };

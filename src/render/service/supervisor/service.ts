@@ -1,6 +1,6 @@
 import { formatSeconds } from '../../../lib/index.js';
 import { unlessAborted } from '../../../lib/io/index.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../host.js';
 import { pollUntil } from '../poll.js';
 import { BASELINE_ATTEMPTS, hasFailedBefore, judgeByProbe, type ProbeResult, probe } from '../probe.js';
 import { runsProgram } from '../process/search.js';
@@ -24,7 +24,7 @@ const NOT_STARTED = "it hasn't been started";
 const NO_PROOF = 'which shows no proof that it has loaded the files';
 
 export interface SupervisedServiceDeps {
-  readonly host: Host;
+  readonly os: OperatingSystem;
   readonly program: SupervisedProgram;
   /** The services with a recipe. The command may run one of them. */
   readonly others: () => readonly ServiceSpec[];
@@ -71,11 +71,11 @@ export class SupervisedService implements Service {
   }
 
   async prepare(): Promise<Preparation> {
-    const { host, program } = this.#deps;
+    const { os, program } = this.#deps;
     const { is } = await program.state();
     const staysStopped = is === 'stopped';
     const check = is === 'running' ? this.#spec.probe : undefined;
-    const probed = check && (await probe(check, host, new AbortController().signal, BASELINE_ATTEMPTS));
+    const probed = check && (await probe(check, os, new AbortController().signal, BASELINE_ATTEMPTS));
     // Neither the rate limit nor the splay may delay the files that it starts with.
     return {
       method: staysStopped ? 'runtime' : 'reload',
@@ -87,9 +87,9 @@ export class SupervisedService implements Service {
   }
 
   activate(change: ServiceChange, { preparation, signal }: ActivationContext): Promise<ServiceResult> {
-    const { host, exclusively } = this.#deps;
+    const { os, exclusively } = this.#deps;
     const hasProbeFailedBefore = hasFailedBefore(change, preparation?.baseline?.probe);
-    const steps = new StepRecorder(host.clock);
+    const steps = new StepRecorder(os.clock);
     return exclusively(() =>
       this.#applyWhenReady({ change, hasProbeFailedBefore, steps, signal }).catch((error: unknown) =>
         resultOf(steps, 'rejected', describeObservationError(error)),
@@ -112,7 +112,7 @@ export class SupervisedService implements Service {
       problem = await this.#describeMissingHandler();
       return problem === undefined;
     };
-    this.#isSignalDue = !(await pollUntil(isReady, reloadTimeoutMs, this.#deps.host.clock, signal));
+    this.#isSignalDue = !(await pollUntil(isReady, reloadTimeoutMs, this.#deps.os.clock, signal));
     if (!this.#isSignalDue) return { ...(await this.#apply(task)), notInEffect: new Map() };
     if (signal.aborted) return resultOf(steps, 'unverified', STOPPING);
     const reason = `after ${formatSeconds(reloadTimeoutMs)}, ${problem}`;
@@ -123,20 +123,20 @@ export class SupervisedService implements Service {
 
   /** Undefined unless the reload signal would terminate the running command. */
   async #describeMissingHandler(): Promise<string | undefined> {
-    const { host } = this.#deps;
+    const { os } = this.#deps;
     const { reload } = this.#spec;
     if (typeof reload !== 'object' || !('signal' in reload)) return undefined;
-    const processes = await supervisedProcesses(host);
+    const processes = await supervisedProcesses(os);
     const main = this.#mainProcess(processes);
     const target = main ?? processes[0];
-    if (target === undefined || (await host.processes.handles(target.pid, reload.signal))) return undefined;
+    if (target === undefined || (await os.processes.handles(target.pid, reload.signal))) return undefined;
     const mayBeScript = main === undefined && processes.length > 1;
     const advice = mayBeScript ? 'a script has to start its program with exec' : 'check reload_signal';
     return `${target.program} (process ${target.pid}) has no handler for ${reload.signal}. If it is still starting, confetd signals it afterwards. Otherwise, ${advice}`;
   }
 
   async #apply({ change, hasProbeFailedBefore, steps, signal }: Task): Promise<ServiceResult> {
-    const { host, program } = this.#deps;
+    const { os, program } = this.#deps;
     const { reload, healthyForMs, probe: check } = this.#spec;
     const before = await program.state();
     if (before.is === 'stopped') return resultOf(steps, 'stopped', NOT_STARTED);
@@ -147,7 +147,7 @@ export class SupervisedService implements Service {
       : steps.record('reload', () => this.#signal(name, signal)));
     if (!ok) return resultOf(steps, 'rejected', text);
 
-    const hasEnded = await pollUntil(() => this.#hasEnded(), healthyForMs, host.clock, signal);
+    const hasEnded = await pollUntil(() => this.#hasEnded(), healthyForMs, os.clock, signal);
     const probed = hasEnded
       ? undefined
       : check && (await steps.record('probe', () => this.#probe(check, signal)));
@@ -167,12 +167,12 @@ export class SupervisedService implements Service {
 
   /** Gets its whole timeout even if it has failed before, since the command needs time to start. Ends if the command does. */
   async #probe(check: Probe, signal: AbortSignal): Promise<ProbeResult> {
-    const { host } = this.#deps;
+    const { os } = this.#deps;
     const done = new AbortController();
     const either = AbortSignal.any([signal, done.signal]);
     const [probed] = await Promise.all([
-      probe(check, host, either).finally(() => done.abort()),
-      pollUntil(() => this.#hasEnded(), check.timeoutMs, host.clock, either).then(
+      probe(check, os, either).finally(() => done.abort()),
+      pollUntil(() => this.#hasEnded(), check.timeoutMs, os.clock, either).then(
         (hasEnded) => hasEnded && done.abort(),
       ),
     ]);
@@ -189,15 +189,15 @@ export class SupervisedService implements Service {
   }
 
   async #signal(name: NodeJS.Signals, signal: AbortSignal): Promise<Pick<ReloadResult, 'ok' | 'text'>> {
-    const { host, program } = this.#deps;
-    const processes = await supervisedProcesses(host);
+    const { os, program } = this.#deps;
+    const processes = await supervisedProcesses(os);
     const [child] = processes;
     // There is no /proc.
     if (child === undefined) {
       await program.signal(name);
       return { ok: true, text: `${name} to its process` };
     }
-    return sendSignal(this.#mainProcess(processes) ?? child, name, this.#spec, host, signal);
+    return sendSignal(this.#mainProcess(processes) ?? child, name, this.#spec, os, signal);
   }
 
   /** That of the service which the command runs; undefined unless there is exactly one. */

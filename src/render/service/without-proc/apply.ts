@@ -1,7 +1,7 @@
 // Without /proc, as on macOS, confetd sees no processes. It can reload a service, but neither verify that nor start it.
 import { sleep } from '../../../lib/io/index.js';
 import type { StartInspector } from '../check/inspector.js';
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 import { judgeByProbe, type ProbedChange, probe } from '../probe.js';
 import { type ReloadResult, reloadByCommand } from '../reload.js';
 import { type Load, planLoads } from '../roles.js';
@@ -18,7 +18,7 @@ interface Task extends ProbedChange {
   readonly spec: ServiceSpec;
   /** Whether the resource or the service's own configuration states the PID file, so that it isn't just a default. */
   readonly isPidFileStated: boolean;
-  readonly host: Host;
+  readonly os: OperatingSystem;
   readonly inspector: StartInspector;
   readonly steps: StepRecorder;
   readonly change: ServiceChange;
@@ -27,7 +27,7 @@ interface Task extends ProbedChange {
 
 /** Reloads a service through its PID file or its command. The best result is `unverified`. Rejects if the file can't be read. */
 export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
-  const { spec, host, steps, change, signal } = task;
+  const { spec, os, steps, change, signal } = task;
   let [output, notified] = ['', false];
   const result = (status: ServiceResult['status'], reason: string): ServiceResult => ({
     status,
@@ -38,7 +38,7 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
     ...(status === 'rejected' && !notified && { mayHeal: true }),
   });
 
-  const before = await lookUpPidFile(spec, host, signal);
+  const before = await lookUpPidFile(spec, os, signal);
   if (before.state !== 'running' && (await isStopped(task, before)))
     return result('stopped', `it wasn't running when the file changed: ${before.reason}`);
   const check = change.purpose === 'change' ? spec.probe : undefined;
@@ -52,49 +52,49 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
   const done = steps.recorded.map(({ text }) => text).join('; ');
   const unverified = result('unverified', `${done}, but ${NO_PROC}`);
 
-  await sleep(host.clock, Math.max(spec.healthyForMs, change.healthyForMs ?? 0), signal);
+  await sleep(os.clock, Math.max(spec.healthyForMs, change.healthyForMs ?? 0), signal);
   if (check !== undefined && (!task.hasProbeFailedBefore || change.requiresProbe === true)) {
-    const probed = await steps.record('probe', () => probe(check, host, signal));
+    const probed = await steps.record('probe', () => probe(check, os, signal));
     if (!probed.ok && !signal.aborted) return judgeByProbe(unverified, probed, task);
   }
-  if (before.state === 'running' && !host.processes.exists(before.pid)) {
+  if (before.state === 'running' && !os.processes.exists(before.pid)) {
     // Some services continue in a new process.
-    const after = await lookUpPidFile(spec, host, signal);
+    const after = await lookUpPidFile(spec, os, signal);
     if (after.state !== 'running') return result('rejected', `${done}, and it has exited`);
   }
   return unverified;
 }
 
-type Question = Pick<Task, 'spec' | 'isPidFileStated' | 'host' | 'signal'> & {
+type Question = Pick<Task, 'spec' | 'isPidFileStated' | 'os' | 'signal'> & {
   readonly change: Pick<ServiceChange, 'files'>;
 };
 
 /** Whether {@link applyWithoutProc} would find the service stopped. Rejects if the PID file can't be read. */
 export async function isStoppedWithoutProc(question: Question): Promise<boolean> {
-  return isStopped(question, await lookUpPidFile(question.spec, question.host, question.signal));
+  return isStopped(question, await lookUpPidFile(question.spec, question.os, question.signal));
 }
 
 /** A service that lacks the default PID file may be running with another one. */
 async function isStopped(
-  { spec, isPidFileStated, host, change }: Question,
+  { spec, isPidFileStated, os, change }: Question,
   { state }: PidFileLookup,
 ): Promise<boolean> {
   if (state !== 'missing') return state === 'stopped';
-  if (isPidFileStated || (host.startsCommand === true && spec.pidFile !== undefined)) return true;
+  if (isPidFileStated || (os.startsCommand === true && spec.pidFile !== undefined)) return true;
   if (change.files.some(({ role, isNew }) => role === 'main' && isNew)) return true;
-  const installed = await Promise.all(spec.programs.map((program) => host.files.hasProgram(program)));
+  const installed = await Promise.all(spec.programs.map((program) => os.files.hasProgram(program)));
   return installed.length > 0 && !installed.includes(true);
 }
 
 async function reload({ spec, files }: Load, lookup: PidFileLookup, task: Task): Promise<ReloadResult> {
-  const { host, inspector, signal } = task;
+  const { os, inspector, signal } = task;
   const { reload: method } = spec;
   const refusal = (text: string): ReloadResult => ({ ok: false, text, output: '', notified: false });
   if (method === undefined)
     return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
   if (method === 'restart') return refusal(`it has to be restarted, but ${NO_PROC}: set a reload_cmd`);
   if ('command' in method)
-    return reloadByCommand(method, { spec, host, inspector, change: { files } }, undefined, signal);
+    return reloadByCommand(method, { spec, os, inspector, change: { files } }, undefined, signal);
   if (lookup.state !== 'running') {
     const advice =
       lookup.state === 'missing'
@@ -105,7 +105,7 @@ async function reload({ spec, files }: Load, lookup: PidFileLookup, task: Task):
 
   // With the account of the file's owner, so that the kernel keeps that user from directing a signal at others.
   const { pid, owner } = lookup;
-  const { ok, output } = await host.run(`kill -s ${method.signal.replace(/^SIG/, '')} ${pid}`, {
+  const { ok, output } = await os.run(`kill -s ${method.signal.replace(/^SIG/, '')} ${pid}`, {
     ...(owner !== undefined && { uid: owner, gid: NOGROUP }),
     timeoutMs: spec.reloadTimeoutMs,
     signal,

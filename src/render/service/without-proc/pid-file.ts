@@ -1,4 +1,4 @@
-import type { Host } from '../host.js';
+import type { OperatingSystem } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 
 const PS_TIMEOUT_MS = 5_000;
@@ -18,11 +18,11 @@ export type PidFileLookup =
 /** Rejects if the file can't be read. */
 export async function lookUpPidFile(
   { pidFile: path, programs }: ServiceSpec,
-  host: Host,
+  os: OperatingSystem,
   signal: AbortSignal,
 ): Promise<PidFileLookup> {
   if (path === undefined) return { state: 'missing', reason: 'it has no PID file' };
-  const file = await host.files.read(path);
+  const file = await os.files.read(path);
   const unwritten = `no process has written the PID file ${path}`;
   if (file === undefined) return { state: 'missing', reason: unwritten };
   // The check of some services, such as nginx -t, creates an empty file.
@@ -35,13 +35,13 @@ export async function lookUpPidFile(
   const names = `the PID file ${path} names process ${pid}`;
   // 0 stands for confetd's own process group, and 1 is init or belongs to another container.
   if (pid <= 1) return { state: 'doubtful', reason: `${names}, which confetd doesn't signal` };
-  if (!host.processes.exists(pid)) return { state: 'stopped', reason: `${names}, which doesn't exist` };
-  if (file.changedMs < host.clock.wallMs() - (await host.processes.uptimeMs()))
+  if (!os.processes.exists(pid)) return { state: 'stopped', reason: `${names}, which doesn't exist` };
+  if (file.changedMs < os.clock.wallMs() - (await os.processes.uptimeMs()))
     return { state: 'doubtful', reason: `${names}, but is older than the last boot` };
-  if (file.untrustedUid !== undefined && host.accounts.ownUid !== 0)
+  if (file.untrustedUid !== undefined && os.accounts.ownUid !== 0)
     return { state: 'doubtful', reason: `${names}, but belongs to user ${file.untrustedUid}` };
   // On macOS, this prints a path or a title. On Linux, it fails without /proc.
-  const ps = await host.run(['ps', '-o', 'comm=', '-p', String(pid)], { timeoutMs: PS_TIMEOUT_MS, signal });
+  const ps = await os.run(['ps', '-o', 'comm=', '-p', String(pid)], { timeoutMs: PS_TIMEOUT_MS, signal });
   if (ps.ok && programs.length > 0 && !programs.some((program) => ps.output.includes(program)))
     return { state: 'stopped', reason: `${names}, which is another program` };
   return { state: 'running', pid, owner: file.untrustedUid };

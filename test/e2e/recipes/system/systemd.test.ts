@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { type FilledRecipe, fillRecipe } from '../../../../src/render/confdir/recipes/fill.js';
 import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
-import { linuxHost } from '../../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../../src/render/service/linux/host.js';
 import type { Service } from '../../../../src/render/service/service.js';
 import { createServices } from '../../../../src/render/service/services.js';
 import type { ServiceResult } from '../../../../src/render/service/types.js';
@@ -16,7 +16,7 @@ import { queryHttp } from '../query.js';
 import { UnitManager } from './unit-manager.js';
 
 const NAME = 'answer.service';
-const host = { ...linuxHost(new NodeClock()), hasSystemd: () => Promise.resolve(true) };
+const host = { ...linuxOs(new NodeClock()), hasSystemd: () => Promise.resolve(true) };
 const signal = new AbortController().signal;
 const { PATH } = process.env;
 let directory: string;

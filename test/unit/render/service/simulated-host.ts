@@ -4,9 +4,9 @@ import type { HttpResponse } from '../../../../src/lib/io/http.js';
 import type { CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
 import type {
   Connection,
-  Host,
   LaunchedCommand,
   Listener,
+  OperatingSystem,
   ProcessInfo,
   ProcessStart,
   Traffic,
@@ -39,7 +39,7 @@ export interface SimulatedProcess extends ProcessInfo {
 type LaunchStatus = Awaited<ReturnType<LaunchedCommand['poll']>>;
 
 /** A host whose processes, ports, files and commands are defined by the test. Time passes only in `clock`. */
-export class SimulatedHost implements Host {
+export class SimulatedHost implements OperatingSystem {
   readonly clock: VirtualClock;
   readonly running = new Map<number, SimulatedProcess>();
   readonly listeners: Listener[] = [];
@@ -114,7 +114,7 @@ export class SimulatedHost implements Host {
     return this.clock.until(call);
   }
 
-  readonly run: Host['run'] = (spec, { timeoutMs, signal }) => {
+  readonly run: OperatingSystem['run'] = (spec, { timeoutMs, signal }) => {
     const command = joinCommand(spec);
     this.ran.push(command);
     const handler = this.commands.get(command);
@@ -140,7 +140,7 @@ export class SimulatedHost implements Host {
     });
   };
 
-  readonly launch: Host['launch'] = (spec) => {
+  readonly launch: OperatingSystem['launch'] = (spec) => {
     const command = joinCommand(spec);
     this.ran.push(command);
     const poll = this.daemons.get(command) ?? (() => ({ exitCode: 127, output: `${command}: not found` }));
@@ -156,13 +156,13 @@ export class SimulatedHost implements Host {
     });
   };
 
-  readonly http: Host['http'] = ({ url }) => {
+  readonly http: OperatingSystem['http'] = ({ url }) => {
     const page = this.pages.get(url.href);
     if (page === undefined) return Promise.reject(new Error('connect ECONNREFUSED'));
     return Promise.resolve({ status: 200, headers: {}, text: '', ...page() });
   };
 
-  readonly processes: Host['processes'] = {
+  readonly processes: OperatingSystem['processes'] = {
     visible: () => Promise.resolve(this.hasProc),
     exists: (pid) => this.running.has(pid),
     find: (pid) => Promise.resolve(this.running.get(pid)),
@@ -199,7 +199,7 @@ export class SimulatedHost implements Host {
     },
   };
 
-  readonly sockets: Host['sockets'] = {
+  readonly sockets: OperatingSystem['sockets'] = {
     listeners: () => {
       const open = new Set([...this.running.values()].flatMap(({ sockets }) => [...sockets]));
       return Promise.resolve([
@@ -228,7 +228,7 @@ export class SimulatedHost implements Host {
     },
   };
 
-  readonly files: Host['files'] = {
+  readonly files: OperatingSystem['files'] = {
     read: async (path) => {
       const text = this.texts.get(path);
       const changedMs = this.clock.wallMs() - (this.ages.get(path) ?? 0);

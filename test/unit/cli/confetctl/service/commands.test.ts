@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import type { Host } from '../../../../../src/render/service/host.js';
+import type { OperatingSystem } from '../../../../../src/render/service/host.js';
 import { type Run, RunningCommand } from '../../../../support/confetctl.js';
 import { UNKNOWN_RECIPE } from '../../../../support/messages.js';
 import { SimulatedHost } from '../../../render/service/simulated-host.js';
@@ -43,7 +43,8 @@ function service(...argv: readonly string[]): Promise<Run> {
     {
       readFile: (path) => readFile(path),
       // Files are read in real time.
-      serviceHost: () => Promise.resolve(Object.create(host, { clock: { value: new NodeClock() } }) as Host),
+      operatingSystem: () =>
+        Promise.resolve(Object.create(host, { clock: { value: new NodeClock() } }) as OperatingSystem),
     },
   );
   running.end();

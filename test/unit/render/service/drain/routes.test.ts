@@ -84,6 +84,6 @@ test.each([
   };
   const configuration = await new ConfigurationReader(host).read(invocation, []);
   const query = { spec: {} as ServiceSpec, main: host.start('haproxy'), targets: targetsOn(host) };
-  const deps = { host, connector: new Connector('/none', host) };
+  const deps = { os: host, connector: new Connector('/none', host) };
   expect((await host.finish(readRouting(query, configuration, deps, signal))).routes.join()).toBe(routes);
 });

@@ -1,7 +1,7 @@
 import { StartInspector } from '../../../../../src/render/service/check/inspector.js';
 import type { Analysis, Driver } from '../../../../../src/render/service/driver.js';
 import { haproxyDriver } from '../../../../../src/render/service/haproxy/driver.js';
-import type { Host, ProcessInfo } from '../../../../../src/render/service/host.js';
+import type { OperatingSystem, ProcessInfo } from '../../../../../src/render/service/host.js';
 import type { ProofStrategy } from '../../../../../src/render/service/proof/strategy.js';
 import type { StepResult } from '../../../../../src/render/service/steps.js';
 import type { FileChange, ServiceSpec } from '../../../../../src/render/service/types.js';
@@ -28,7 +28,7 @@ export class DriverRig {
   readonly driver: Driver;
   readonly strategy: ProofStrategy;
 
-  constructor(host: Host) {
+  constructor(host: OperatingSystem) {
     this.driver = haproxyDriver(STATS, host, new StartInspector(host));
     this.strategy = this.driver.proofStrategy(haproxySpec);
   }

@@ -17,11 +17,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { linuxHost } from '../../../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../../../src/render/service/linux/host.js';
 import { eventually, waitForFile } from '../../../../support/daemon.js';
 import { NOT_REGULAR } from '../../../../support/messages.js';
 
-const host = linuxHost(new NodeClock());
+const host = linuxOs(new NodeClock());
 const forever = new AbortController().signal;
 let directory: string;
 beforeEach(() => {

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { linkSync, mkdirSync, symlinkSync, truncateSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { hostFiles } from '../../../../../src/render/service/linux/files.js';
+import { linuxFiles } from '../../../../../src/render/service/linux/files.js';
 import type { Configuration } from '../../../../../src/render/service/nginx/configuration.js';
 import { FileCache } from '../../../../../src/render/service/nginx/files.js';
 import { findListens, socketKey } from '../../../../../src/render/service/nginx/listeners.js';
@@ -103,10 +103,10 @@ test('includes that multiply are cut off', async () => {
 
 test('only files that have changed are read again', async () => {
   writeFiles(root, { 'nginx.conf': 'http { include *.site; }', 'a.site': site(1), 'b.site': site(2) });
-  const read = vi.fn((path: string, maxBytes?: number) => hostFiles.read(path, maxBytes));
+  const read = vi.fn((path: string, maxBytes?: number) => linuxFiles.read(path, maxBytes));
   const clock = new NodeClock();
   clock.wallMs = () => Date.now() + 60_000;
-  const host = { files: { ...hostFiles, read }, clock };
+  const host = { files: { ...linuxFiles, read }, clock };
   const cache = new FileCache(host);
   await readNginx(main, {}, host, cache);
   read.mockClear();

@@ -248,7 +248,14 @@ describe('the proof', () => {
       host.clock.schedule(loadingMs, () =>
         host.start('nginx', { parent: master.pid, title: 'nginx: worker process' }),
       );
-    const task = { host, poll, find: async () => master, addresses: [], timeoutMs: 3_000, healthyForMs: 0 };
+    const task = {
+      os: host,
+      poll,
+      find: async () => master,
+      addresses: [],
+      timeoutMs: 3_000,
+      healthyForMs: 0,
+    };
     const { status, reason } = await host.finish(prove(task, master, forever));
     return `${status}: ${reason}`;
   }

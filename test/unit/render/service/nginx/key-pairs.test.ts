@@ -2,7 +2,7 @@ import { symlinkSync } from 'node:fs';
 import { relative } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { hostFiles } from '../../../../../src/render/service/linux/files.js';
+import { linuxFiles } from '../../../../../src/render/service/linux/files.js';
 import { FileCache, Snapshot } from '../../../../../src/render/service/nginx/files.js';
 import { findKeyPairs } from '../../../../../src/render/service/nginx/key-pairs.js';
 import { removeScratch, scratch, writeFiles } from '../../../../support/daemon.js';
@@ -15,7 +15,7 @@ async function pairsOf(http: string, ...changed: readonly string[]): Promise<rea
   const root = scratch();
   writeFiles(root, { 'nginx.conf': `http { ${http} }`, 'tls/.keep': '' });
   symlinkSync('tls', `${root}/link`);
-  const host = { files: hostFiles, clock: new NodeClock() };
+  const host = { files: linuxFiles, clock: new NodeClock() };
   const snapshot = new Snapshot(host, new FileCache(host));
   const dests = changed.map((name) => `${root}/${name}`);
   for (const dest of dests) await snapshot.addDestination(dest);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { withSupervisedCommand } from '../../../../../src/render/confdir/exec.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
-import type { Host } from '../../../../../src/render/service/host.js';
+import type { OperatingSystem } from '../../../../../src/render/service/host.js';
 import { createServices } from '../../../../../src/render/service/services.js';
 import type { ProgramState } from '../../../../../src/render/service/supervisor/program.js';
 import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
@@ -37,7 +37,7 @@ async function supervised(settings: Partial<ExecSettings> = {}, y: Partial<Resou
     },
     processes: { find: async () => undefined },
     supervised: { state: async () => state, restart: () => load('restart'), signal: load },
-  } as unknown as Host;
+  } as unknown as OperatingSystem;
   const rig = new Rig({
     source: sourceOf({ '/x': '1', '/y': '1' }),
     deps: { services: createServices(host) },
