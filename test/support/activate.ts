@@ -1,4 +1,4 @@
-import { redactResult } from '../../src/render/service/quotes.js';
+import { redactResult } from '../../src/render/service/report/quotes.js';
 import type { ActivationContext, Preparation, Service } from '../../src/render/service/service.js';
 import type { ServiceChange, ServiceResult } from '../../src/render/service/types.js';
 

@@ -1,7 +1,10 @@
 import { NodeClock } from '../../src/lib/node/clock.js';
-import { linuxFiles } from '../../src/render/service/linux/files.js';
-import { type Configuration, readConfiguration } from '../../src/render/service/nginx/configuration.js';
-import { FileCache, type FileDeps, Snapshot } from '../../src/render/service/nginx/files.js';
+import {
+  type Configuration,
+  readConfiguration,
+} from '../../src/render/service/drivers/nginx/configuration.js';
+import { FileCache, type FileDeps, Snapshot } from '../../src/render/service/drivers/nginx/files.js';
+import { linuxFiles } from '../../src/render/service/os/linux/files.js';
 
 /** Reads a configuration of nginx from the real disk, with the contents in `changed` in place of those at their paths. */
 export async function readNginx(

@@ -2,42 +2,49 @@
  * Activates rendered files in the services that read them, such as nginx or HAProxy, as their recipes
  * (src/assets/recipes/NAME.toml) describe.
  *
- * For each change, a service is found (`process/`), and its driver reads the files (`driver.ts`). `decide.ts` chooses a
- * runtime update, a reload, a restart or a start. The service's proof then shows that it has loaded the files (`proof/`),
- * `handover.ts` that nothing else accepts its connections, and its probe, if it has one, that it is healthy.
- * Calls for one service are serialized, never reject, and are bounded by timeouts.
- * A service that has crashed is started again; one that was stopped on purpose stays stopped. This module never writes the
- * files: the caller swaps them, and rolls them back if the result is `rejected`. A file that takes a restart which isn't
- * allowed stays, as not in effect.
+ * Calls for one service are serialized, never reject, and are bounded by timeouts. A service that has crashed is started
+ * again; one that was stopped on purpose stays stopped. This module never writes the files: the caller swaps them, and
+ * rolls them back if the result is `rejected`. A file that takes a restart which isn't allowed stays, as not in effect.
  *
- * Start with `service.ts` and `types.ts`, then read `services.ts`, `plan.ts` and `activation/activate.ts` for a change, and `observer.ts` for
- * the time between changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds
- * the account, the variables and the arguments of a service, for every command that parses its files. `supervisor/` runs
- * the command of `[exec]`, and makes it one more service. `drain/` finds out whether a load balancer is done with a server.
+ * Start with `service.ts`, the interface, and then read `activation/activate.ts`, which takes a change from the signal to
+ * its result. Each part imports only from the lines below its own:
+ *
+ * - `services.ts` for recipes, and `command.ts` for a `reload_cmd`: the services, with their locks and their state
+ * - `activation/`: the steps of a change; `supervisor/`: the command of `[exec]`; `without-proc/`: reloads without /proc
+ * - `service.ts`: what the reconciler can ask of a service
+ * - `plan/`: chooses an update, a reload, a restart or a start; `observation/`: what is known between two changes
+ * - `drivers/`: what confetd knows about nginx, about HAProxy, and about other services from their recipes
+ * - `proof/`: whether a service has loaded its files, and is healthy; `drain/`: whether it is done with a server
+ * - `control/`: sends the signal, or runs the reload or start command
+ * - `check/`: the account, the variables and the arguments of every command that parses a service's files
+ * - `process/`: finds a service's processes; `recipe/`: applies its roles and patterns; `report/`: steps and quotes
+ * - `os/`: the interface to the operating system, and its implementation for Linux
+ * - `types.ts`: specs, changes and results
  */
 
 export { UNIT_USER } from './check/context.js';
 export { StartInspector } from './check/inspector.js';
-export { type CommandFiles, commandService, runForFiles } from './command.js';
-export { type ComparedService, compareFiles } from './compare.js';
+export { type CommandFiles, runForFiles } from './check/run.js';
+export { commandService } from './command.js';
 export type { DrainObservation, DrainRequest, DrainState, Identification } from './drain/types.js';
-export type { FileUses } from './driver.js';
-export { createDriver } from './drivers.js';
-export type { OperatingSystem, ProcessInfo } from './host.js';
-export { type Prerequisite, prerequisitesIn, reportsHostError } from './host-errors.js';
+export type { FileUses } from './drivers/driver.js';
+export { createDriver } from './drivers/select.js';
 export { importLinuxOs } from './lazy.js';
-export { linuxOs } from './linux/host.js';
-export { linuxProcesses } from './linux/processes.js';
-export { probe } from './probe.js';
-export { PROBE_ADDRESSES } from './probe-address.js';
+export { type Prerequisite, prerequisitesIn, reportsHostError } from './os/errors.js';
+export { linuxOs } from './os/linux/operating-system.js';
+export { linuxProcesses } from './os/linux/processes.js';
+export type { OperatingSystem, ProcessInfo } from './os/operating-system.js';
+export type { SupervisedProgram } from './os/supervised-program.js';
 export { findMainProcess, type ProcessLookup } from './process/find.js';
 export type { ProcessId } from './process/tree.js';
-export { redactNotInEffect, redactResult } from './quotes.js';
-export { findMatches } from './regex-search.js';
-export { loadingOf } from './roles.js';
-export type { ActivationContext, Preparation, Pressure, Service, Services } from './service.js';
+export { type ComparedService, compareFiles } from './proof/compare.js';
+export { probe } from './proof/probe.js';
+export { PROBE_ADDRESSES } from './proof/probe-address.js';
+export { findMatches } from './recipe/regex-search.js';
+export { loadingOf } from './recipe/roles.js';
+export { redactNotInEffect, redactResult } from './report/quotes.js';
+export type { ActivationContext, Preparation, Service, Services } from './service.js';
 export { createServices } from './services.js';
-export type { SupervisedProgram } from './supervisor/program.js';
 export { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from './supervisor/settings.js';
 export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
 export type {
@@ -48,6 +55,7 @@ export type {
   Loading,
   Master,
   NotInEffect,
+  Pressure,
   Probe,
   Proof,
   ProofQuery,

@@ -3,9 +3,9 @@
  * `supervisor/service.ts` for the supervised command.
  */
 import type { DrainObservation, DrainRequest } from './drain/types.js';
-import type { FileUses } from './driver.js';
-import type { Plan } from './plan.js';
-import type { ProbeResult } from './probe.js';
+import type { FileUses } from './drivers/driver.js';
+import type { Plan } from './plan/plan.js';
+import type { ProbeResult } from './proof/probe.js';
 import type { ProofPoll } from './proof/strategy.js';
 import type {
   CheckContext,
@@ -14,6 +14,7 @@ import type {
   KeyPair,
   NewContent,
   NotInEffect,
+  Pressure,
   RecheckRequest,
   ServiceChange,
   ServiceResult,
@@ -103,18 +104,6 @@ export interface Preparation {
   /** Only `activate` reads `plan` and `baseline`. */
   readonly plan?: Plan;
   readonly baseline?: Baseline;
-}
-
-/** The cost of the workers that earlier reloads have left behind. */
-export interface Pressure {
-  /** From 1 on, further reloads should be delayed. */
-  readonly level: number;
-  /** What the level is about. */
-  readonly resource: 'memory' | 'processes';
-  /** Whether old workers have to exit before the service has room for a change. */
-  readonly isFull?: boolean;
-  /** See `Driver.oldWorkersSetting`. */
-  readonly setting?: string | undefined;
 }
 
 /** How a service was before the swap. A file can take effect without a reload, so this can't be found out afterwards. */

@@ -8,34 +8,34 @@ import { unobservable } from './activation/result.js';
 import type { Activation } from './activation/task.js';
 import { UNIT_USER, WORKER_USER } from './check/context.js';
 import { StartInspector } from './check/inspector.js';
-import { findConflicts } from './conflicts.js';
-import { staysStopped, timeOfCheck } from './decide.js';
+import { canRestart } from './control/reload.js';
 import { DrainObserver } from './drain/observer.js';
 import type { DrainObservation, DrainRequest } from './drain/types.js';
-import type { Analysis, Driver, FileUses } from './driver.js';
-import { type CreateDriver, createDriver } from './drivers.js';
-import type { OperatingSystem, ProcessInfo } from './host.js';
-import { markLogEnd } from './log-tail.js';
-import { ServiceObserver, type Subject } from './observer.js';
-import { OldWorkers } from './old-workers.js';
-import { type ObservedService, planChange } from './plan.js';
-import { pollUntil } from './poll.js';
-import { BASELINE_ATTEMPTS, hasFailedBefore, probe } from './probe.js';
+import type { Analysis, Driver, FileUses } from './drivers/driver.js';
+import { type CreateDriver, createDriver } from './drivers/select.js';
+import { ServiceObserver, type Subject } from './observation/observer.js';
+import { OldWorkers } from './observation/old-workers.js';
+import { recheck } from './observation/recheck.js';
+import type { ServiceState } from './observation/state.js';
+import { markLogEnd } from './os/log-tail.js';
+import type { OperatingSystem, ProcessInfo } from './os/operating-system.js';
+import { pollUntil } from './os/poll.js';
+import { findConflicts } from './plan/conflicts.js';
+import { staysStopped, timeOfCheck } from './plan/decide.js';
+import { type ObservedService, planChange } from './plan/plan.js';
+import { findSocketUnits, withSocketUnits } from './plan/socket-activation.js';
 import { findCredentials } from './process/copies.js';
 import type { ProcessLookup } from './process/find.js';
 import { SocketHolders } from './process/holders.js';
 import type { SocketUnit } from './process/systemd.js';
 import { isInTransition } from './process/transition.js';
 import { ifAlive } from './process/tree.js';
+import { BASELINE_ATTEMPTS, hasFailedBefore, probe } from './proof/probe.js';
+import { ReplacedVersions } from './proof/replaced-versions.js';
 import type { ProofPoll } from './proof/strategy.js';
-import { recheck } from './recheck.js';
-import { canRestart } from './reload.js';
-import { ReplacedVersions } from './replaced-versions.js';
-import { loadKey, planLoads } from './roles.js';
-import type { ActivationContext, Preparation, Pressure, Service, Services } from './service.js';
-import { findSocketUnits, withSocketUnits } from './socket-activation.js';
-import type { ServiceState } from './state.js';
-import { StepRecorder } from './steps.js';
+import { loadKey, planLoads } from './recipe/roles.js';
+import { StepRecorder } from './report/steps.js';
+import type { ActivationContext, Preparation, Service, Services } from './service.js';
 import { SupervisedService } from './supervisor/service.js';
 import { SUPERVISED_COMMAND } from './supervisor/settings.js';
 import type {
@@ -45,6 +45,7 @@ import type {
   KeyPair,
   NewContent,
   NotInEffect,
+  Pressure,
   RecheckRequest,
   ServiceChange,
   ServiceResult,

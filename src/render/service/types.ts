@@ -214,7 +214,7 @@ export interface NotInEffect {
    * - `transition`: the service hasn't finished starting, stopping or being upgraded.
    */
   readonly cause: 'settings' | 'comparison' | 'mount' | 'holder' | 'transition';
-  /** A message for the operator. The caller redacts its quotes before it saves it: see `quotes.ts`. */
+  /** A message for the operator. The caller redacts its quotes before it saves it: see `report/quotes.ts`. */
   readonly reason: string;
   /** The role of the file. It is saved here because the file may be removed from conf.d. */
   readonly role: string;
@@ -266,7 +266,7 @@ export interface ServiceChange {
   readonly isRequested?: boolean;
 }
 
-/** What a service did with a change. Its messages have marked quotes, which the caller redacts: see `quotes.ts`. */
+/** What a service did with a change. Its messages have marked quotes, which the caller redacts: see `report/quotes.ts`. */
 export interface ServiceResult {
   /**
    * - `active`: the service runs with the files.
@@ -308,6 +308,18 @@ export interface ServiceStep {
   /** Such as `nginx -s reload: exit 0`. */
   readonly text: string;
   readonly durationMs: number;
+}
+
+/** The cost of the workers that earlier reloads have left behind. */
+export interface Pressure {
+  /** From 1 on, further reloads should be delayed. */
+  readonly level: number;
+  /** What the level is about. */
+  readonly resource: 'memory' | 'processes';
+  /** Whether old workers have to exit before the service has room for a change. */
+  readonly isFull?: boolean;
+  /** See `Driver.oldWorkersSetting`. */
+  readonly setting?: string | undefined;
 }
 
 /** The state of a service at this moment. */

@@ -1,6 +1,9 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { allowlistOf, SERVER_KEYWORDS } from '../../../src/render/service/haproxy/allowlist.js';
-import { parseVersion } from '../../../src/render/service/haproxy/version.js';
+import {
+  allowlistOf,
+  SERVER_KEYWORDS,
+} from '../../../src/render/service/drivers/haproxy/configuration/allowlist.js';
+import { parseVersion } from '../../../src/render/service/drivers/haproxy/configuration/version.js';
 import { Prng } from '../../../src/store/raft/prng.js';
 import { run } from '../../support/child.js';
 import { eventually } from '../../support/daemon.js';

@@ -20,7 +20,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRenderFiles } from '../../../src/render/disk/node-files.js';
-import { linuxOs } from '../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../src/render/service/os/linux/operating-system.js';
 import { nodeResolver } from '../../../src/render/template/resolver.js';
 import { Child } from '../../support/child.js';
 import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';

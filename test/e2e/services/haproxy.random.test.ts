@@ -5,8 +5,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { CommandSocket, processList } from '../../../src/render/service/haproxy/command-socket.js';
-import { linuxOs } from '../../../src/render/service/linux/host.js';
+import {
+  CommandSocket,
+  processList,
+} from '../../../src/render/service/drivers/haproxy/runtime/command-socket.js';
+import { linuxOs } from '../../../src/render/service/os/linux/operating-system.js';
 import type { Service } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';

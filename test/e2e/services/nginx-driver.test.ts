@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { linuxOs } from '../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../src/render/service/os/linux/operating-system.js';
 import { createServices } from '../../../src/render/service/services.js';
 import { Child } from '../../support/child.js';
 import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';

@@ -5,7 +5,7 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { linuxOs } from '../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../src/render/service/os/linux/operating-system.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';

@@ -7,7 +7,7 @@ import { Checker } from '../../../src/render/reconcile/commands/checker.js';
 import { Pacing } from '../../../src/render/reconcile/pacing.js';
 import { ReloadGroup } from '../../../src/render/reconcile/reload-group.js';
 import { Transaction } from '../../../src/render/reconcile/transaction.js';
-import { ServiceObserver } from '../../../src/render/service/observer.js';
+import { ServiceObserver } from '../../../src/render/service/observation/observer.js';
 import { SocketHolders } from '../../../src/render/service/process/holders.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
 import { Waits } from '../../../src/render/status/waits.js';

@@ -5,14 +5,14 @@
  */
 
 import { assert } from '../../../lib/index.js';
-import { type Action, decideWithoutProcess, timeOfCheck } from '../decide.js';
-import { confirmByProbe, monitorHealth } from '../health.js';
+import { isNotRunning, isRunning } from '../observation/state.js';
+import { type Action, decideWithoutProcess, timeOfCheck } from '../plan/decide.js';
 import type { ProcessLookup } from '../process/find.js';
-import type { Load } from '../roles.js';
-import { isNotRunning, isRunning } from '../state.js';
+import type { Load } from '../recipe/roles.js';
 import type { ServiceResult } from '../types.js';
 import { changedFiles, compare, hasDifference, judgeByComparison, shouldRestart } from './compare.js';
 import { getReady } from './get-ready.js';
+import { confirmByProbe, monitorHealth } from './health.js';
 import { mayHaveLoaded, proveLoaded } from './prove.js';
 import { reloadOrStart } from './reload.js';
 import {

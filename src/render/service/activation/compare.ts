@@ -1,19 +1,19 @@
 /** Finds out, file by file, whether a service that has been reloaded runs with all that the files say. */
 
 import { truncated } from '../../../lib/text/index.js';
-import { type Comparison, compareFiles } from '../compare.js';
-import type { StartupSettings } from '../driver.js';
-import { describeHolders } from '../handover.js';
-import type { Plan } from '../plan.js';
+import { canRestart } from '../control/reload.js';
+import type { StartupSettings } from '../drivers/driver.js';
+import { describeHolders } from '../observation/handover.js';
+import { isRunning } from '../observation/state.js';
+import type { Plan } from '../plan/plan.js';
 import { findStaleMounts, STALE_MOUNT } from '../process/copies.js';
 import { isInTransition } from '../process/transition.js';
 import { processKey } from '../process/tree.js';
+import { type Comparison, compareFiles } from '../proof/compare.js';
 import { STOPPING } from '../proof/prove.js';
-import { quoted } from '../quotes.js';
-import { canRestart } from '../reload.js';
-import { contentDigest } from '../replaced-versions.js';
-import { loadingOf } from '../roles.js';
-import { isRunning } from '../state.js';
+import { contentDigest } from '../proof/replaced-versions.js';
+import { loadingOf } from '../recipe/roles.js';
+import { quoted } from '../report/quotes.js';
 import type { FileChange, NotInEffect, ServiceResult } from '../types.js';
 import type { Activation, Loaded } from './task.js';
 

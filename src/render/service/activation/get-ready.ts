@@ -1,8 +1,8 @@
 import { formatSeconds } from '../../../lib/index.js';
-import type { ProcessInfo } from '../host.js';
-import { pollUntil } from '../poll.js';
+import type { ProcessInfo } from '../os/operating-system.js';
+import { pollUntil } from '../os/poll.js';
 import { STOPPING } from '../proof/prove.js';
-import { quoted } from '../quotes.js';
+import { quoted } from '../report/quotes.js';
 import { type Attempt, endsCrashLoop, type Outcome, proofTimeoutMs, resultOf } from './task.js';
 
 /**

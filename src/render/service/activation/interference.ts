@@ -1,12 +1,12 @@
-import { appearsStopped } from '../decide.js';
-import type { Driver } from '../driver.js';
-import type { ProcessInfo } from '../host.js';
-import type { ServiceObserver } from '../observer.js';
+import type { Driver } from '../drivers/driver.js';
+import type { ServiceObserver } from '../observation/observer.js';
+import type { TrackedService } from '../observation/state.js';
+import type { ProcessInfo } from '../os/operating-system.js';
+import { appearsStopped } from '../plan/decide.js';
 import type { ProcessLookup } from '../process/find.js';
 import { findUnit } from '../process/systemd.js';
 import { isInTransition } from '../process/transition.js';
 import { processKey } from '../process/tree.js';
-import type { TrackedService } from '../state.js';
 import type { ServiceResult } from '../types.js';
 
 /** How often an attempt is repeated because the main process was replaced. After that, the files are the likelier cause. */

@@ -1,10 +1,10 @@
-import { addedAddresses } from '../addresses.js';
-import type { ProcessInfo } from '../host.js';
-import { isShortage } from '../host-errors.js';
+import { findAgain, findCurrent, mainProcess, rejectedOrStopped } from '../observation/state.js';
+import { isShortage } from '../os/errors.js';
+import type { ProcessInfo } from '../os/operating-system.js';
 import { processKey } from '../process/tree.js';
 import { describeObservationError, type ProofResult, prove } from '../proof/prove.js';
 import type { ProofPoll } from '../proof/strategy.js';
-import { findAgain, findCurrent, mainProcess, rejectedOrStopped } from '../state.js';
+import { addedAddresses } from '../recipe/addresses.js';
 import type { ServiceResult } from '../types.js';
 import { type Attempt, type Outcome, proofTimeoutMs, resultOf, type Unproved, withTimeout } from './task.js';
 import { correct, recordHandover } from './update.js';

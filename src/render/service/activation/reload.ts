@@ -1,16 +1,22 @@
 import { assert, formatSeconds } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
-import { decideWithoutProcess } from '../decide.js';
-import type { WorkerSlots } from '../driver.js';
-import type { ProcessInfo } from '../host.js';
-import { rollbackReserve } from '../old-workers.js';
-import { pollUntil } from '../poll.js';
+import { type ReloadResult, reload, reloadByCommand } from '../control/reload.js';
+import type { WorkerSlots } from '../drivers/driver.js';
+import { rollbackReserve } from '../observation/old-workers.js';
+import {
+  findAgain,
+  findCurrent,
+  isNotRunning,
+  mainProcess,
+  rejectedOrStopped,
+} from '../observation/state.js';
+import type { ProcessInfo } from '../os/operating-system.js';
+import { pollUntil } from '../os/poll.js';
+import { decideWithoutProcess } from '../plan/decide.js';
 import { findUnitProcess } from '../process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from '../process/systemd.js';
 import { processKey } from '../process/tree.js';
 import { STOPPING } from '../proof/prove.js';
-import { type ReloadResult, reload, reloadByCommand } from '../reload.js';
-import { findAgain, findCurrent, isNotRunning, mainProcess, rejectedOrStopped } from '../state.js';
 import type { ServiceResult } from '../types.js';
 import { captureBaseline, captureStartBaseline } from './prove.js';
 import { start, startUnlessStopped } from './start.js';

@@ -1,11 +1,11 @@
 /** Puts together what an activation reports. */
 
-import { errorLines, reportsHostError } from '../host-errors.js';
+import { isRunning, type ServiceState } from '../observation/state.js';
+import { errorLines, reportsHostError } from '../os/errors.js';
+import { withIgnoredPorts } from '../plan/socket-activation.js';
 import { describeObservationError } from '../proof/prove.js';
-import type { Load } from '../roles.js';
-import { withIgnoredPorts } from '../socket-activation.js';
-import { isRunning, type ServiceState } from '../state.js';
-import type { StepRecorder } from '../steps.js';
+import type { Load } from '../recipe/roles.js';
+import type { StepRecorder } from '../report/steps.js';
 import type { ServiceResult } from '../types.js';
 import { type ChangedFile, currentProcess, explainIncompatible, findNotInEffect } from './compare.js';
 import { type Activation, type Attempt, endsCrashLoop, isPartial, type Loaded, type Sent } from './task.js';

@@ -1,9 +1,9 @@
 import { formatSeconds } from '../../../lib/index.js';
-import { type Action, appearsStopped, isDisabledByOperator } from '../decide.js';
+import { type StartTask, startService } from '../control/start.js';
+import { describeStopped, findCurrent, mainProcess } from '../observation/state.js';
+import { type Action, appearsStopped, isDisabledByOperator } from '../plan/decide.js';
 import { STOPPING } from '../proof/prove.js';
 import type { ProofPoll } from '../proof/strategy.js';
-import { type StartTask, startService } from '../start.js';
-import { describeStopped, findCurrent, mainProcess } from '../state.js';
 import type { ServiceResult } from '../types.js';
 import { captureStartBaseline } from './prove.js';
 import { type Attempt, endsCrashLoop, refused, resultOf, type Sent } from './task.js';

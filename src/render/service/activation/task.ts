@@ -1,26 +1,26 @@
 /** What the steps of `activate.ts` are given, and what they return. */
 
 import { unlessAborted, withDeadline } from '../../../lib/io/index.js';
-import type { FileAddress } from '../addresses.js';
 import type { StartInspector } from '../check/inspector.js';
-import { type Action, timeOfCheck } from '../decide.js';
-import type { Analysis, Driver } from '../driver.js';
-import type { HealthTask } from '../health.js';
-import type { LaunchedCommand, ProcessInfo } from '../host.js';
-import type { ServiceObserver } from '../observer.js';
-import type { Plan } from '../plan.js';
-import { hasFailedBefore } from '../probe.js';
+import type { Analysis, Driver } from '../drivers/driver.js';
+import type { ServiceObserver } from '../observation/observer.js';
+import type { TrackedService } from '../observation/state.js';
+import type { LaunchedCommand, ProcessInfo } from '../os/operating-system.js';
+import { type Action, timeOfCheck } from '../plan/decide.js';
+import type { Plan } from '../plan/plan.js';
 import type { ProcessLookup } from '../process/find.js';
 import type { StaleHolders } from '../process/holders.js';
 import type { SocketUnit } from '../process/systemd.js';
+import { hasFailedBefore } from '../proof/probe.js';
+import type { ReplacedVersions } from '../proof/replaced-versions.js';
 import type { ProofPoll, ProofStrategy } from '../proof/strategy.js';
-import type { ReplacedVersions } from '../replaced-versions.js';
-import { type Load, loadKey, planLoads, planStart } from '../roles.js';
+import type { FileAddress } from '../recipe/addresses.js';
+import { type Load, loadKey, planLoads, planStart } from '../recipe/roles.js';
+import type { StepRecorder } from '../report/steps.js';
 import type { ActivationContext, Baseline } from '../service.js';
-import type { TrackedService } from '../state.js';
-import type { StepRecorder } from '../steps.js';
 import type { ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
 import { type DeferredCheck, REFUSED } from './deferred-check.js';
+import type { HealthTask } from './health.js';
 import type { Interference } from './interference.js';
 
 /**

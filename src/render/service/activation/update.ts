@@ -1,12 +1,12 @@
 import { assert, formatSeconds } from '../../../lib/index.js';
-import type { RuntimeUpdate } from '../driver.js';
-import { awaitHandover } from '../handover.js';
-import type { ProcessInfo } from '../host.js';
+import type { RuntimeUpdate } from '../drivers/driver.js';
+import { awaitHandover } from '../observation/handover.js';
+import type { ProcessInfo } from '../os/operating-system.js';
 import type { StaleHolders } from '../process/holders.js';
 import { workersOf } from '../process/tree.js';
 import { STOPPING } from '../proof/prove.js';
-import { quoted } from '../quotes.js';
-import type { StepResult } from '../steps.js';
+import { quoted } from '../report/quotes.js';
+import type { StepResult } from '../report/steps.js';
 import type { ServiceResult } from '../types.js';
 import { type Attempt, type Outcome, proofTimeoutMs, resultOf, withTimeout } from './task.js';
 

@@ -1,7 +1,7 @@
 // A check has to see what the service sees: see docs/decisions/0026-checks-run-as-the-service.md.
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import { type Credentials, dropPrivileges } from '../../../lib/subprocess/index.js';
-import type { OperatingSystem, ProcessStart, User } from '../host.js';
+import type { OperatingSystem, ProcessStart, User } from '../os/operating-system.js';
 import type { CheckContext, ServiceSpec } from '../types.js';
 import { expandCommandLine, selectArguments } from './arguments.js';
 import { parseAssignments, parseEnvironmentFile } from './environment-file.js';

@@ -1,4 +1,4 @@
-import type { OperatingSystem, ProcessInfo, ProcessStart } from '../host.js';
+import type { OperatingSystem, ProcessInfo, ProcessStart } from '../os/operating-system.js';
 import { isSamePidFile } from '../process/systemd.js';
 import type { CheckContext, ServiceSpec } from '../types.js';
 import { contextOfProcess, contextOfUnit, isTrusted, privilegedContext, UNIT_USER } from './context.js';

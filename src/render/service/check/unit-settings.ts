@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { describeExit } from '../../../lib/subprocess/index.js';
-import type { OperatingSystem } from '../host.js';
+import type { OperatingSystem } from '../os/operating-system.js';
 import { parseAssignments } from './environment-file.js';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;

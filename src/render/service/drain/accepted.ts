@@ -1,6 +1,6 @@
 import { formatServerAddress } from '../../../lib/index.js';
 import { plural } from '../../../lib/text/index.js';
-import type { OperatingSystem, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { unlessDenied } from '../process/holders.js';
 import { workersOf } from '../process/tree.js';
 import type { FileChange, NewContent } from '../types.js';

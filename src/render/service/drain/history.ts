@@ -1,4 +1,4 @@
-import type { ProcessInfo } from '../host.js';
+import type { ProcessInfo } from '../os/operating-system.js';
 import { processKey } from '../process/tree.js';
 import type { FileChange, NewContent } from '../types.js';
 

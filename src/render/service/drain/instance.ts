@@ -1,4 +1,4 @@
-import type { OperatingSystem, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { matchesStartOptions, runsProgram } from '../process/search.js';
 import type { ServiceSpec } from '../types.js';
 

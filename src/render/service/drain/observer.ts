@@ -1,7 +1,6 @@
 import { messageOf } from '../../../lib/index.js';
 import { plural, truncatedList } from '../../../lib/text/index.js';
-import type { Driver } from '../driver.js';
-import type { OperatingSystem, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { ProcessLookup } from '../process/find.js';
 import { type SocketHolders, unlessDenied } from '../process/holders.js';
 import { SHARE_PROCESSES, signOfHiddenProcess } from '../process/other-container.js';
@@ -17,6 +16,7 @@ import type {
   DrainRequest,
   DrainState,
   Identification,
+  LoadBalancer,
   RoutingQuery,
   Workers,
 } from './types.js';
@@ -30,7 +30,7 @@ export interface DrainedService {
   readonly lookup: ProcessLookup;
   /** Whether confetd has ever found its main process. */
   readonly wasSeen: boolean;
-  readonly driver: Pick<Driver, 'routing' | 'servers' | 'workers'>;
+  readonly driver: LoadBalancer;
 }
 
 /** Finds out whether one load balancer is done with some servers: see docs/decisions/0033-draining.md. */

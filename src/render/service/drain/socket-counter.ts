@@ -1,5 +1,5 @@
 import { formatServerAddress, type ServerAddress } from '../../../lib/index.js';
-import type { Connection, OperatingSystem, ProcessInfo } from '../host.js';
+import type { Connection, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { unlessDenied } from '../process/holders.js';
 import { processKey } from '../process/tree.js';
 import type { WorkerReports } from './types.js';

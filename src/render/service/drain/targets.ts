@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { canonicalHost, type ServerAddress } from '../../../lib/index.js';
-import type { OperatingSystem } from '../host.js';
+import type { OperatingSystem } from '../os/operating-system.js';
 
 const LOOKUP_TTL_MS = 10_000;
 const MAX_LOOKUPS = 4_096;

@@ -1,5 +1,5 @@
 import type { ServerAddress } from '../../../lib/index.js';
-import type { ProcessInfo } from '../host.js';
+import type { ProcessInfo } from '../os/operating-system.js';
 import type { FileChange, NewContent, ServiceSpec } from '../types.js';
 import type { Targets } from './targets.js';
 
@@ -93,4 +93,17 @@ export interface Accepted {
   /** The requests that a worker may still pass on to the targets. A client that has sent nothing yet counts as one. */
   readonly requests: number;
   readonly hasClients: boolean;
+}
+
+/** What a drain asks a driver. The driver of a service that balances no load has none of these. */
+export interface LoadBalancer {
+  /**
+   * Says which requests the running service sends to some servers. Changes nothing.
+   * @throws `Unobservable` if that can't be found out.
+   */
+  routing?(query: RoutingQuery, signal: AbortSignal): Promise<Routing>;
+  /** Lists the servers that it has, or had before some changes. Leaves out what it can't read. */
+  servers?(query: ServersQuery, signal: AbortSignal): Promise<ServerList>;
+  /** Tells a drain which workers can still reach a server. */
+  readonly workers?: Workers;
 }

@@ -1,7 +1,7 @@
 // A load balancer that confetd can't find, such as one in a container with a PID file of its own, looks stopped.
 import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin, type ServerAddress } from '../../../lib/index.js';
-import type { OperatingSystem, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { readMounts } from '../process/copies.js';
 import { matchesStartOptions, runsProgram } from '../process/search.js';
 import type { ServiceSpec } from '../types.js';

@@ -2,8 +2,8 @@
 import { basename, dirname } from 'node:path';
 import { type Mount, parseMountInfo } from '../../../lib/fs/index.js';
 import { isWithin, mapConcurrently } from '../../../lib/index.js';
-import type { OperatingSystem, ProcessInfo } from '../host.js';
-import { isShortage } from '../host-errors.js';
+import { isShortage } from '../os/errors.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 
 const MAX_CONCURRENT = 8;

@@ -1,6 +1,6 @@
 import { messageOf } from '../../../lib/index.js';
-import type { OperatingSystem, ProcessInfo } from '../host.js';
-import { isShortage } from '../host-errors.js';
+import { isShortage } from '../os/errors.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 import {
   isOlderThanFile,

@@ -7,7 +7,7 @@
  */
 import { isIPv6 } from 'node:net';
 import { systemCode } from '../../../lib/index.js';
-import type { Listener, OperatingSystem, ProcessInfo } from '../host.js';
+import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 import { isWorker, runsProgram } from './search.js';
 import { ifAlive, type ProcessId, processKey, workersOf } from './tree.js';

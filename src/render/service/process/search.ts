@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { isWithin } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
-import type { OperatingSystem, Processes, ProcessInfo } from '../host.js';
+import type { OperatingSystem, Processes, ProcessInfo } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 
 /** The kernel truncates program names to this length (TASK_COMM_LEN - 1). */

@@ -1,4 +1,4 @@
-import type { OperatingSystem } from '../host.js';
+import type { OperatingSystem } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;

@@ -1,5 +1,5 @@
 /** Recognizes a service that somebody is starting, stopping or upgrading. Until it has settled, it gives no verdict on a file. */
-import type { OperatingSystem } from '../host.js';
+import type { OperatingSystem } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 import type { ProcessLookup, Running } from './find.js';
 import { describeUnit, type Unit } from './systemd.js';

@@ -1,4 +1,4 @@
-import type { Listener, OperatingSystem, Processes, ProcessInfo } from '../host.js';
+import type { Listener, OperatingSystem, Processes, ProcessInfo } from '../os/operating-system.js';
 
 /** Identifies a process even after its PID is reused. */
 export type ProcessId = Pick<ProcessInfo, 'pid' | 'started'>;

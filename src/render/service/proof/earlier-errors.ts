@@ -1,5 +1,5 @@
 import { withoutVolatile } from '../../../lib/text/index.js';
-import { findMatches } from '../regex-search.js';
+import { findMatches } from '../recipe/regex-search.js';
 import type { Proof } from '../types.js';
 
 /** A line of a log that one of the patterns of a proof matches. */

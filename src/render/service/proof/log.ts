@@ -1,6 +1,6 @@
-import type { OperatingSystem, ProcessInfo } from '../host.js';
-import { readJournal } from '../log-tail.js';
-import { findMatches } from '../regex-search.js';
+import { readJournal } from '../os/log-tail.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import { findMatches } from '../recipe/regex-search.js';
 import type { Proof, ServiceSpec } from '../types.js';
 import { EarlierErrors, findEntries, type LogEntry } from './earlier-errors.js';
 import type { PollResult, ProofStrategy } from './strategy.js';

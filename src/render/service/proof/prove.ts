@@ -1,9 +1,9 @@
 import { formatSeconds, messageOf, systemCode } from '../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
-import type { Address } from '../addresses.js';
-import type { OperatingSystem, ProcessInfo } from '../host.js';
-import { isShortage } from '../host-errors.js';
-import { quoted } from '../quotes.js';
+import { isShortage } from '../os/errors.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import type { Address } from '../recipe/addresses.js';
+import { quoted } from '../report/quotes.js';
 import type { ServiceResult } from '../types.js';
 import type { PollResult, ProofPoll } from './strategy.js';
 

@@ -2,7 +2,7 @@ import { messageOf } from '../../../lib/index.js';
 import { commandTitle, describeExit } from '../../../lib/subprocess/index.js';
 import { truncated } from '../../../lib/text/index.js';
 import { hideSecrets } from '../check/secrets.js';
-import type { OperatingSystem, ProcessInfo } from '../host.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { CheckContext, Proof, ProofQuery } from '../types.js';
 import type { ProofStrategy } from './strategy.js';
 

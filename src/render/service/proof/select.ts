@@ -1,5 +1,5 @@
 import type { StartInspector } from '../check/inspector.js';
-import type { OperatingSystem } from '../host.js';
+import type { OperatingSystem } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 import { logStrategy } from './log.js';
 import { queryStrategy } from './query.js';

@@ -1,4 +1,4 @@
-import type { Listener, OperatingSystem, ProcessInfo } from '../host.js';
+import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { listenersOfTree } from '../process/tree.js';
 import type { ProofStrategy } from './strategy.js';
 

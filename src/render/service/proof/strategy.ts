@@ -1,6 +1,6 @@
-import type { ProcessInfo } from '../host.js';
-import type { ReloadResult } from '../reload.js';
-import type { StepResult } from '../steps.js';
+import type { ReloadResult } from '../control/reload.js';
+import type { ProcessInfo } from '../os/operating-system.js';
+import type { StepResult } from '../report/steps.js';
 import type { ServiceChange } from '../types.js';
 
 /**

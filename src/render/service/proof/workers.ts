@@ -1,5 +1,5 @@
-import type { Listener, OperatingSystem, ProcessInfo } from '../host.js';
-import { isShortage } from '../host-errors.js';
+import { isShortage } from '../os/errors.js';
+import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { unlessDenied } from '../process/holders.js';
 import { processKey } from '../process/tree.js';
 import { describeObservationError } from './prove.js';

@@ -1,13 +1,15 @@
 import { formatSeconds } from '../../../lib/index.js';
 import { unlessAborted } from '../../../lib/io/index.js';
-import type { OperatingSystem, ProcessInfo } from '../host.js';
-import { pollUntil } from '../poll.js';
-import { BASELINE_ATTEMPTS, hasFailedBefore, judgeByProbe, type ProbeResult, probe } from '../probe.js';
+import { type ReloadResult, sendSignal } from '../control/reload.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import { pollUntil } from '../os/poll.js';
+import type { SupervisedProgram } from '../os/supervised-program.js';
 import { runsProgram } from '../process/search.js';
+import { supervisedProcesses } from '../process/supervised.js';
+import { BASELINE_ATTEMPTS, hasFailedBefore, judgeByProbe, type ProbeResult, probe } from '../proof/probe.js';
 import { describeObservationError, STOPPING } from '../proof/prove.js';
-import { type ReloadResult, sendSignal } from '../reload.js';
+import { StepRecorder } from '../report/steps.js';
 import type { ActivationContext, Preparation, Service } from '../service.js';
-import { StepRecorder } from '../steps.js';
 import type {
   Health,
   NotInEffect,
@@ -17,8 +19,6 @@ import type {
   ServiceResult,
   ServiceSpec,
 } from '../types.js';
-import { supervisedProcesses } from './processes.js';
-import type { SupervisedProgram } from './program.js';
 
 const NOT_STARTED = "it hasn't been started";
 const NO_PROOF = 'which shows no proof that it has loaded the files';

@@ -5,7 +5,7 @@ import {
   describeChildExit,
   type StartChild,
 } from '../../../lib/subprocess/index.js';
-import type { ProgramState, SupervisedProgram } from './program.js';
+import type { ProgramState, SupervisedProgram } from '../os/supervised-program.js';
 import type { ExecSettings } from './settings.js';
 
 interface SupervisorDeps {

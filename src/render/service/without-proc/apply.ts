@@ -1,11 +1,11 @@
 // Without /proc, as on macOS, confetd sees no processes. It can reload a service, but neither verify that nor start it.
 import { sleep } from '../../../lib/io/index.js';
 import type { StartInspector } from '../check/inspector.js';
-import type { OperatingSystem } from '../host.js';
-import { judgeByProbe, type ProbedChange, probe } from '../probe.js';
-import { type ReloadResult, reloadByCommand } from '../reload.js';
-import { type Load, planLoads } from '../roles.js';
-import type { StepRecorder } from '../steps.js';
+import { type ReloadResult, reloadByCommand } from '../control/reload.js';
+import type { OperatingSystem } from '../os/operating-system.js';
+import { judgeByProbe, type ProbedChange, probe } from '../proof/probe.js';
+import { type Load, planLoads } from '../recipe/roles.js';
+import type { StepRecorder } from '../report/steps.js';
 import type { ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
 import { lookUpPidFile, type PidFileLookup } from './pid-file.js';
 

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { type FilledRecipe, fillRecipe } from '../../../../src/render/confdir/recipes/fill.js';
 import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
-import { linuxOs } from '../../../../src/render/service/linux/host.js';
+import { linuxOs } from '../../../../src/render/service/os/linux/operating-system.js';
 import type { Service } from '../../../../src/render/service/service.js';
 import { createServices } from '../../../../src/render/service/services.js';
 import type { ServiceResult } from '../../../../src/render/service/types.js';

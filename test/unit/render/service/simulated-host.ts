@@ -11,7 +11,7 @@ import type {
   ProcessStart,
   Traffic,
   User,
-} from '../../../../src/render/service/host.js';
+} from '../../../../src/render/service/os/operating-system.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 export interface SimulatedProcess extends ProcessInfo {

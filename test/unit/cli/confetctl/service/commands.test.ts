@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import type { OperatingSystem } from '../../../../../src/render/service/host.js';
+import type { OperatingSystem } from '../../../../../src/render/service/os/operating-system.js';
 import { type Run, RunningCommand } from '../../../../support/confetctl.js';
 import { UNKNOWN_RECIPE } from '../../../../support/messages.js';
 import { SimulatedHost } from '../../../render/service/simulated-host.js';

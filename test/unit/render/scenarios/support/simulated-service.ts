@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { DeferredCheck, REFUSED } from '../../../../../src/render/service/activation/deferred-check.js';
-import { judgeByProbe, type ProbeResult } from '../../../../../src/render/service/probe.js';
+import { judgeByProbe, type ProbeResult } from '../../../../../src/render/service/proof/probe.js';
 import type { ActivationContext, Preparation, Service } from '../../../../../src/render/service/service.js';
 import type {
   FileChange,

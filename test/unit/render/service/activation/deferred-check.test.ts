@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { sleep } from '../../../../../src/lib/io/index.js';
-import type { Analysis } from '../../../../../src/render/service/driver.js';
-import { recipeDriver } from '../../../../../src/render/service/recipe-driver.js';
+import type { Analysis } from '../../../../../src/render/service/drivers/driver.js';
+import { recipeDriver } from '../../../../../src/render/service/drivers/recipe/driver.js';
 import { createServices } from '../../../../../src/render/service/services.js';
 import { activate } from '../../../../support/activate.js';
 import { CONFIG } from '../fake-web-server.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import type { ProcessStart } from '../../../../../src/render/service/host.js';
+import type { ProcessStart } from '../../../../../src/render/service/os/operating-system.js';
 import { host, newHost, services, setSpec, spec, web } from '../service-fixture.js';
 
 const WWW = { name: 'www', uid: 33, gid: 33, groups: [33, 110], home: '/var/www' };

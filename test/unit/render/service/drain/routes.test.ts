@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { Resolver, Targets } from '../../../../../src/render/service/drain/targets.js';
-import { ConfigurationReader } from '../../../../../src/render/service/haproxy/configuration.js';
-import { Connector } from '../../../../../src/render/service/haproxy/connection.js';
-import { readRouting } from '../../../../../src/render/service/haproxy/routing.js';
-import { readConfiguration } from '../../../../../src/render/service/nginx/configuration.js';
-import { FileCache, Snapshot } from '../../../../../src/render/service/nginx/files.js';
-import { findRoutes } from '../../../../../src/render/service/nginx/routing.js';
+import { ConfigurationReader } from '../../../../../src/render/service/drivers/haproxy/configuration/configuration.js';
+import { Connector } from '../../../../../src/render/service/drivers/haproxy/runtime/connection.js';
+import { readRouting } from '../../../../../src/render/service/drivers/haproxy/runtime/routing.js';
+import { readConfiguration } from '../../../../../src/render/service/drivers/nginx/configuration.js';
+import { FileCache, Snapshot } from '../../../../../src/render/service/drivers/nginx/files.js';
+import { findRoutes } from '../../../../../src/render/service/drivers/nginx/routing.js';
 import type { ServiceSpec } from '../../../../../src/render/service/types.js';
 import { SimulatedHost } from '../simulated-host.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { countUnpaired } from '../../../../../src/render/service/drain/unpaired.js';
-import type { Traffic } from '../../../../../src/render/service/host.js';
+import type { Traffic } from '../../../../../src/render/service/os/operating-system.js';
 
 const [REPLACED, NOW] = [50_000, 60_000];
 

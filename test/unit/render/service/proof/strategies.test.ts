@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { StartInspector } from '../../../../../src/render/service/check/inspector.js';
-import { linuxFiles } from '../../../../../src/render/service/linux/files.js';
+import { linuxFiles } from '../../../../../src/render/service/os/linux/files.js';
 import { createProofStrategy } from '../../../../../src/render/service/proof/select.js';
 import type { Proof, ProofQuery } from '../../../../../src/render/service/types.js';
 import { webSpec } from '../fake-web-server.js';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { withSupervisedCommand } from '../../../../../src/render/confdir/exec.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
-import type { OperatingSystem } from '../../../../../src/render/service/host.js';
+import type { OperatingSystem } from '../../../../../src/render/service/os/operating-system.js';
+import type { ProgramState } from '../../../../../src/render/service/os/supervised-program.js';
 import { createServices } from '../../../../../src/render/service/services.js';
-import type { ProgramState } from '../../../../../src/render/service/supervisor/program.js';
 import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
 import { ManualClock } from '../../../../support/clocks.js';
 import { PROBE_STILL_FAILS } from '../../../../support/messages.js';

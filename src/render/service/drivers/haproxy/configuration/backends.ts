@@ -1,0 +1,54 @@
+import type { OsFiles } from '../../../os/operating-system.js';
+import { type Configuration, joinPath } from './configuration.js';
+import { findDirectives, inheritance, nameOf } from './document.js';
+import { decode } from './tokenizer.js';
+
+const MAX_MAP_BYTES = 4 << 20;
+/** A name that is looked up in a map: what precedes it, the file, the default, and what follows. */
+const MAP_LOOKUP = /^([^%$]*)%\[[^\]]*,map\w*\(([^,)$]+)(?:,([^)$]*))?\)\]([^%$]*)$/;
+/** With one of these, a server of weight 0 still gets requests. */
+const PERSISTENCE = ['cookie', 'stick', 'persist', 'use-server'];
+
+/** What HAProxy's configuration says about the requests that its backends can get. */
+export interface Backends {
+  isInUse(name: string): boolean;
+  hasPersistence(name: string): boolean;
+}
+
+/** A backend is in use if it is a `listen` section, or if a rule can select it, whatever that rule's condition. */
+export async function analyzeBackends(configuration: Configuration, files: OsFiles): Promise<Backends> {
+  const { after: sources, problem, invocation } = configuration;
+  const sections = sources.flatMap(({ document }) => document.sections);
+  const selected = new Set(sections.filter(({ kind }) => kind === 'listen').map(nameOf));
+  const prefixes = problem === undefined ? [] : [''];
+  const rules = findDirectives(sources, ['use_backend', 'default_backend']);
+  for (const name of new Set(rules.map(({ line }) => line.words[1] ?? ''))) {
+    const [, before = '', path, fallback = '', after = ''] = MAP_LOOKUP.exec(name) ?? [];
+    const map =
+      path === undefined
+        ? undefined
+        : await files
+            .read(invocation.root + joinPath(invocation.directory, decode(path)), MAX_MAP_BYTES)
+            .catch(() => undefined);
+    if (map !== undefined) {
+      const values = [...map.text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\S+)/gm)].map(([, value]) => value);
+      for (const value of [...values, fallback]) selected.add(`${before}${value}${after}`);
+    } else if (/[%$]/.test(name)) prefixes.push(name.replace(/[%$].*/s, ''));
+    else selected.add(name);
+  }
+
+  return {
+    isInUse: (name) => selected.has(name) || prefixes.some((prefix) => name.startsWith(prefix)),
+    hasPersistence(name) {
+      const defaults = inheritance(sources);
+      return sections
+        .filter(
+          (section) => nameOf(section) === name && (section.kind === 'backend' || section.kind === 'listen'),
+        )
+        .flatMap((section) => [section, ...(defaults.get(section) ?? []).map((place) => place.section)])
+        .some(({ directives }) =>
+          directives.some(({ words: [keyword = ''] }) => PERSISTENCE.includes(keyword)),
+        );
+    },
+  };
+}

@@ -1,0 +1,408 @@
+// Decides whether a change of the configuration needs no reload. Each function throws if it does, with the file, the
+// line and the keyword that are the cause.
+import { isDeepStrictEqual } from 'node:util';
+import { SliceBudget, type Sliced } from '../../../../../lib/index.js';
+import { type Allowlist, isAllowedDirective } from './allowlist.js';
+import {
+  describeStatement,
+  findDirectives,
+  inheritance,
+  isBackendServer,
+  memoize,
+  nameOf,
+  type Place,
+  type Section,
+  type Source,
+  type Statement,
+} from './document.js';
+import {
+  findOption,
+  formatEndpoint,
+  isBackup,
+  keywordsOf,
+  limitsOf,
+  NAME,
+  parseServer,
+  type Server,
+} from './server.js';
+import { argumentOf, type Line } from './tokenizer.js';
+
+/** The servers of one backend that differ between two versions of the configuration. */
+export interface BackendChange {
+  /** That of its file. */
+  readonly path: string;
+  readonly name: string;
+  /** Whether its servers can get another address. */
+  readonly canMove: boolean;
+  /** Whether a server of either version has a limit of connections. */
+  readonly canQueue: boolean;
+  /** The names of the backup servers in the new file, in order. Empty if their order has no effect. */
+  readonly backups: readonly string[];
+  /** All `server` lines. */
+  readonly before: readonly Line[];
+  readonly after: readonly Line[];
+  readonly added: readonly Server[];
+  /** Those of which only the address, the weight or `disabled` has changed, as they are afterwards. */
+  readonly modified: readonly Server[];
+  readonly removed: readonly Server[];
+  /** Whether `haproxy -c` may reject the change although the runtime API accepts it. */
+  readonly needsCheck: boolean;
+}
+
+/** Two versions of a backend that differ only in their `server` lines. */
+export interface ChangedBackend {
+  readonly before: Place;
+  readonly after: Place;
+}
+
+interface ServerLine extends Statement {
+  /** The `default-server` lines that precede it. */
+  readonly defaults: readonly Line[];
+  readonly isBackup: boolean;
+  readonly hasLimit: boolean;
+}
+
+/** With more changes than this, a reload takes less time. */
+const MAX_CHANGES = 100;
+const SERVERS_PER_SLICE = 1_000;
+const NEWLINE = 0x0a;
+/** Stands for every name among the names that a section mentions. */
+const ANY_NAME = '*';
+
+const NO_UPDATE = "isn't known to work without a reload";
+
+function reloadFor(statement: Statement, reason: string, keyword?: string): never {
+  throw new Error(`${describeStatement(statement, keyword)} ${reason}`);
+}
+
+/** Returns the backends in which two versions of a file differ. Throws if anything but their servers does. */
+export function changedBackends(before: Source, after: Source): readonly ChangedBackend[] {
+  const sectionsOf = ({ document }: Source) => document.sections.filter(({ lines }) => !lines.every(isBlank));
+  const [old, sections] = [sectionsOf(before), sectionsOf(after)];
+  const changed: ChangedBackend[] = [];
+  for (let at = 0; at < Math.max(old.length, sections.length); at++) {
+    const [previous, section] = [old[at], sections[at]];
+    if (previous === section) continue;
+    const [oldLines, lines] = [otherLines(before, previous), otherLines(after, section)];
+    for (let index = 0; index < Math.max(oldLines.length, lines.length); index++) {
+      const [oldLine, line] = [oldLines[index], lines[index]];
+      if (oldLine?.line.text === line?.line.text) continue;
+      const isShorter = index === 0 ? old.length > sections.length : oldLines.length > lines.length;
+      if (line !== undefined && !isShorter) reloadFor(line, 'was added or changed');
+      if (oldLine !== undefined) reloadFor(oldLine, 'of the previous version was removed or changed');
+    }
+    if (previous !== undefined && (section?.kind === 'backend' || section?.kind === 'listen'))
+      changed.push({ before: { source: before, section: previous }, after: { source: after, section } });
+  }
+  // `haproxy -c` takes such a file for truncated.
+  if (after.document.content.at(-1) !== NEWLINE)
+    throw new Error(`${after.path} doesn't end with a line feed`);
+  return changed;
+}
+
+/** Comments count: a new one is a way to ask for a reload. */
+function otherLines(source: Source, section: Section | undefined): readonly Statement[] {
+  if (section === undefined) return [];
+  return section.lines
+    .filter((line) => !isBlank(line) && !isBackendServer(section, line))
+    .map((line) => ({ source, section, line }));
+}
+
+function isBlank({ words, comment, isWellFormed }: Line): boolean {
+  return words.length === 0 && comment === '' && isWellFormed;
+}
+
+/** Returns what the runtime API has to do. Throws unless all of it is on the allowlist. `sources` are the new files. */
+export function* serverChanges(
+  sources: readonly Source[],
+  backends: readonly ChangedBackend[],
+  allowlist: Allowlist,
+): Sliced<readonly BackendChange[]> {
+  const [condition] = findDirectives(sources, ['.if']);
+  if (condition !== undefined) reloadFor(condition, 'can only be evaluated by HAProxy');
+  const budget = new SliceBudget(SERVERS_PER_SLICE);
+  const references: (Place & References)[] = [];
+  for (const source of sources) {
+    for (const section of source.document.sections) {
+      references.push({ source, section, ...referencesOf(section) });
+      if (budget.consume(section.lines.length / 10)) yield;
+    }
+  }
+  const chains = inheritance(sources);
+  const changes: BackendChange[] = [];
+  let count = 0;
+  for (const backend of backends) {
+    const { source, section } = backend.after;
+    const header = { source, section, line: section.lines[0] as Line };
+    const name = nameOf(section);
+    const parents = chains.get(section);
+    if (parents === undefined || !NAME.test(name))
+      reloadFor(header, 'has a name or defaults that only HAProxy knows');
+    const change = yield* compareBackend(backend, parents, allowlist, budget);
+    const size = change.added.length + change.modified.length + change.removed.length;
+    if (size === 0) continue;
+    assertIndependent(name, references);
+    count += size;
+    if (count > MAX_CHANGES) reloadFor(header, `brings the changed servers to more than ${MAX_CHANGES}`);
+    const isNamed = (server: Server): boolean =>
+      references.some(
+        (other) =>
+          other.names.has(ANY_NAME) ||
+          other.names.has(`${name}/${server.name}`) ||
+          (other.names.has(server.name) && (other.section === section || other.section.kind === 'defaults')),
+      );
+    // The runtime API takes a server out of service before it notices that a line names it.
+    changes.push({ ...change, needsCheck: change.needsCheck || change.removed.some(isNamed) });
+  }
+  return changes;
+}
+
+function* compareBackend(
+  backend: ChangedBackend,
+  parents: readonly Place[],
+  allowlist: Allowlist,
+  budget: SliceBudget,
+): Sliced<BackendChange> {
+  const { mode, usesAllBackups } = readSettings(backend.after, parents, allowlist);
+  const canMove = mode === 'tcp' || allowlist.movesHttpServers;
+  const inherited = parents.flatMap(({ section }) => section.directives.filter(isDefaultServer));
+  const before = yield* listServers(backend.before, inherited, allowlist, budget);
+  const after = yield* listServers(backend.after, inherited, allowlist, budget);
+  const canQueue = [...before.values(), ...after.values()].some(({ hasLimit }) => hasLimit);
+  const added: Server[] = [];
+  const modified: Server[] = [];
+  const removed: Server[] = [];
+  for (const [name, current] of after) {
+    const previous = before.get(name);
+    if (previous?.line.text === current.line.text && previous.defaults.length === current.defaults.length)
+      continue;
+    const server = requireServer(current);
+    if (canQueue) assertNotOnStandby(current, server);
+    if (previous === undefined) {
+      assertCanAdd(current, server, allowlist, after);
+      added.push(server);
+      continue;
+    }
+    const old = requireServer(previous);
+    if (!isDeepStrictEqual(old, server)) {
+      assertCanModify(current, old, server, canMove ? undefined : allowlist.branch);
+      modified.push(server);
+    } else if (previous.line.comment !== current.line.comment) reloadFor(current, 'has another comment');
+  }
+  for (const [name, previous] of before) if (!after.has(name)) removed.push(requireServer(previous));
+  const linesOf = (servers: typeof after): readonly Line[] => [...servers.values()].map(({ line }) => line);
+  return {
+    path: backend.after.source.path,
+    name: nameOf(backend.after.section),
+    canMove,
+    canQueue,
+    backups: usesAllBackups ? [] : orderOfBackups(before, after),
+    before: linesOf(before),
+    after: linesOf(after),
+    added,
+    modified,
+    removed,
+    needsCheck: added.some((server) =>
+      UNCHECKED_KEYWORDS.some((keyword) => hasNewArgument(server, keyword, before)),
+    ),
+  };
+}
+
+/** Only the first usable backup server gets requests. Throws unless adding the new ones last gives the file's order. */
+function orderOfBackups(
+  before: ReadonlyMap<string, ServerLine>,
+  after: ReadonlyMap<string, ServerLine>,
+): readonly string[] {
+  const kept = [...before.keys()].filter((name) => after.get(name)?.isBackup);
+  const backups = [...after].filter(([, server]) => server.isBackup);
+  const [, misplaced] = backups.find(([name], at) => name !== (kept[at] ?? name)) ?? [];
+  if (misplaced !== undefined) reloadFor(misplaced, 'servers have another order', 'backup');
+  return backups.map(([name]) => name);
+}
+
+/**
+ * The keywords whose arguments the runtime API may accept although a start wouldn't. It takes a CA file from memory even
+ * if that is no longer on disk, and doesn't resolve the names in an expression. It never gets `init-addr`.
+ */
+const UNCHECKED_KEYWORDS = ['ca-file', 'sni', 'init-addr'];
+
+function hasNewArgument(
+  { options }: Server,
+  keyword: string,
+  before: ReadonlyMap<string, ServerLine>,
+): boolean {
+  const [, argument] = findOption(options, keyword) ?? [];
+  return (
+    argument !== undefined &&
+    ![...before.values()].some(({ line, defaults }) =>
+      [line, ...defaults].some(({ words }) => argumentOf(words, keyword) === argument),
+    )
+  );
+}
+
+const isDefaultServer = ({ words }: Line): boolean => words[0] === 'default-server';
+
+/** Checks the directives of a backend and its defaults, and returns those that affect an update. */
+function readSettings(backend: Place, parents: readonly Place[], allowlist: Allowlist) {
+  const statements = [...parents, backend].flatMap((place) =>
+    place.section.directives.map((line) => ({ ...place, line })),
+  );
+  for (const statement of statements) {
+    const { words } = statement.line;
+    const keyword = ['option', 'no', 'mode'].includes(words[0] ?? '') ? words.join(' ') : words[0];
+    if (!isAllowedDirective(words)) reloadFor(statement, NO_UPDATE, keyword);
+    if (isDefaultServer(statement.line)) assertListed(statement, allowlist);
+  }
+  const last = (keyword: string) => statements.findLast(({ line }) => line.words[0] === keyword);
+  const balance = last('balance');
+  const algorithm = balance?.line.words[1]?.split('(')[0] ?? '';
+  if (balance !== undefined && !allowlist.algorithms.includes(algorithm))
+    reloadFor(balance, `${NO_UPDATE} in HAProxy ${allowlist.branch}`, `balance ${algorithm}`);
+  const allBackups = statements.findLast(({ line }) =>
+    /^(no )?option allbackups$/.test(line.words.join(' ')),
+  );
+  return {
+    mode: last('mode')?.line.words[1] ?? 'tcp',
+    usesAllBackups: allBackups?.line.words[0] === 'option',
+  };
+}
+
+function assertListed(statement: Statement, { keywords }: Allowlist): void {
+  const { options, unlisted } = keywordsOf(statement.line);
+  if (unlisted !== undefined) reloadFor(statement, NO_UPDATE, unlisted);
+  for (const [keyword] of options)
+    if (!keywords.has(keyword)) reloadFor(statement, `${NO_UPDATE} in this version of HAProxy`, keyword);
+}
+
+/** The servers of a backend by their names. Unchanged servers count too, because they share its queue. */
+function* listServers(
+  { source, section }: Place,
+  inherited: readonly Line[],
+  allowlist: Allowlist,
+  budget: SliceBudget,
+): Sliced<ReadonlyMap<string, ServerLine>> {
+  const servers = new Map<string, ServerLine>();
+  let defaults = inherited;
+  for (const line of section.lines) {
+    if (isDefaultServer(line)) defaults = [...defaults, line];
+    if (!isBackendServer(section, line)) continue;
+    const options = [...defaults, line].flatMap((one) => keywordsOf(one).options);
+    const hasLimit = limitsOf({ options }).maxconn > 0;
+    const server = { source, section, line, defaults, hasLimit, isBackup: isBackup({ options }) };
+    const name = line.words[1] ?? '';
+    assertListed(server, allowlist);
+    if (servers.has(name)) reloadFor(server, 'repeats a name');
+    servers.set(name, server);
+    if (budget.consume(1)) yield;
+  }
+  return servers;
+}
+
+function requireServer(statement: ServerLine): Server {
+  return (
+    parseServer(statement.line, statement.defaults) ??
+    reloadFor(statement, 'has no plain name, IP address and port')
+  );
+}
+
+function assertCanAdd(
+  statement: ServerLine,
+  { name, weight, disabled, options }: Server,
+  { addKeywords, branch }: Allowlist,
+  servers: ReadonlyMap<string, ServerLine>,
+): void {
+  const [unlisted] = options.find(([keyword]) => !addKeywords.has(keyword)) ?? [];
+  if (unlisted !== undefined)
+    reloadFor(statement, `of a new server takes a reload in HAProxy ${branch}`, unlisted);
+  if (disabled || weight === 0)
+    reloadFor(statement, 'of a new server takes a reload', disabled ? 'disabled' : 'weight 0');
+  // Of two servers with one cookie, the first gets the requests, and an added one is always the last.
+  const [, cookie] = findOption(options, 'cookie') ?? [];
+  const hasCookie = ({ line, defaults }: ServerLine): boolean =>
+    line.words[1] !== name && [line, ...defaults].some(({ words }) => argumentOf(words, 'cookie') === cookie);
+  if (cookie !== undefined && [...servers.values()].some(hasCookie))
+    reloadFor(statement, 'is that of another server too', 'cookie');
+}
+
+/**
+ * From 3.2 on, HAProxy remembers a server that became ready in an idle backend, and gives it the next request that has
+ * to wait, even if the server is a backup or has lost its weight. Only maintenance makes HAProxy forget it.
+ */
+function assertNotOnStandby(statement: ServerLine, { disabled, weight }: Server): void {
+  if (!disabled && (weight === 0 || statement.isBackup))
+    reloadFor(statement, 'takes a reload in a backend with `maxconn`', weight === 0 ? 'weight 0' : 'backup');
+}
+
+/** `fixedIn` is the branch of HAProxy if it can't move this server. */
+function assertCanModify(
+  statement: Statement,
+  before: Server,
+  after: Server,
+  fixedIn: string | undefined,
+): void {
+  if (!isDeepStrictEqual(before.options, after.options)) {
+    const differs = (server: Server, other: Server) =>
+      server.options.find((option) => !other.options.some((one) => isDeepStrictEqual(one, option)));
+    reloadFor(statement, 'of a server was changed', (differs(after, before) ?? differs(before, after))?.[0]);
+  }
+  if (fixedIn !== undefined && formatEndpoint(before) !== formatEndpoint(after))
+    reloadFor(
+      statement,
+      `has another address, and this HAProxy ${fixedIn} would reuse connections to the previous one`,
+    );
+  // A server that was added at run time, and is enabled without weight, can get requests all the same.
+  if (before.disabled && !after.disabled && after.weight === 0)
+    reloadFor(statement, 'of a server that is enabled takes a reload', 'weight 0');
+}
+
+/** What the lines of a section say about servers, which may be those of any backend. */
+interface References {
+  /** Lines whose effect a runtime update doesn't preserve: for all backends, or for the one that they track. */
+  readonly dependents: readonly {
+    readonly line: Line;
+    readonly keyword: string;
+    readonly backend?: string;
+  }[];
+  /** Everything that could be `SERVER` or `BACKEND/SERVER`. */
+  readonly names: ReadonlySet<string>;
+}
+
+/** A server's ID is its position in the file, and its initial weight can't be changed. */
+const FIXED_PROPERTIES = ['srv_id', 'srv_iweight'];
+
+const referencesOf = memoize((section: Section): References => {
+  const dependents: References['dependents'][number][] = [];
+  const names = new Set<string>();
+  for (const line of section.lines.slice(1)) {
+    const { words, hasVariables } = line;
+    const [first = ''] = words;
+    const tracked = argumentOf(words, 'track');
+    if (tracked !== undefined)
+      dependents.push({
+        line,
+        keyword: 'track',
+        ...(!hasVariables && { backend: tracked.split('/')[0] ?? '' }),
+      });
+    if (isBackendServer(section, line) && !words.some((word) => word.includes('('))) continue;
+    const property = FIXED_PROPERTIES.find((fetch) => words.some((word) => word.includes(fetch)));
+    // Lua can do anything.
+    if (property !== undefined || first.startsWith('lua-load'))
+      dependents.push({ line, keyword: property ?? first });
+    if (hasVariables && words.some((word) => word === 'use-server' || word.includes('srv_')))
+      names.add(ANY_NAME);
+    for (const word of words.slice(1)) for (const name of word.split(/[^\w.:/-]+/)) names.add(name);
+  }
+  return { dependents, names };
+});
+
+function assertIndependent(backend: string, references: readonly (Place & References)[]): void {
+  for (const { source, section, dependents } of references) {
+    const found = dependents.find((dependent) => (dependent.backend ?? backend) === backend);
+    if (found !== undefined)
+      reloadFor(
+        { source, section, line: found.line },
+        `may depend on the servers of ${backend}`,
+        found.keyword,
+      );
+  }
+}

@@ -1,0 +1,253 @@
+import { messageOf } from '../../../../lib/index.js';
+import { UNIT_USER } from '../../check/context.js';
+import type { StartInspector } from '../../check/inspector.js';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
+import { createProofStrategy } from '../../proof/select.js';
+import { addedAddresses, type FileAddress } from '../../recipe/addresses.js';
+import type { ServiceSpec } from '../../types.js';
+import type { Analysis, AnalyzedChange, Driver } from '../driver.js';
+import { parseCommandLine, withoutTakeover } from './configuration/command-line.js';
+import {
+  type Configuration,
+  ConfigurationReader,
+  type Invocation,
+  joinPath,
+} from './configuration/configuration.js';
+import { findGraceMs } from './configuration/grace.js';
+import { findKeyPairs, isHalf } from './configuration/key-pairs.js';
+import {
+  findListeners,
+  findPidFile,
+  listenersHaveVariables,
+  type NetworkListener,
+} from './configuration/listeners.js';
+import type { Variables } from './configuration/tokenizer.js';
+import { findDirectlyReadFiles, findUnusedFiles } from './configuration/unused.js';
+import { UpdatePlanner } from './planner.js';
+import { HostNames } from './runtime/certificates.js';
+import { Connector } from './runtime/connection.js';
+import { DrainingServers } from './runtime/draining-servers.js';
+import { findResolvedServers, listServers } from './runtime/listed-servers.js';
+import { canQueue } from './runtime/queues.js';
+import { findReloadLimitWarnings } from './runtime/reload-limit.js';
+import { readRouting, routesWith } from './runtime/routing.js';
+import { findSocketConflicts } from './runtime/socket-conflict.js';
+import { type ReportSource, SocketReports } from './runtime/workers.js';
+import { findShadowed } from './shadowing.js';
+import { haproxyStrategy } from './strategy.js';
+import { readHaproxyWarnings } from './warnings.js';
+
+/** That of the recipe haproxy.toml. Any other one was set on purpose. */
+const DEFAULT_PID_FILE = '/run/haproxy.pid';
+
+const INTERRUPTED = "an earlier change wasn't completed, so the state of the running process isn't known";
+
+/** `socket` is the one to use if the command line names no master socket. */
+export function haproxyDriver(socket: string, os: OperatingSystem, inspector: StartInspector): Driver {
+  const { files, processes } = os;
+  const reader = new ConfigurationReader(os);
+  const connector = new Connector(socket, os);
+  const draining = new DrainingServers(os.clock);
+  const planner = new UpdatePlanner(os, connector, draining);
+
+  /** By the command line of the main process, or else by the settings of the resource and the unit. */
+  async function findInvocation(spec: ServiceSpec, main: ProcessInfo | undefined): Promise<Invocation> {
+    const config = spec.config === undefined ? [] : [spec.config];
+    if (main === undefined) {
+      const context = await inspector.context(spec, UNIT_USER, undefined).catch(() => undefined);
+      const options = parseCommandLine(['haproxy', ...(context?.args ?? [])].join(' '));
+      const directory = context?.directory ?? '/';
+      return { ...options, files: [...config, ...options.files], isRunning: false, root: '', directory };
+    }
+    const [commandLine, directory, hasOtherMounts] = await Promise.all([
+      processes.commandLine(main.pid),
+      processes.workingDirectory(main.pid),
+      processes.hasOtherMounts(main.pid),
+    ]);
+    const options = parseCommandLine(commandLine);
+    return options.files.length === 0
+      ? { ...options, files: config, isRunning: false, root: '', directory }
+      : { ...options, isRunning: true, root: hasOtherMounts ? `/proc/${main.pid}/root` : '', directory };
+  }
+
+  async function readEnvironment({ spec, main }: AnalyzedChange): Promise<Variables> {
+    const { variables } = await inspector.context(spec, UNIT_USER, main);
+    return (name) => (Object.hasOwn(variables, name) ? variables[name] : undefined);
+  }
+
+  async function analyzeListeners(
+    change: AnalyzedChange,
+    { before, after }: Configuration,
+    isUpdate: boolean,
+  ): Promise<Pick<Analysis, 'addresses' | 'localAddresses' | 'conflicts'>> {
+    const dests = new Set([...before, ...after].flatMap((file) => file.change?.dest ?? []));
+    if (dests.size === 0) return { addresses: { before: [], after: [] }, localAddresses: [] };
+    // Asking systemd for the variables starts a program, and an update changes no listener.
+    const needsVariables = !isUpdate && listenersHaveVariables([...before, ...after]);
+    const environment = needsVariables ? await readEnvironment(change).catch(() => undefined) : undefined;
+    const old = findListeners(before, (name) => environment?.(name));
+    const next = findListeners(after, (name) => environment?.(name));
+    const addressesOf = (listeners: readonly NetworkListener[]): readonly FileAddress[] =>
+      listeners
+        .filter(({ source }) => dests.has(source.path))
+        .map(({ host, port, protocol, source }) => ({ host, port, protocol, dest: source.path }));
+    const addresses = { before: addressesOf(old.network), after: addressesOf(next.network) };
+    const local = addressesOf(next.network.filter(({ isTransparent }) => !isTransparent));
+    const oldPaths = new Set(old.unix.map(({ path }) => path));
+    const sockets = next.unix
+      .filter(({ path, source }) => path.startsWith('/') && !oldPaths.has(path) && dests.has(source.path))
+      .map(({ path, source }) => ({ dest: source.path, path }));
+    const conflicts =
+      change.main && (await findSocketConflicts(sockets, change.main, os).catch(() => undefined));
+    return {
+      addresses,
+      localAddresses: addedAddresses({ before: addresses.before, after: local }),
+      ...(conflicts && { conflicts }),
+    };
+  }
+
+  async function chooseMethod(
+    { files: changed, main, mayUpdate }: AnalyzedChange,
+    configuration: Configuration,
+    signal: AbortSignal,
+  ): Promise<Pick<Analysis, 'update' | 'reloadCause'>> {
+    if (main === undefined) return {};
+    if (!mayUpdate) return { reloadCause: INTERRUPTED };
+    try {
+      return { update: await planner.plan(changed, configuration, main, signal) };
+    } catch (error) {
+      return { reloadCause: messageOf(error) };
+    }
+  }
+
+  /** Asks the running process about what a reload would put an end to. */
+  async function analyzeReload(
+    { main }: AnalyzedChange,
+    configuration: Configuration,
+    signal: AbortSignal,
+  ): Promise<Pick<Analysis, 'resolvedServers' | 'reloadWarnings'>> {
+    if (main === undefined) return {};
+    const deps = { os, connector };
+    return {
+      resolvedServers: await findResolvedServers(main, configuration, deps, signal),
+      reloadWarnings: await findReloadLimitWarnings(main, configuration, deps, signal).catch(() => []),
+    };
+  }
+
+  /** The path of `-p`, or else that of `pidfile`. Another user's process can't choose which file confetd reads. */
+  async function findOtherPidFile(
+    spec: ServiceSpec,
+    main: ProcessInfo | undefined,
+  ): Promise<string | undefined> {
+    if (main !== undefined && (await processes.find(main.pid))?.started === main.started) {
+      const { pidFile, root, directory } = await findInvocation(spec, main);
+      if (root !== '' || (await processes.untrustedUid(main.pid)) !== undefined) return undefined;
+      if (pidFile !== undefined) return joinPath(directory, pidFile);
+    }
+    if (spec.config === undefined) return undefined;
+    const invocation = {
+      ...parseCommandLine(''),
+      files: [spec.config],
+      isRunning: false,
+      root: '',
+      directory: '/',
+    };
+    return findPidFile((await mainFileReader.read(invocation, [])).after)?.path;
+  }
+  /** A reader keeps only the files of its last call. */
+  const mainFileReader = new ConfigurationReader(os);
+  const routingReader = new ConfigurationReader(os);
+  const stoppedReader = new ConfigurationReader(os);
+  const hostNames = new HostNames(os);
+
+  return {
+    survivesReloads: true,
+    oldWorkersSetting: 'hard-stop-after',
+    startCommand: withoutTakeover,
+    readWarnings: readHaproxyWarnings,
+
+    async listenAddresses(spec) {
+      const { after } = await stoppedReader.read(await findInvocation(spec, undefined), []);
+      return findListeners(after, () => undefined).network;
+    },
+
+    async locate(spec, main) {
+      if (spec.pidFile !== DEFAULT_PID_FILE || (await files.identify(spec.pidFile)) !== undefined)
+        return spec;
+      const pidFile = await findOtherPidFile(spec, main).catch(() => undefined);
+      return pidFile !== undefined && (await files.identify(pidFile)) !== undefined
+        ? { ...spec, pidFile }
+        : spec;
+    },
+
+    async keyPairs({ spec, files: changed, main }) {
+      if (!changed.some(isHalf)) return [];
+      const others = changed.filter((file) => !isHalf(file));
+      return findKeyPairs(await reader.read(await findInvocation(spec, main), others), changed, files);
+    },
+
+    async findShadowed({ spec, main }, dests, signal) {
+      const configuration = await reader.read(await findInvocation(spec, main), []);
+      return findShadowed(configuration, dests, { files, hostNames, signal });
+    },
+
+    async routing(query, signal) {
+      const configuration = await routingReader.read(await findInvocation(query.spec, query.main), []);
+      return readRouting(query, configuration, { os, connector }, signal);
+    },
+
+    async servers(query, signal) {
+      const invocation = await findInvocation(query.spec, query.main);
+      const before = await routingReader.read(invocation, query.replaced);
+      const now = await routingReader.read(invocation, []);
+      return listServers(query, { now, before }, { os, connector }, signal);
+    },
+
+    workers: {
+      // HAProxy has one worker at a time.
+      current: async (children) =>
+        [...children].sort((a, b) => a.started - b.started || a.pid - b.pid).slice(-1),
+      async routesWith(contents, { spec, main, targets }) {
+        const changes = contents.map((content) => ({ ...content, before: undefined }));
+        const configuration = await new ConfigurationReader(os).read(
+          await findInvocation(spec, main),
+          changes,
+        );
+        return routesWith(contents, configuration, targets, os);
+      },
+      reports({ spec, main, targets }, signal) {
+        const read = async () => routingReader.read(await findInvocation(spec, main), []);
+        const source: ReportSource = {
+          connect: async (deadline) => (await connector.connectToWorker(main, await read(), deadline)).socket,
+          canQueue: async () => canQueue(await read()),
+        };
+        return new SocketReports(source, targets, os, signal);
+      },
+    },
+
+    proofStrategy(spec) {
+      if (spec.proof.type !== 'haproxy') return createProofStrategy(spec, os, inspector);
+      const readConfiguration = async (main: ProcessInfo): Promise<Configuration> => {
+        const running = await reader.read(await findInvocation(spec, main), []);
+        // The paths of another user's process may lead nowhere for confetd.
+        return running.after.length > 0 ? running : reader.read(await findInvocation(spec, undefined), []);
+      };
+      return haproxyStrategy({ os, connector, draining, readConfiguration });
+    },
+
+    async analyze(change, signal) {
+      const configuration = await reader.read(await findInvocation(change.spec, change.main), change.files);
+      const method = await chooseMethod(change, configuration, signal);
+      return {
+        ...method,
+        ...(method.update?.isLikelyToFail !== false && (await analyzeReload(change, configuration, signal))),
+        ...(await analyzeListeners(change, configuration, method.update !== undefined)),
+        graceMs: findGraceMs([...configuration.before, ...configuration.after]),
+        unused: findUnusedFiles(change.files, configuration),
+        readDirectly: findDirectlyReadFiles(change.files, configuration),
+        // A reload replaces the worker, and with it all settings.
+        startupSettings: () => ({ state: 'same', loaded: '', example: '' }),
+      };
+    },
+  };
+}

@@ -1,0 +1,116 @@
+import { isIP } from 'node:net';
+import { runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
+import { withDeadline } from '../../../../../lib/io/index.js';
+import type { Targets } from '../../../drain/targets.js';
+import type { Routing, RoutingQuery } from '../../../drain/types.js';
+import { Unobservable } from '../../../drain/unobservable.js';
+import type { OperatingSystem, OsFiles } from '../../../os/operating-system.js';
+import type { NewContent } from '../../../types.js';
+import { analyzeBackends } from '../configuration/backends.js';
+import type { Configuration } from '../configuration/configuration.js';
+import { nameOf } from '../configuration/document.js';
+import { argumentOf } from '../configuration/tokenizer.js';
+import type { CommandSocket, RunningServer } from './command-socket.js';
+import type { Connector } from './connection.js';
+import { addressOf } from './listed-servers.js';
+
+/** A worker that exits may never answer. */
+const SOCKET_TIMEOUT_MS = 2_000;
+const SERVERS_PER_SLICE = 1_000;
+
+type Server = Pick<
+  RunningServer,
+  'backend' | 'name' | 'address' | 'port' | 'weight' | 'disabled' | 'isDrained'
+>;
+
+/**
+ * Asks the current worker for its servers. Without a socket that answers, the servers are those of the files.
+ */
+export async function readRouting(
+  { main, targets }: RoutingQuery,
+  configuration: Configuration,
+  { os, connector }: { readonly os: OperatingSystem; readonly connector: Connector },
+  signal: AbortSignal,
+): Promise<Routing> {
+  const { clock } = os;
+  const running = await withDeadline(clock, SOCKET_TIMEOUT_MS, signal, async (deadline) =>
+    askWorker((await connector.connectToWorker(main, configuration, deadline)).socket, deadline),
+  ).catch(() => undefined);
+  const servers = running ?? (await runInSlices(serversOfFiles(configuration), () => clock.yield()));
+  return { routes: await findRoutes(servers, configuration, targets, os) };
+}
+
+/** See `Workers.routesWith`. `configuration` has the versions in `files`, which may also be those of maps. */
+export async function routesWith(
+  files: readonly NewContent[],
+  configuration: Configuration,
+  targets: Targets,
+  { clock, files: disk }: OperatingSystem,
+): Promise<boolean> {
+  const byId = new Map<string | undefined, NewContent>();
+  for (const file of files) byId.set((await disk.identify(file.dest))?.id ?? file.dest, file);
+  const read: OsFiles['read'] = async (path, maxBytes) => {
+    const file = byId.get((await disk.identify(path))?.id);
+    if (file === undefined) return disk.read(path, maxBytes);
+    return file.after && { text: file.after.toString(), changedMs: 0, untrustedUid: undefined };
+  };
+  // A host name may have pointed to any address when the worker was started.
+  const servers = (await runInSlices(serversOfFiles(configuration), () => clock.yield())).flatMap((server) =>
+    isIP(server.address) === 0 ? targets.peers.map(({ host }) => ({ ...server, address: host })) : server,
+  );
+  return (await findRoutes(servers, configuration, targets, { clock, files: { ...disk, read } })).length > 0;
+}
+
+async function findRoutes(
+  servers: readonly Server[],
+  configuration: Configuration,
+  targets: Targets,
+  { clock, files }: Pick<OperatingSystem, 'clock' | 'files'>,
+): Promise<readonly string[]> {
+  const backends = await analyzeBackends(configuration, files);
+  const routes: string[] = [];
+  const budget = new SliceBudget(SERVERS_PER_SLICE);
+  for (const { backend, address, port, weight, disabled, isDrained } of servers) {
+    if (budget.consume(1)) await clock.yield();
+    // A Unix socket, or a name that HAProxy hasn't resolved, has no address.
+    const matches = address === '-' ? [] : ((await targets.match({ host: address, port })) ?? []);
+    if (matches.length === 0) continue;
+    if (disabled || !backends.isInUse(backend)) continue;
+    if (weight > 0 && !isDrained) routes.push(`backend ${backend}`);
+    else if (backends.hasPersistence(backend))
+      routes.push(`backend ${backend} (its persistence ignores the weight)`);
+  }
+  return routes;
+}
+
+async function askWorker(socket: CommandSocket, signal: AbortSignal): Promise<readonly Server[]> {
+  const servers = await socket.allServers(signal);
+  // The second response shows that the first one is complete.
+  if (!/^Pid: \d+$/m.test(await socket.run(['show info'], signal)))
+    throw new Error('unexpected response from HAProxy');
+  return servers;
+}
+
+/** Only what a server's own line says takes it out of service. */
+function* serversOfFiles({ after, problem }: Configuration): Sliced<readonly Server[]> {
+  const needsSocket = (what: string) => new Unobservable(`${what}: start it with a master socket (-S)`);
+  if (problem !== undefined) throw needsSocket(problem);
+  const budget = new SliceBudget(SERVERS_PER_SLICE);
+  const servers: Server[] = [];
+  for (const section of after.flatMap(({ document }) => document.sections)) {
+    if (section.kind !== 'backend' && section.kind !== 'listen') continue;
+    const backend = nameOf(section);
+    for (const { words } of section.lines) {
+      if (budget.consume(1)) yield;
+      const [keyword, name = '', target = '', ...options] = words;
+      if (keyword === 'server-template' || (keyword === 'server' && target.includes('$')))
+        throw needsSocket(`the files don't state the addresses of backend ${backend}`);
+      if (keyword !== 'server' || /^(?:\/|unix@|abns)/.test(target)) continue;
+      const { host: address, port } = addressOf({ words });
+      const weight = Number(argumentOf(options, 'weight') ?? 1);
+      const disabled = options.lastIndexOf('disabled') > options.lastIndexOf('enabled');
+      servers.push({ backend, name, address, port, weight, disabled, isDrained: false });
+    }
+  }
+  return servers;
+}

@@ -1,0 +1,33 @@
+import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
+import { socketsOfTree } from '../../../process/tree.js';
+
+/** The flags of a listening socket in /proc/net/unix. */
+const LISTENING_FLAGS = '00010000';
+const MAX_TABLE_BYTES = 16 << 20;
+
+/**
+ * Describes, by destination, new Unix socket paths that another process already listens on. HAProxy would replace the
+ * socket file, and the other process would be unreachable even after a rollback.
+ */
+export async function findSocketConflicts(
+  added: readonly { readonly dest: string; readonly path: string }[],
+  main: ProcessInfo,
+  os: OperatingSystem,
+): Promise<ReadonlyMap<string, string>> {
+  const found = new Map<string, string>();
+  if (added.length === 0) return found;
+  const table = (await os.files.read(`/proc/${main.pid}/net/unix`, MAX_TABLE_BYTES))?.text ?? '';
+  const own = await socketsOfTree(main, os);
+  const foreign = new Set<string>();
+  for (const line of table.split('\n')) {
+    const [, , , flags, , , inode, ...words] = line.trim().split(' ');
+    // HAProxy creates a socket under a temporary name, which the table keeps after it was renamed.
+    const path = words.join(' ').replace(/\.\d+\.tmp$/, '');
+    if (flags === LISTENING_FLAGS && !own.has(Number(inode))) foreign.add(path);
+  }
+  for (const { dest, path } of added) {
+    if (foreign.has(path))
+      found.set(dest, `another process listens on ${path}, and HAProxy would take its place`);
+  }
+  return found;
+}

@@ -1,0 +1,72 @@
+// Of the certificates of a listener that share a host name and a kind of key, HAProxy presents the first, without a warning.
+import { mapConcurrently } from '../../../../lib/index.js';
+import type { OsFiles } from '../../os/operating-system.js';
+import type { ShadowedFiles } from '../../types.js';
+import { type Configuration, joinPath, STAT_CONCURRENCY } from './configuration/configuration.js';
+import { findOffers, findUncertainPath, type Offer } from './configuration/paths.js';
+import type { HostNames, LoadedCertificate } from './runtime/certificates.js';
+
+/** The files of a directory that HAProxy doesn't load as certificates. */
+const SKIPPED = /^\.|\.(?:key|issuer|ocsp|sctl)$/;
+
+interface ShadowingDeps {
+  readonly files: OsFiles;
+  readonly hostNames: HostNames;
+  readonly signal: AbortSignal;
+}
+
+/** Goes by the files on disk. Leaves out what it can't read, and a name that only another's wildcard covers. */
+export async function findShadowed(
+  configuration: Configuration,
+  dests: readonly string[],
+  { files, hostNames, signal }: ShadowingDeps,
+): Promise<ShadowedFiles> {
+  const shadowed = new Map<string, { host: string; other: string }>();
+  if (findUncertainPath(configuration.after) !== undefined) return shadowed;
+  const listeners: (readonly (Offer & LoadedCertificate)[])[] = [];
+  for (const offers of await findOffers(configuration, files)) {
+    signal.throwIfAborted();
+    const found = (await mapConcurrently(offers, STAT_CONCURRENCY, (offer) => expand(offer, files))).flat();
+    if (found.length > 1) listeners.push(found);
+  }
+  if (listeners.length === 0) return shadowed;
+  const selectors = await hostNames.read(listeners.flat().map((offer) => ({ ...offer, name: offer.path })));
+
+  const byId = new Map<string, { host: string; other: string }>();
+  for (const offers of listeners) {
+    const owners = new Map<string, Offer>();
+    for (const offer of offers) {
+      const selector = selectors.get(offer.path);
+      if (selector === undefined || offer.file === undefined) continue;
+      const { hosts, altNames = [], isRsa, fingerprint } = selector;
+      // Any filter replaces the certificate's own names, even one that only excludes a name.
+      const isFiltered = offer.filters.length > 0;
+      for (const host of isFiltered ? offer.filters.filter((filter) => !filter.startsWith('!')) : hosts) {
+        const key = `${isRsa} ${host.toLowerCase()}`;
+        const owner = owners.get(key);
+        // The names that a line excludes from its wildcard go to the next line with that wildcard.
+        const isPartial = host.startsWith('*') && offer.filters.some((filter) => filter.startsWith('!'));
+        if (owner === undefined && !isPartial) owners.set(key, offer);
+        const isAskedFor = isFiltered || altNames.length === 0 || altNames.includes(host);
+        if (owner !== undefined && isAskedFor && selectors.get(owner.path)?.fingerprint !== fingerprint)
+          byId.set(offer.file.id, { host, other: owner.name });
+      }
+    }
+  }
+  for (const dest of byId.size === 0 ? [] : dests) {
+    const found = byId.get((await files.identify(dest))?.id ?? '');
+    if (found !== undefined) shadowed.set(dest, found);
+  }
+  return shadowed;
+}
+
+/** A directory stands for its files, in the order of their names. */
+async function expand(offer: Offer, files: OsFiles): Promise<readonly (Offer & LoadedCertificate)[]> {
+  const file = await files.identify(offer.path);
+  if (file?.isDirectory !== true) return [{ ...offer, file }];
+  const names = (await files.list(offer.path)).filter((name) => !SKIPPED.test(name)).sort();
+  return mapConcurrently(names, STAT_CONCURRENCY, async (name) => {
+    const path = joinPath(offer.path, name);
+    return { ...offer, name: joinPath(offer.name, name), path, file: await files.identify(path) };
+  });
+}

@@ -1,0 +1,20 @@
+import { basename } from 'node:path';
+import type { ServiceWarning } from '../../types.js';
+
+/** `[WARNING]  (71) : config : `. Lines that continue a warning only give general advice. */
+const WARNING = /^\[WARNING\][ \d/]*\(\d+\) : (config : )?(.*)$/gm;
+/** `[FILE:12]`, or in a sentence, `/PATH:12`. */
+const POSITION = /(?<=\[)([^\s[\]]+):\d+(?=\])|(?<=\s)(\/[^\s:]+):\d+/g;
+const WHILE_LOADING = /^(?:parsing \[|\[\S+\.main\(\)\] )/;
+
+/** See `Driver.readWarnings`. At a reload, HAProxy also warns about servers that are down and workers that exit. */
+export function readHaproxyWarnings(output: string, masterPid?: number): readonly ServiceWarning[] {
+  return [...output.matchAll(WARNING)].flatMap(([, config, text = '']) => {
+    if (masterPid !== undefined && config === undefined && !WHILE_LOADING.test(text)) return [];
+    const [first] = text.matchAll(POSITION);
+    const fingerprint = text.replace(POSITION, (_all, bracketed?: string, plain?: string) =>
+      basename(bracketed ?? plain ?? ''),
+    );
+    return { text, path: first?.[1] ?? first?.[2], fingerprint };
+  });
+}

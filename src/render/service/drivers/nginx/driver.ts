@@ -1,0 +1,252 @@
+import { namedAccount } from '../../check/context.js';
+import type { StartInspector } from '../../check/inspector.js';
+import type { Routing, RoutingQuery, ServerList, ServersQuery, Workers } from '../../drain/types.js';
+import { Unobservable } from '../../drain/unobservable.js';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
+import { createProofStrategy } from '../../proof/select.js';
+import type { Address, FileAddress } from '../../recipe/addresses.js';
+import type { FileChange, KeyPair, ServiceSpec } from '../../types.js';
+import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.js';
+import { type Configuration, readConfiguration } from './configuration.js';
+import { FileCache, Snapshot } from './files.js';
+import { Instance, type Invocation, pidFileOf } from './instance.js';
+import { findKeyPairs } from './key-pairs.js';
+import { findListens, socketKey, socketsOf } from './listeners.js';
+import { findTransition, isRetiredTitle } from './processes.js';
+import { nginxStrategy } from './proof.js';
+import { findRoutes, listServers } from './routing.js';
+import {
+  compareSocketOptions,
+  findChangedZones,
+  findLostMultipath,
+  findOverlappingSockets,
+  quote,
+} from './startup-settings.js';
+import { findUses } from './uses.js';
+import { readNginxWarnings } from './warnings.js';
+import { configuredWorkers, demandOf, workerSlotCounter } from './worker-slots.js';
+
+const SAME: StartupSettings = { state: 'same', loaded: '', example: '' };
+const NO_ANALYSIS: Analysis = {
+  addresses: { before: [], after: [] },
+  localAddresses: [],
+  startupSettings: () => SAME,
+};
+
+type Versions = Readonly<Record<'before' | 'after', Configuration>>;
+
+export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Driver {
+  const cache = new FileCache(os);
+  const instance = new Instance(os, cache);
+  /** Unlike `cache`, it keeps all directives of a file. Only drains need those, so it stays empty until the first one. */
+  const fullCache = new FileCache(os, /^/);
+  const countSlots = workerSlotCounter(os.processes);
+
+  async function analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis> {
+    const { spec, files, main } = change;
+    if (main !== undefined) instance.remember(main);
+    const invocation = await instance.invocation(spec, main);
+    const snapshot = new Snapshot(os, cache, signal);
+    for (const { dest } of files) await snapshot.addDestination(dest);
+    const read = (version: keyof Versions) =>
+      readConfiguration(
+        invocation.config,
+        snapshot,
+        new Map(files.map((file) => [file.dest, file[version]])),
+      );
+    const after = await read('after');
+    const before = (await keepsDirectives(files, after, snapshot)) ? after : await read('before');
+    const versions = { before, after };
+    snapshot.trimCache();
+    const startupSettings = await analyzeSettings(versions, change, os);
+    const demand = demandOf(after, invocation);
+    const isHarmless = (file: FileChange): boolean =>
+      (file.role === 'certificate' || after.included.get(file.dest)?.isTopLevel === false) &&
+      startupSettings(file, 'before', file.notInEffect?.settings ?? '').state === 'same';
+    return {
+      addresses: { before: addressesOf(before), after: addressesOf(after) },
+      // Addresses that the host lacks need no test here: nginx's check binds them, and a reload that can't does no harm.
+      localAddresses: [],
+      pidFile: findMovedPidFile(versions, invocation),
+      ...(await findUses(files, after, snapshot, invocation.isCertain && after.isComplete)),
+      startupSettings,
+      workerCount: invocation.isCertain ? configuredWorkers(after) : undefined,
+      workerSlots: (master) => countSlots(master, demand),
+      isReloadSafe: main !== undefined && files.every(isHarmless) && (await canReadLog(spec, main, os)),
+    };
+  }
+
+  async function listenAddresses(spec: ServiceSpec): Promise<readonly Address[]> {
+    const { config } = await instance.invocation(spec, undefined);
+    const configuration = await readConfiguration(config, new Snapshot(os, cache), new Map());
+    return findListens(configuration).map(({ host, port, protocol }) => ({
+      host: host === '0.0.0.0' ? undefined : host,
+      port,
+      protocol,
+    }));
+  }
+
+  /** Returns the account of nginx's workers. Undefined unless confetd runs as root, and the workers don't. */
+  async function findWorkers(spec: ServiceSpec): Promise<KeyPair['reader']> {
+    const name = await instance.workerUser(spec);
+    const account = name === undefined ? undefined : await namedAccount(name, os);
+    if (account === undefined) return undefined;
+    const { uid, gid, groups } = account.credentials;
+    return { name: account.user.name, uid, groups: [gid, ...groups] };
+  }
+
+  async function routing({ spec, main, targets }: RoutingQuery, signal: AbortSignal): Promise<Routing> {
+    const { config } = await instance.invocation(spec, main);
+    const snapshot = new Snapshot(os, fullCache, signal);
+    const configuration = await readConfiguration(config, snapshot, new Map());
+    snapshot.trimCache();
+    if (!configuration.isComplete)
+      throw new Unobservable(
+        `confetd can't read or doesn't understand ${config}, or a file that it includes`,
+      );
+    return { routes: await findRoutes(configuration, targets) };
+  }
+
+  async function servers({ spec, main, replaced }: ServersQuery, signal: AbortSignal): Promise<ServerList> {
+    const { config } = await instance.invocation(spec, main);
+    const list = async (files: readonly FileChange[]) => {
+      const snapshot = new Snapshot(os, fullCache, signal);
+      for (const { dest } of files) await snapshot.addDestination(dest).catch(() => undefined);
+      const contents = new Map(files.map(({ dest, before }) => [dest, before]));
+      return listServers(await readConfiguration(config, snapshot, contents));
+    };
+    const before = replaced.length === 0 ? [] : await list(replaced);
+    // nginx has no way to tell how it has resolved a name.
+    return { servers: [...before, ...(await list([]))], hasAllResolved: false };
+  }
+
+  const workers: Workers = {
+    async current(children) {
+      const titles = await os.processes.commandLines(children.map(({ pid }) => pid));
+      return children.filter((_child, at) => !isRetiredTitle(titles[at] ?? ''));
+    },
+    async routesWith(files, { spec, main, targets }, signal) {
+      const { config } = await instance.invocation(spec, main);
+      const snapshot = new Snapshot(os, fullCache, signal);
+      for (const { dest } of files) await snapshot.addDestination(dest);
+      const contents = new Map(files.map(({ dest, after }) => [dest, after]));
+      const configuration = await readConfiguration(config, snapshot, contents);
+      return !configuration.isComplete || (await findRoutes(configuration, targets)).length > 0;
+    },
+  };
+
+  return {
+    rejectsAsWhole: true,
+    survivesReloads: true,
+    oldWorkersSetting: 'worker_shutdown_timeout',
+    transition: (lookup) => findTransition(lookup, os),
+    listenAddresses: (spec) => listenAddresses(spec).catch(() => []),
+    routing,
+    servers,
+    workers,
+    async keyPairs({ spec, files, main }, signal) {
+      const { config } = await instance.invocation(spec, main);
+      const snapshot = new Snapshot(os, cache, signal);
+      const contents = new Map(files.map(({ dest, after }) => [dest, after]));
+      for (const dest of contents.keys()) await snapshot.addDestination(dest);
+      const configuration = await readConfiguration(config, snapshot, contents);
+      const reader = () => findWorkers(spec).catch(() => undefined);
+      return findKeyPairs(configuration, [...contents.keys()], snapshot, reader);
+    },
+    locate: (spec, main) => instance.locate(spec, main).catch(() => spec),
+    workerUser: (spec) => instance.workerUser(spec),
+    analyze: (change, signal) =>
+      analyze(change, signal).catch(() => ({
+        ...NO_ANALYSIS,
+        workerSlots: (master) => countSlots(master, {}),
+      })),
+    readWarnings: readNginxWarnings,
+    proofStrategy(spec) {
+      const strategy = createProofStrategy(spec, os, inspector);
+      return spec.proof.type === 'workers' ? nginxStrategy(strategy, spec, os) : strategy;
+    },
+  };
+}
+
+/** Whether a change keeps all directives that confetd uses, as a new upstream server or a new certificate does. */
+async function keepsDirectives(
+  files: readonly FileChange[],
+  { included, hasAllChanges }: Configuration,
+  snapshot: Snapshot,
+): Promise<boolean> {
+  for (const { dest, before, after } of files) {
+    if (before === undefined || after === undefined) return false;
+    if (!included.has(dest)) continue;
+    const old = await snapshot.parse(before).catch(() => undefined);
+    if (!hasAllChanges || JSON.stringify(old) !== JSON.stringify(await snapshot.parse(after))) return false;
+  }
+  return true;
+}
+
+function addressesOf(configuration: Configuration): readonly FileAddress[] {
+  const addresses = new Map<string, FileAddress>();
+  for (const listen of findListens(configuration, ({ dest }) => dest !== undefined)) {
+    const { host, port, protocol, statement } = listen;
+    const { dest = '' } = statement;
+    addresses.set(`${socketKey(listen)} ${dest}`, {
+      host: host === '0.0.0.0' ? undefined : host,
+      port,
+      protocol,
+      dest,
+    });
+  }
+  return [...addresses.values()];
+}
+
+function findMovedPidFile({ before, after }: Versions, invocation: Invocation): Analysis['pidFile'] {
+  const dest = after.statements.find(({ name }) => name === 'pid')?.dest;
+  const path = pidFileOf(after.statements, invocation);
+  const isMoved =
+    dest !== undefined && path !== undefined && path !== pidFileOf(before.statements, invocation);
+  return isMoved ? { dest, path } : undefined;
+}
+
+async function analyzeSettings(
+  { before, after }: Versions,
+  { files, main }: AnalyzedChange,
+  { processes, sockets }: OperatingSystem,
+): Promise<Analysis['startupSettings']> {
+  if (main === undefined || !before.hasAllChanges || !after.hasAllChanges) return () => SAME;
+  if (before === after && files.every(({ notInEffect }) => notInEffect === undefined)) return () => SAME;
+  const uid = (await processes.start(main.pid))?.uid;
+  // The port of a server without `listen`.
+  const defaultPort = uid === undefined ? undefined : uid === 0 ? 80 : 8000;
+  const open = {
+    before: socketsOf(findListens(before, undefined, defaultPort)),
+    after: socketsOf(findListens(after, undefined, defaultPort)),
+  };
+  const incompatible = [
+    ...findChangedZones(before, after),
+    ...findLostMultipath(open.before, open.after),
+    ...(await findOverlappingSockets(open.before, open.after, () => sockets.listeners(main.pid))),
+  ];
+  return (file, base, loaded) => {
+    const [changed] = incompatible.find((pair) => pair.some(({ dest }) => dest === file.dest)) ?? [];
+    if (changed !== undefined && base === 'before')
+      return { state: 'incompatible', loaded, example: quote(changed) };
+    const settings = compareSocketOptions(open[base], open.after, file.dest, loaded);
+    const isUnknown =
+      file[base] === undefined && file.after !== undefined && file.isNew !== true && loaded === '';
+    return isUnknown && settings.state === 'different' ? { ...SAME, state: 'unknown' } : settings;
+  };
+}
+
+/** Whether confetd would see the line with which the master rejects a reload. */
+async function canReadLog(
+  { logFile }: ServiceSpec,
+  { pid }: ProcessInfo,
+  { files, processes }: OperatingSystem,
+): Promise<boolean> {
+  if (logFile === undefined) return false;
+  try {
+    await files.lines(logFile, await files.size(logFile));
+    return (await processes.errorFile(pid)) === logFile || (await processes.hasOpen(pid, logFile));
+  } catch {
+    return false;
+  }
+}

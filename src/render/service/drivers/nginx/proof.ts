@@ -1,0 +1,57 @@
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
+import { processKey } from '../../process/tree.js';
+import type { ProofStrategy } from '../../proof/strategy.js';
+import type { ServiceSpec } from '../../types.js';
+
+/** After the master has loaded the files, the old workers need a moment to stop listening. */
+const HANDOVER_MS = 1_000;
+/** Lines of the log. The first group is the PID of the process that has written them. */
+const ERROR = /^[\d/]+ [\d:]+ \[(?:emerg|crit|error)\] (\d+)#/gm;
+const SPAWN_FAILURE =
+  /^[\d/]+ [\d:]+ \[alert\] (\d+)#\d+: (?:no more than \d+ processes|.* failed while spawning)/gm;
+
+/**
+ * Adds what the master process shows to the proof by new `workers`. It blocks its signals until it has loaded the files
+ * and started the workers, or has logged an error and given up. That line alone isn't enough: after one about a port
+ * that is taken, nginx tries again. Its own errors have the level `emerg`, and those of its Lua module a lower one.
+ */
+export function nginxStrategy(workers: ProofStrategy, spec: ServiceSpec, os: OperatingSystem): ProofStrategy {
+  const { processes, files, clock } = os;
+  const { logFile = '' } = spec;
+  const isLoading = async ({ pid }: ProcessInfo): Promise<boolean> =>
+    (await processes.isBusy(pid)) || processes.defers(pid, 'SIGHUP');
+  return {
+    ...workers,
+
+    async captureBaseline(before, signal, change) {
+      const poll = await workers.captureBaseline(before, signal, change);
+      if (before === undefined) return poll;
+      const old = new Set((await processes.children(before.pid)).map(processKey));
+      const logEnd = await files.size(logFile);
+      const limitMs = clock.monotonicMs() + spec.reloadTimeoutMs;
+      let loadingUntilMs = Number.NEGATIVE_INFINITY;
+      // A worker that was just started has no title yet.
+      const hasNewChild = async ({ pid }: ProcessInfo): Promise<boolean> =>
+        (await processes.children(pid)).some((child) => !old.has(processKey(child)));
+      const hasLogged = async ({ pid }: ProcessInfo, line: RegExp): Promise<boolean> => {
+        const ownPid = (await processes.namespacePids(pid)).at(-1);
+        return [...(await files.tail(logFile, logEnd)).matchAll(line)].some(
+          ([, by]) => Number(by) === ownPid,
+        );
+      };
+      return async (main, deadline) => {
+        const result = await poll(main, deadline);
+        if (await hasLogged(main, SPAWN_FAILURE))
+          return { state: 'rejected', reason: "it couldn't start all of its new workers" };
+        if (result.state !== 'pending') return result;
+        const isBusy = await isLoading(main);
+        if (isBusy) loadingUntilMs = Math.min(clock.monotonicMs() + HANDOVER_MS, limitMs);
+        const [hasForked, hasFailed] = [await hasNewChild(main), await hasLogged(main, ERROR)];
+        if (!isBusy && !hasForked && hasFailed) return { state: 'rejected', reason: 'its reload failed' };
+        // An old worker that hangs is no reason for a rollback. It keeps the files from being in effect.
+        const isInconclusive = result.isInconclusive ?? (hasForked && !hasFailed);
+        return { ...result, isInconclusive, isLoading: clock.monotonicMs() < loadingUntilMs };
+      };
+    },
+  };
+}

@@ -1,0 +1,65 @@
+// What nginx does with the changed files that it doesn't include: pages, scripts, data, or configuration that is left out.
+import { basename } from 'node:path';
+import type { FileChange } from '../../types.js';
+import type { FileUses } from '../driver.js';
+import type { Configuration } from './configuration.js';
+import { resolveFrom, type Snapshot } from './files.js';
+
+/** Debian's directories for files that are meant to be included. */
+const SITE_OR_SNIPPET = /\/(?:sites-available|snippets)\/[^/]+$/;
+/** A module is named only by the script that imports it, so it is recognized by its extension. */
+const SCRIPT = /\.(?:lua|m?js|p[lm])$/;
+
+/** `isCertain`: `configuration` is known to be all that nginx reads. */
+export async function findUses(
+  files: readonly FileChange[],
+  configuration: Configuration,
+  snapshot: Snapshot,
+  isCertain: boolean,
+): Promise<Required<FileUses>> {
+  const others = files.filter(({ dest }) => !configuration.included.has(dest));
+  const [unused, uncompiled] = [new Set<string>(), new Set<string>()];
+  let namedBy: Awaited<ReturnType<typeof findNames>> | undefined;
+  for (const { dest, role = 'fragment', after } of others) {
+    if (after === undefined || (role !== 'fragment' && role !== 'main')) continue;
+    namedBy ??= await findNames(configuration, snapshot);
+    const directives = namedBy(dest);
+    if (isUncompiled(dest, directives)) uncompiled.add(dest);
+    else if (isCertain && directives.length === 0 && (await isConfiguration(dest, after, snapshot)))
+      unused.add(dest);
+  }
+  return { unused, uncompiled, readDirectly: new Set(others.map(({ dest }) => dest)) };
+}
+
+/** Returns a function that lists the directives which may name a destination. */
+async function findNames(
+  { references, directory }: Configuration,
+  snapshot: Snapshot,
+): Promise<(dest: string) => readonly string[]> {
+  // By destination. A relative path also counts by its last part, because each module has its own directories for those.
+  const names = new Map<string, Set<string>>();
+  for (const { name, args } of references)
+    for (const path of args) {
+      const dest = await snapshot.destinationAt(resolveFrom(directory, path)).catch(() => undefined);
+      const key = dest ?? (path.startsWith('/') ? path : basename(path));
+      names.set(key, (names.get(key) ?? new Set()).add(name));
+    }
+  return (dest) => [...(names.get(dest) ?? []), ...(names.get(basename(dest)) ?? [])];
+}
+
+/**
+ * `nginx -t` compiles JavaScript and Perl, but no Lua. A reload compiles the script of `init_by_lua_file`, and the others
+ * are compiled when they first run.
+ */
+function isUncompiled(dest: string, directives: readonly string[]): boolean {
+  if (directives.includes('init_by_lua_file')) return false;
+  return dest.endsWith('.lua') || directives.some((name) => name.endsWith('_by_lua_file'));
+}
+
+/** nginx reads pages without naming them, so a file counts as unused only if it is clearly a configuration file. */
+async function isConfiguration(dest: string, content: Buffer, snapshot: Snapshot): Promise<boolean> {
+  if (SCRIPT.test(dest)) return false;
+  if (SITE_OR_SNIPPET.test(dest)) return true;
+  const file = await snapshot.parse(content).catch(() => undefined);
+  return file !== undefined && (file.directives.length > 0 || (file.isComplete && dest.endsWith('.conf')));
+}

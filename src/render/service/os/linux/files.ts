@@ -1,0 +1,171 @@
+import { closeSync, constants, lstatSync, read, readlinkSync, statSync } from 'node:fs';
+import { access, chmod, chown, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import {
+  isOnRemoteMount,
+  isTrusted,
+  makeTemporaryDirectory,
+  type OpenFile,
+  openFile,
+  readToEnd,
+} from '../../../../lib/fs/index.js';
+import { compileGlob, messageOf, systemCode } from '../../../../lib/index.js';
+import { searchPath } from '../../../../lib/subprocess/index.js';
+import { isShortage } from '../errors.js';
+import type { OsFiles } from '../operating-system.js';
+
+const MAX_SMALL_BYTES = 4 * 1024;
+const MAX_TAIL_BYTES = 16 * 1024;
+const MAX_LINES_BYTES = 1 << 20;
+
+export const linuxFiles: OsFiles = {
+  async read(path, maxBytes = MAX_SMALL_BYTES) {
+    let opened: OpenFile;
+    // Links below the root directory of a process are resolved as that process sees them.
+    const [, root = '', inside = path] = /^(\/proc\/\d+\/root)(\/.*)$/s.exec(path) ?? [];
+    try {
+      opened = openFile(inside, constants.O_RDONLY, { follow: true, root });
+    } catch (error) {
+      if (systemCode(error) === 'ENOENT') return undefined;
+      throw error;
+    }
+    const { file, stats } = opened;
+    try {
+      const text = (await readToEnd(file, maxBytes)).toString();
+      return { text, changedMs: stats.mtimeMs, untrustedUid: isTrusted(stats.uid) ? undefined : stats.uid };
+    } finally {
+      closeSync(file);
+    }
+  },
+
+  async expand(pattern) {
+    if (!/[*?[]/.test(basename(pattern))) return [pattern];
+    const glob = compileGlob(basename(pattern));
+    const names = await readdir(dirname(pattern)).catch(() => []);
+    return names
+      .filter((name) => glob.matches(name) && (!name.startsWith('.') || glob.literal.startsWith('.')))
+      .sort()
+      .map((name) => join(dirname(pattern), name));
+  },
+
+  async identify(path) {
+    const stats = await stat(path, { bigint: true }).catch(() => undefined);
+    if (stats === undefined) return undefined;
+    const id = `${stats.dev}:${stats.ino}`;
+    const version = `${id}:${stats.size}:${stats.ctimeNs}`;
+    return { id, uid: Number(stats.uid), isDirectory: stats.isDirectory(), version };
+  },
+
+  // These system calls are synchronous, because a round trip to the thread pool takes ten times as long as they do.
+  status: (path) =>
+    examineLocal(path, () => {
+      const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
+      if (stats === undefined) return undefined;
+      const id = `${stats.dev}:${stats.ino}`;
+      const version = `${id}:${stats.size}:${stats.ctimeNs}`;
+      return { id, version, changedMs: Number(stats.ctimeMs), size: Number(stats.size) };
+    }),
+
+  list: async (directory) => (await examineLocal(directory, () => readdir(directory))) ?? [],
+
+  linkTarget: (path) =>
+    examineLocal(path, () =>
+      lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() ? readlinkSync(path) : undefined,
+    ),
+
+  size: async (path) => (await stat(path).catch(() => undefined))?.size ?? 0,
+
+  async tail(path, from) {
+    try {
+      const { file, stats } = openLog(path);
+      try {
+        const start = Math.max(offsetAfterRotation(stats.size, from), stats.size - MAX_TAIL_BYTES);
+        return (await readRange(file, start, stats.size)).toString();
+      } finally {
+        closeSync(file);
+      }
+    } catch {
+      return '';
+    }
+  },
+
+  async lines(path, from) {
+    // A service that logs only to the journal has no file, and an empty path would name the working directory.
+    if (path === '') return { text: '', end: 0 };
+    let opened: OpenFile;
+    try {
+      opened = openLog(path);
+    } catch (error) {
+      const code = systemCode(error);
+      if (code === 'ENOENT') return { text: '', end: 0 };
+      if (isShortage(error)) throw error;
+      if (code === 'ELOOP') throw new Error(`${path} is a link: set log_file to the file itself`);
+      throw new Error(`can't read ${path}: ${messageOf(error)}`);
+    }
+    const { file, stats } = opened;
+    try {
+      const start = offsetAfterRotation(stats.size, from);
+      const bytes = await readRange(file, start, Math.min(stats.size, start + MAX_LINES_BYTES));
+      // A line that is longer than the maximum is cut.
+      const length = bytes.lastIndexOf('\n') + 1 || (bytes.length === MAX_LINES_BYTES ? bytes.length : 0);
+      return { text: bytes.toString('utf8', 0, length), end: start + length };
+    } finally {
+      closeSync(file);
+    }
+  },
+
+  async withPrivateCopy(content, owner, use) {
+    const directory = await makeTemporaryDirectory('confetd-compare-');
+    try {
+      const path = join(directory, 'previous');
+      await writeFile(path, content, { mode: 0o600 });
+      if (owner !== undefined) {
+        await chown(path, owner.uid, owner.gid);
+        // The directory remains root's, so that nothing can be exchanged while root removes it.
+        await chmod(directory, 0o711);
+      }
+      return await use(path);
+    } finally {
+      await rm(directory, { recursive: true, force: true });
+    }
+  },
+
+  async hasProgram(name) {
+    for (const directory of searchPath(process.env.PATH).split(':')) {
+      try {
+        await access(join(directory, name), constants.X_OK);
+        return true;
+      } catch {
+        // Not in this directory.
+      }
+    }
+    return false;
+  },
+};
+
+/** Resolves with undefined if the path doesn't exist. */
+async function examineLocal<T>(path: string, examine: () => T | Promise<T>): Promise<T | undefined> {
+  if (isOnRemoteMount(path)) throw new Error(`${path} is on a network mount`);
+  try {
+    return await examine();
+  } catch (error) {
+    if (systemCode(error) === 'ENOENT' || systemCode(error) === 'ENOTDIR') return undefined;
+    throw error;
+  }
+}
+
+/** Doesn't follow links: log lines are shown to operators, and a link could point at a file that only root may read. */
+function openLog(path: string): OpenFile {
+  return openFile(path, constants.O_RDONLY, { follow: false });
+}
+
+/** A file that has become shorter was rotated, and is read from its beginning. */
+function offsetAfterRotation(size: number, from: number): number {
+  return size < from ? 0 : from;
+}
+
+async function readRange(file: number, start: number, end: number): Promise<Buffer> {
+  const { buffer, bytesRead } = await promisify(read)(file, Buffer.alloc(end - start), 0, end - start, start);
+  return buffer.subarray(0, bytesRead);
+}

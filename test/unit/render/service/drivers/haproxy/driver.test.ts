@@ -1,0 +1,219 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { createServices } from '../../../../../../src/render/service/services.js';
+import type { FileChange } from '../../../../../../src/render/service/types.js';
+import { activate } from '../../../../../support/activate.js';
+import {
+  SERVERS_UPDATED,
+  SOCKET_FORBIDDEN,
+  SOCKET_IN_USE,
+  UPDATE_TIMED_OUT,
+} from '../../../../../support/messages.js';
+import { SimulatedHost, type SimulatedProcess, systemError } from '../../simulated-host.js';
+import { DriverRig, haproxySpec, STATS } from './driver-rig.js';
+import { FakeHaproxy } from './fake-haproxy.js';
+
+const forever = new AbortController().signal;
+const CONFIG = '/etc/haproxy.cfg';
+
+let host: SimulatedHost;
+let main: SimulatedProcess;
+let haproxy: FakeHaproxy;
+let rig: DriverRig;
+
+const start = (options = ''): SimulatedProcess =>
+  host.start('haproxy', { title: `haproxy -W -f ${CONFIG} ${options}` });
+
+beforeEach(() => {
+  host = new SimulatedHost();
+  main = start();
+  rig = new DriverRig(host);
+  haproxy = new FakeHaproxy();
+  haproxy.pid = () => Math.max(...host.running.keys());
+  haproxy.servers.set('a', {
+    address: '10.0.0.1:80',
+    weight: 1,
+    maintenance: false,
+    options: '',
+    connections: 0,
+  });
+  host.unixSockets.set(STATS, () => '');
+  host.sockets.request = haproxy.request;
+});
+
+function change(before: string, after: string, dest = CONFIG): readonly FileChange[] {
+  host.texts.set(dest, after);
+  return [{ dest, before: Buffer.from(before), after: Buffer.from(after) }];
+}
+
+const backend = (end = ''): string => `backend web\n server a 10.0.0.1:80 ${end}\n`;
+const heavier = (head = ''): readonly FileChange[] =>
+  change(`${head}${backend()}`, `${head}${backend('weight 2')}`);
+
+describe('an update', () => {
+  test('goes through the socket of the resource, and needs no check', async () => {
+    const { update } = await rig.analyze(heavier(), main);
+    expect(update).toMatchObject({ needsCheck: false, isLikelyToFail: false });
+    expect(await update?.run(forever)).toEqual({ ok: true, text: `${SERVERS_UPDATED}: 1 changed` });
+    expect(haproxy.servers.get('a')?.weight).toBe(2);
+  });
+
+  test('isn’t sent to a second instance that has replaced the socket', async () => {
+    haproxy.pid = () => 7;
+    expect((await rig.update(heavier(), main)).text).toContain('belongs to another HAProxy, process 7');
+    expect(haproxy.commands.join()).not.toContain('set server');
+  });
+
+  test('goes through a stats socket of the configuration if there is no other', async () => {
+    host.unixSockets.delete(STATS);
+    host.unixSockets.set('/run/own.sock', () => '');
+    const head = (level: string): string => `global\n stats socket /run/own.sock level ${level}\n`;
+    host.sockets.request = (path, text) =>
+      path === STATS ? Promise.reject(systemError('ENOENT')) : haproxy.request(path, text);
+    expect((await rig.update(heavier(head('user')), main)).text).toContain("can't use HAProxy's socket");
+    expect(await rig.update(heavier(head('admin')), main)).toMatchObject({ ok: true });
+  });
+
+  test('needs the check if a warning would keep HAProxy from starting', async () => {
+    expect((await rig.analyze(heavier('global\n zero-warning\n'), main)).update?.needsCheck).toBe(true);
+    expect((await rig.analyze(heavier(), start('-dW'))).update?.needsCheck).toBe(true);
+  });
+
+  test('depends on the other files of the command line as they are now', async () => {
+    main = start('-f /etc/more.cfg');
+    const cause = async () => (await rig.analyze(heavier(), main)).reloadCause;
+    expect(await cause()).toBe("confetd can't read /etc/more.cfg: there is no such file");
+    host.texts.set('/etc/more.cfg', 'global\n');
+    expect(await cause()).toBeUndefined();
+    host.texts.set('/etc/more.cfg', 'global\n lua-load a.lua\n');
+    expect(await cause()).toBe('/etc/more.cfg:2: `lua-load` may depend on the servers of web');
+  });
+
+  test('is likely to fail after a rejected command, until HAProxy accepts one or is replaced', async () => {
+    const isLikelyToFail = async (process = main) =>
+      (await rig.analyze(heavier(), process)).update?.isLikelyToFail;
+    haproxy.injectedError = { command: /^set/, response: 'Permission denied' };
+    expect(await rig.update(heavier(), main)).toMatchObject({ ok: false });
+    expect([await isLikelyToFail(), await isLikelyToFail(start())]).toEqual([true, false]);
+    haproxy.injectedError = undefined;
+    haproxy.pid = () => main.pid;
+    expect(await rig.update(heavier(), main)).toMatchObject({ ok: true });
+    expect(await isLikelyToFail()).toBe(false);
+  });
+
+  test('isn’t run if HAProxy reads a hard link that the swap has left behind', async () => {
+    const identify = host.files.identify.bind(host.files);
+    host.texts.set(CONFIG, backend());
+    const files = change(backend(), backend('weight 2'), '/etc/link.cfg');
+    host.files.identify = (path) => identify(path === '/etc/link.cfg' ? CONFIG : path);
+    const { update } = await rig.analyze(files, main);
+    host.files.identify = identify;
+    expect((await update?.run(forever))?.text).toContain('is no longer the same file as /etc/link.cfg');
+  });
+
+  test('that hangs halfway says so, and makes a rollback reload even if nothing else reached HAProxy', async () => {
+    host.texts.set('/run/haproxy.pid', `${main.pid}`);
+    let isHanging = false;
+    host.sockets.request = (path, text) => {
+      isHanging ||= text.includes('set server');
+      return isHanging ? new Promise(() => {}) : haproxy.request(path, text);
+    };
+    const service = createServices(host)(haproxySpec);
+    const result = activate(service, { files: heavier(), purpose: 'change', checkMs: 0 }, forever);
+    expect(await host.finish(result)).toMatchObject({
+      status: 'rejected',
+      notified: true,
+      steps: [{ type: 'update', ok: false, text: `${UPDATE_TIMED_OUT} 5 s` }],
+    });
+  });
+});
+
+test.each<[string, () => readonly FileChange[]]>([
+  [
+    "confetd doesn't know which version of it HAProxy has",
+    () => heavier().map((file) => ({ ...file, isBeforeAssumed: true })),
+  ],
+  [`${CONFIG} was removed`, () => heavier().map((file) => ({ ...file, after: undefined }))],
+  ['no file differs', () => change(backend(), backend())],
+  ['differs only in its layout', () => change(backend(), `\n${backend()}`)],
+  [`${CONFIG}:1: a comment was added`, () => change(backend(), `# 2\n${backend()}`)],
+])('the cause of a reload: %s', async (cause, files) => {
+  expect((await rig.analyze(files(), main)).reloadCause).toContain(cause);
+});
+
+test('servers take a reload on a branch that wasn’t tested', async () => {
+  haproxy.version = '3.6.0';
+  expect((await rig.analyze(heavier(), main)).reloadCause).toContain("weren't tested with HAProxy 3.6");
+});
+
+describe('without permission to use the socket', () => {
+  beforeEach(() => {
+    host.sockets.request = () => Promise.reject(systemError('EACCES'));
+  });
+  const refusal = { ok: false, text: expect.stringContaining(SOCKET_FORBIDDEN) };
+
+  test('that is the cause of a reload', async () => {
+    expect(await rig.update(heavier(), main)).toEqual(refusal);
+  });
+
+  test('a reload is unverified only if the state file has an outdated value', async () => {
+    host.texts.set(
+      CONFIG,
+      `global\n server-state-file /state\ndefaults\n load-server-state-from-file global\n${backend()}`,
+    );
+    const correct = (state: string | undefined) => {
+      if (state !== undefined) host.texts.set('/state', state);
+      return rig.strategy.correct?.(main, forever);
+    };
+    const saved = (port: number): string =>
+      `1\n# be_id be_name srv_name srv_addr srv_port\n3 web a 10.0.0.1 ${port}\n`;
+    for (const state of [undefined, '', '1\n', saved(80)]) expect(await correct(state)).toBeUndefined();
+    expect(await correct(saved(81))).toEqual(refusal);
+  });
+});
+
+test('addresses have their protocols, and one with `transparent` needn’t be local', async () => {
+  const before = 'frontend f\n bind :80\n';
+  const files = change(before, `${before} bind quic4@10.0.0.1:443\n bind 10.0.0.2:80 transparent\n`);
+  const quic = { host: '10.0.0.1', port: 443, protocol: 'udp', dest: CONFIG };
+  for (const process of [main, undefined]) {
+    const { addresses, localAddresses } = await rig.analyze(files, process);
+    expect(addresses.after).toMatchObject([{ port: 80, protocol: 'tcp' }, quic, { host: '10.0.0.2' }]);
+    expect(localAddresses).toEqual([quic]);
+  }
+});
+
+test('a file that HAProxy doesn’t read has no addresses, and is reported', async () => {
+  host.texts.set(CONFIG, 'defaults\n errorfile 503 /etc/page.cfg\n');
+  const files = [
+    ...change('', 'frontend f\n bind :80\n', '/etc/other.cfg'),
+    ...change('', 'HTTP', '/etc/page.cfg'),
+  ];
+  const { addresses, unused } = await rig.analyze(files, main);
+  expect([addresses.after, unused]).toEqual([[], new Set(['/etc/other.cfg'])]);
+  expect((await rig.analyze(files, undefined)).unused).toEqual(new Set());
+});
+
+test('a Unix socket that another process listens on is a conflict', async () => {
+  const files = change('frontend f\n bind :80\n', 'frontend f\n bind :80,"unix@/run/other.sock"\n');
+  const findConflict = async (path: string) => {
+    const table = `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01 77 ${path}\n`;
+    host.texts.set(`/proc/${main.pid}/net/unix`, table);
+    return (await rig.analyze(files, main)).conflicts?.get(CONFIG);
+  };
+  expect(await findConflict('/run/other.sock')).toContain(`${SOCKET_IN_USE} /run/other.sock`);
+  // Another HAProxy's socket still has its temporary name there.
+  expect(await findConflict('/run/other.sock.123.tmp')).toContain(`${SOCKET_IN_USE} /run/other.sock`);
+  expect(await findConflict('/run/another.sock')).toBeUndefined();
+});
+
+test('if the default PID file is missing, that of the command line or the configuration is used', async () => {
+  const locate = async (process?: SimulatedProcess, pidFile = haproxySpec.pidFile) =>
+    (await rig.driver.locate({ ...haproxySpec, config: CONFIG, pidFile }, process)).pidFile;
+  host.texts.set(CONFIG, 'global\n pidfile /run/a.pid\n');
+  expect(await locate()).toBe('/run/haproxy.pid');
+  host.texts.set('/run/a.pid', '1').set('/run/b.pid', '1');
+  expect([await locate(), await locate(start('-p /run/b.pid'))]).toEqual(['/run/a.pid', '/run/b.pid']);
+  expect(await locate(undefined, '/run/own.pid')).toBe('/run/own.pid');
+  host.texts.set('/run/haproxy.pid', '1');
+  expect(await locate()).toBe('/run/haproxy.pid');
+});

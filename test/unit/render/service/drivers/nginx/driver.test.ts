@@ -1,0 +1,317 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { StartInspector } from '../../../../../../src/render/service/check/inspector.js';
+import type { Driver } from '../../../../../../src/render/service/drivers/driver.js';
+import { nginxDriver } from '../../../../../../src/render/service/drivers/nginx/driver.js';
+import type { ProcessInfo } from '../../../../../../src/render/service/os/operating-system.js';
+import { prove } from '../../../../../../src/render/service/proof/prove.js';
+import type { FileChange, ServiceSpec } from '../../../../../../src/render/service/types.js';
+import { SERVICE_RELOAD_FAILED } from '../../../../../support/messages.js';
+import { SimulatedHost } from '../../simulated-host.js';
+
+const MAIN = '/etc/nginx/nginx.conf';
+const SITE = '/etc/nginx/sites/a';
+const LOG = '/var/log/nginx/error.log';
+const SPEC: ServiceSpec = {
+  name: 'nginx',
+  id: 'nginx',
+  driver: 'nginx',
+  config: MAIN,
+  programs: ['nginx'],
+  pidFile: '/run/nginx.pid',
+  unit: undefined,
+  logFile: LOG,
+  reload: { signal: 'SIGHUP' },
+  restartFor: [],
+  startCmd: undefined,
+  listen: [],
+  proof: { type: 'workers', title: '^nginx: worker process$' },
+  probe: undefined,
+  reloadTimeoutMs: 30_000,
+  proofTimeoutMs: 3_000,
+  healthyForMs: 0,
+};
+const forever = new AbortController().signal;
+
+let host: SimulatedHost;
+let driver: Driver;
+beforeEach(() => {
+  host = new SimulatedHost();
+  driver = nginxDriver(host, new StartInspector(host));
+  host.texts.set(MAIN, 'include top/*; http { include sites/*; }');
+});
+
+const startMaster = (options = '', more: Parameters<SimulatedHost['start']>[1] = {}) =>
+  host.start('nginx', { title: `nginx: master process nginx ${options}`, errorFile: LOG, ...more });
+const change = (dest: string, before: string, after: string, role = 'fragment'): FileChange => ({
+  dest,
+  role,
+  before: Buffer.from(before),
+  after: Buffer.from(after),
+});
+const analyze = (files: readonly FileChange[], main: ProcessInfo | undefined) =>
+  host.finish(driver.analyze({ spec: SPEC, files, main, mayUpdate: true }, forever));
+const locate = (spec = SPEC) => host.finish(driver.locate(spec, undefined));
+
+describe('the paths', () => {
+  test.each([
+    ['', '/run/nginx.pid', LOG],
+    ['# pid /a;\npid /b; error_log stderr; error_log /c warn; http { error_log /d; }', '/b', '/c'],
+    ['pid a; error_log b;', '/run/nginx.pid', LOG],
+    ['error_log /dev/stderr;', '/run/nginx.pid', undefined],
+  ])('of a stopped nginx with %j', async (text, pidFile, logFile) => {
+    host.texts.set('/etc/nginx/top/paths', text);
+    expect(await locate()).toMatchObject({ pidFile, logFile });
+  });
+
+  test('that a resource states stay', async () => {
+    host.texts.set(MAIN, 'pid /a; error_log /b;');
+    expect(await locate({ ...SPEC, givenSettings: ['pid_file'] })).toMatchObject({
+      pidFile: '/run/nginx.pid',
+      logFile: '/b',
+    });
+  });
+
+  test('come from the process, unless it is another instance or belongs to another account', async () => {
+    startMaster('-c /srv/nginx.conf -g pid /a;');
+    startMaster('-g pid /b;', { user: 1000 });
+    expect(await locate()).toMatchObject({ pidFile: '/run/nginx.pid', logFile: LOG });
+    startMaster('-g daemon on; pid /c;', { errorFile: '/d' });
+    expect(await locate()).toMatchObject({ pidFile: '/c', logFile: '/d' });
+  });
+
+  test('of the system’s nginx don’t count in a copy of its main file', async () => {
+    const copy = {
+      ...SPEC,
+      id: 'copy',
+      config: '/srv/nginx.conf',
+      pidFile: '/srv/nginx.pid',
+      logFile: '/srv/log',
+    };
+    host.texts.set('/srv/nginx.conf', `pid /run/nginx.pid; error_log ${LOG};`);
+    host.texts.set('/run/nginx.pid', `${startMaster().pid}\n`);
+    expect(await locate(copy)).toEqual(copy);
+    host.texts.set('/run/nginx.pid', `${startMaster('-c /srv/nginx.conf').pid}\n`);
+    expect(await locate(copy)).toMatchObject({ pidFile: '/run/nginx.pid', logFile: LOG });
+  });
+
+  test('are those of the running process until it has loaded a new file', async () => {
+    const { pid } = startMaster();
+    host.texts.set('/run/nginx.pid', `${pid}\n`);
+    await locate();
+    host.texts.set(MAIN, 'pid /a; error_log /b;');
+    expect(await locate()).toMatchObject({ pidFile: '/run/nginx.pid', logFile: LOG });
+    host.texts.delete('/run/nginx.pid');
+    expect(await locate()).toMatchObject({ pidFile: '/a' });
+  });
+});
+
+describe('a file is unused', () => {
+  const files = [
+    change(SITE, '', 'server { listen 1; }'),
+    change('/etc/nginx/available/b', '', 'server { listen 2; }'),
+    change('/etc/nginx/gzip.conf', '', 'gzip on;'),
+    change('/etc/nginx/style.css', '', 'a { color: red; }'),
+    change('/etc/nginx/rules.conf', '', 'SecRuleEngine On'),
+  ];
+
+  test('if it is a configuration that nothing includes', async () => {
+    const { unused, addresses } = await analyze(files, startMaster());
+    expect(unused).toEqual(new Set(['/etc/nginx/available/b', '/etc/nginx/gzip.conf']));
+    expect(addresses.after).toEqual([{ host: undefined, port: 1, protocol: 'tcp', dest: SITE }]);
+  });
+
+  test('but not if another file isn’t understood, or nginx runs in a container', async () => {
+    expect((await analyze(files, startMaster('', { pids: [7, 1] }))).unused).toEqual(new Set());
+    host.texts.set('/etc/nginx/sites/other', 'content_by_php_block { }');
+    expect((await analyze(files, startMaster())).unused).toEqual(new Set());
+  });
+});
+
+test.each([
+  ['content_by_lua_file /srv/a;', '/srv/a', 'uncompiled'],
+  ['set_by_lua_file $a lua/a 1;', '/usr/share/nginx/lua/a', 'uncompiled'],
+  ['', '/etc/nginx/snippets/module.lua', 'uncompiled'],
+  ['init_by_lua_file /srv/a.lua;', '/srv/a.lua', 'used'],
+  ['js_import main from a;', '/etc/nginx/njs/a', 'used'],
+  ['', '/etc/nginx/njs/module.js', 'used'],
+  ['perl_require a;', '/etc/nginx/perl/a', 'used'],
+  ['modsecurity_rules_file rules.conf;', '/etc/nginx/rules.conf', 'used'],
+  ['content_by_lua_file /srv/a; server_name a;', '/etc/nginx/a', 'unused'],
+])('with %j, %s is %s', async (directive, dest, use) => {
+  host.texts.set(SITE, `server { location / { ${directive} } }`);
+  const files = [change(dest, '', 'user = "b";'), change('/etc/nginx/sites/b', '', '')];
+  expect(await analyze(files, startMaster())).toMatchObject({
+    unused: new Set(use === 'unused' ? [dest] : []),
+    uncompiled: new Set(use === 'uncompiled' ? [dest] : []),
+    readDirectly: new Set([dest]),
+  });
+});
+
+test.each<[string, FileChange, boolean]>([
+  ['an included file', change(SITE, '', 'server { }'), true],
+  ['a certificate', change('/etc/a.crt', '', '', 'certificate'), true],
+  ['the main file', change(MAIN, '', '', 'main'), false],
+  ['a file outside of all blocks', change('/etc/nginx/top/user', '', 'user a;'), false],
+])('whether a reload is safe with %s', async (_title, file, isSafe) => {
+  expect((await analyze([file], startMaster())).isReloadSafe).toBe(isSafe);
+  expect((await analyze([file], startMaster('', { errorFile: '/other' }))).isReloadSafe).toBe(false);
+  expect((await analyze([file], undefined)).isReloadSafe).toBe(false);
+});
+
+describe('startup settings', () => {
+  const listen = (args: string): string => `server { listen ${args}; }`;
+  const compare = async (before: string, after: string, loaded = '') => {
+    const master = startMaster();
+    for (const address of ['0.0.0.0', '127.0.0.1', '::']) host.listen(master, 1, { address });
+    const earlier = {
+      cause: 'settings',
+      reason: '',
+      role: '',
+      process: '',
+      settings: loaded,
+      content: '',
+    } as const;
+    const file = { ...change(SITE, before, after), notInEffect: loaded === '' ? undefined : earlier };
+    return (await analyze([file], master)).startupSettings(file, 'before', loaded);
+  };
+
+  // As observed with nginx 1.22.1 and 1.31.1.
+  test.each([
+    [listen('[::]:1'), listen('[::]:1 ipv6only=off'), 'different', 'different'],
+    [listen('[::]:1'), listen('[::]:1 ipv6only=on'), 'same', 'same'],
+    ...['rcvbuf=8k', 'sndbuf=8k', 'fastopen=5', 'reuseport', 'so_keepalive=on'].map((option) => [
+      listen('1'),
+      listen(`1 ${option}`),
+      'same',
+      'different',
+    ]),
+    ...['backlog=7', 'deferred', 'bind', 'ssl', 'fastopen=0', 'so_keepalive=off'].map((option) => [
+      listen('1'),
+      listen(`1 ${option}`),
+      'same',
+      'same',
+    ]),
+    [listen('1 so_keepalive=on'), listen('1 so_keepalive=9::'), 'same', 'different'],
+    [listen('1 so_keepalive=9::'), listen('1 so_keepalive=off'), 'same', 'same'],
+    [listen('1'), listen('1 multipath'), 'same', 'incompatible'],
+    [listen('1 rcvbuf=8k'), listen('2'), 'same', 'same'],
+    [listen('1'), listen('127.0.0.1:1'), 'incompatible', 'incompatible'],
+    [listen('1'), listen('[::]:1 ipv6only=off'), 'incompatible', 'incompatible'],
+    [listen('1'), listen('[::]:1'), 'same', 'same'],
+    [listen('1'), listen('1') + listen('127.0.0.1:1'), 'same', 'same'],
+    [listen('1 reuseport'), listen('127.0.0.1:1 reuseport'), 'same', 'same'],
+    [listen('1 quic'), listen('127.0.0.1:1 quic'), 'same', 'same'],
+    ['limit_req_zone $a zone=z:1m;', 'limit_req_zone $b zone=z:1024k;', 'incompatible', 'incompatible'],
+    ['limit_req_zone $a zone=z:1m;', 'limit_req_zone $b zone=z:2m;', 'same', 'same'],
+    ['proxy_cache_path a keys_zone=z:1m;', 'proxy_cache_path a/ keys_zone=z:1m;', 'same', 'same'],
+    [
+      'proxy_cache_path a keys_zone=z:1m;',
+      'proxy_cache_path a levels=1 keys_zone=z:1m;',
+      'incompatible',
+      'incompatible',
+    ],
+  ])('from %s to %s: %s, and back: %s', async (a = '', b = '', forth, back) => {
+    expect([(await compare(a, b)).state, (await compare(b, a)).state]).toEqual([forth, back]);
+  });
+
+  test('a port doesn’t move while another file keeps it open', async () => {
+    host.texts.set('/etc/nginx/sites/other', listen('1'));
+    expect((await compare(listen('1'), listen('127.0.0.1:1'))).state).toBe('same');
+  });
+
+  test('a difference lasts until it is taken back', async () => {
+    const [on, off] = [listen('[::]:1'), listen('[::]:1 ipv6only=off')];
+    const { loaded, example } = await compare(on, off);
+    expect(example).toBe('listen [::]:1 ipv6only=off');
+    expect(await compare(off, `${off} # more`, loaded)).toMatchObject({ state: 'different', loaded });
+    expect((await compare(off, on, loaded)).state).toBe('same');
+  });
+});
+
+describe('the proof', () => {
+  /** The master loads its files for `loadingMs`. It logs `line` at once, and then starts a worker if `loads`. */
+  async function reload(
+    loadingMs: number,
+    line: (pid: number) => string,
+    loads: boolean,
+    workerCount?: number,
+  ) {
+    const master = startMaster();
+    host.texts.set(LOG, `2026/01/01 00:00:00 [emerg] ${master.pid}#0: earlier\n`);
+    const poll = await driver
+      .proofStrategy(SPEC)
+      .captureBaseline(master, forever, { purpose: 'change', workerCount });
+    const endMs = host.clock.monotonicMs() + loadingMs;
+    host.processes.defers = async () => host.clock.monotonicMs() < endMs;
+    host.texts.set(LOG, `${host.texts.get(LOG)}2026/01/01 00:00:01 ${line(master.pid)}\n`);
+    if (loads)
+      host.clock.schedule(loadingMs, () =>
+        host.start('nginx', { parent: master.pid, title: 'nginx: worker process' }),
+      );
+    const task = {
+      os: host,
+      poll,
+      find: async () => master,
+      addresses: [],
+      timeoutMs: 3_000,
+      healthyForMs: 0,
+    };
+    const { status, reason } = await host.finish(prove(task, master, forever));
+    return `${status}: ${reason}`;
+  }
+  const own = (pid: number): string => `[emerg] ${pid}#0: bind() failed`;
+  const ofLua = (pid: number): string => `[error] ${pid}#0: init_by_lua error`;
+  const foreign = (pid: number): string => `[emerg] 1#0: unknown directive "[emerg] ${pid}#"`;
+
+  test.each([
+    ['ends with the master’s emergency', 20, own, false, new RegExp(`^rejected: ${SERVICE_RELOAD_FAILED}$`)],
+    [
+      'ends with an error of Lua in the master',
+      20,
+      ofLua,
+      false,
+      new RegExp(`^rejected: ${SERVICE_RELOAD_FAILED}$`),
+    ],
+    ['outlasts an error that Lua only logs', 20, ofLua, true, /^active/],
+    ['outlasts an emergency from which it recovers', 1_000, own, true, /^active/],
+    ['ignores the emergency of a check', 20, foreign, false, /^rejected: no new workers within 3 s$/],
+    ['waits for a large configuration', 20_000, foreign, true, /^active/],
+    ['gives up on a master that hangs', 1e9, foreign, false, /^rejected: no new workers within 3\d s$/],
+  ])('%s', async (_title, loadingMs, line, loads, expected) => {
+    expect(await reload(loadingMs, line, loads)).toMatch(expected);
+  });
+
+  test.each([
+    'no more than 1024 processes can be spawned',
+    'fork() failed while spawning "worker process" (11: Resource temporarily unavailable)',
+  ])('fails despite a new worker after: %s', async (alert) => {
+    expect(await reload(0, (pid) => `[alert] ${pid}#0: ${alert}`, true)).toMatch(
+      /^rejected: it couldn't start/,
+    );
+  });
+
+  test('fails if workers are missing, although the log says nothing', async () => {
+    expect(await reload(20, foreign, true, 2)).toBe('rejected: only 1 of 2 new workers within 3 s');
+  });
+});
+
+test('the slots for workers are limited by the table of processes, and by open files', async () => {
+  const master = startMaster();
+  for (const title of ['worker process', 'worker process', 'worker process is shutting down'])
+    host.start('nginx', { parent: master.pid, title: `nginx: ${title}` });
+  const slots = async (count: string, logs = 0) => {
+    const servers = Array.from(
+      { length: logs },
+      (_, at) => `server { access_log /${at}; error_log /0; access_log /$host/${at}; }`,
+    );
+    const text = `${count && `worker_processes ${count};`} http { ${servers.join(' ')} }`;
+    return (await analyze([change(MAIN, '', text, 'main')], master)).workerSlots?.(master);
+  };
+  expect(await slots('auto')).toMatchObject({ free: 1_021, old: 1, needed: 8 });
+  expect(await slots('')).toMatchObject({ needed: 1 });
+  host.processes.descriptors = async () => ({ limit: 1_024, open: 14 });
+  expect(await slots('64')).toMatchObject({ free: 497, old: 1, needed: 64 });
+  host.processes.descriptors = async () => ({ limit: 1_024, open: 724 });
+  expect(await slots('64', 300)).toMatchObject({ free: 64 });
+  expect(await slots('64', 301)).toMatchObject({ free: 63 });
+});

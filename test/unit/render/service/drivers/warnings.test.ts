@@ -1,0 +1,63 @@
+import { describe, expect, it } from 'vitest';
+import { readHaproxyWarnings } from '../../../../../src/render/service/drivers/haproxy/warnings.js';
+import { readNginxWarnings } from '../../../../../src/render/service/drivers/nginx/warnings.js';
+
+describe("nginx's warnings", () => {
+  const conflict = 'conflicting server name "a" on 127.0.0.1:80, ignored';
+
+  it('are found in both formats, without other lines', () => {
+    const output = `2026/12/29 15:30:01 [warn] 31556#31556: ${conflict}
+nginx: [warn] the "user" directive makes sense only if the master process runs with super-user privileges, ignored in /n.conf:1
+nginx: the configuration file /n.conf syntax is ok
+nginx: [warn] duplicate MIME type "text/html" in /etc/n.conf:2`;
+    expect(readNginxWarnings(output)).toMatchObject([
+      { text: conflict, path: undefined },
+      { text: 'duplicate MIME type "text/html" in /etc/n.conf:2', path: '/etc/n.conf' },
+    ]);
+  });
+
+  it('are the same in another line and directory, but not in another file or for another port', () => {
+    const fingerprints = [
+      'x in /etc/n.conf:2',
+      'x in /tmp/copy/n.conf:7',
+      'x in /etc/other.conf:2',
+      conflict,
+      conflict.replace('80', '81'),
+    ].map((text) => readNginxWarnings(`nginx: [warn] ${text}`)[0]?.fingerprint);
+    expect(fingerprints.map((one) => fingerprints.indexOf(one))).toEqual([0, 0, 2, 3, 4]);
+  });
+
+  it('are only those of the master process at a reload', () => {
+    const log = `2026/12/29 15:30:01 [warn] 7#7: ${conflict}
+2026/12/29 15:30:01 [warn] 8#8: *5 an upstream response is buffered to a temporary file`;
+    expect(readNginxWarnings(log, 7)).toMatchObject([{ text: conflict }]);
+  });
+});
+
+describe("HAProxy's warnings", () => {
+  const rule = "a 'http-request' rule placed after a 'use_backend' rule will still be processed before.";
+  const output = (pid: number, position: string) => `[NOTICE]   (${pid}) : haproxy version is 3.4.7-1
+[WARNING]  (${pid}) : config : parsing [${position}] : ${rule}
+[WARNING]  (${pid}) : missing timeouts for frontend 'f'.
+   | While not properly invalid, you will certainly encounter various problems
+Warnings were found.`;
+
+  it('are found with and without "config :"', () => {
+    expect(readHaproxyWarnings(output(1, '/etc/h.cfg:9'))).toMatchObject([
+      { text: `parsing [/etc/h.cfg:9] : ${rule}`, path: '/etc/h.cfg' },
+      { text: "missing timeouts for frontend 'f'.", path: undefined },
+    ]);
+  });
+
+  it('are the same in another run, line and directory', () => {
+    const fingerprints = (text: string) => readHaproxyWarnings(text).map(({ fingerprint }) => fingerprint);
+    expect(fingerprints(output(1, '/etc/h.cfg:9'))).toEqual(fingerprints(output(2, 'h.cfg:12')));
+  });
+
+  it('are only those about the configuration at a reload', () => {
+    const log = `[WARNING]  (5) : Server web/a is DOWN, reason: Layer4 connection problem
+[WARNING]  (4) : Former worker (3) exited with code 0 (Exit)
+[WARNING]  (5) : config : log format ignored for frontend 'f' since it has no log address.`;
+    expect(readHaproxyWarnings(log, 4)).toMatchObject([{ text: expect.stringMatching(/^log format/) }]);
+  });
+});
