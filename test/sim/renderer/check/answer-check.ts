@@ -154,11 +154,19 @@ export class AnswerCheck {
     const named = [...problems, ...warnings].map(({ dest }) => dest);
     trace.add('wait', `revision ${revision}: ${timedOut ? 'timed out' : named.join(' ') || 'success'}`);
     if (isComparable()) {
+      const failsForOwnItem = problems.some(
+        ({ dest }) => world.file(dest).isItem && !isUnrelated(world.file(dest)),
+      );
       const unrelated = problems.filter(({ dest, reason }) => {
-        if (!hadSettled.some((one) => one.dest === dest) || !isUnrelated(world.file(dest))) return false;
-        const mayBeUnrendered =
-          world.diskFaults.mayStall(askedAtMs) || NOT_RENDERED.includes(reason?.code ?? '');
-        return !(world.file(dest).isItem && mayBeUnrendered);
+        const file = world.file(dest);
+        if (!hadSettled.some((one) => one.dest === dest) || !isUnrelated(file)) return false;
+        if (!file.isItem) return true;
+        if (world.diskFaults.mayStall(askedAtMs) || NOT_RENDERED.includes(reason?.code ?? ''))
+          world.countLimit('an unrendered item may read any key');
+        else if (failsForOwnItem && keys.value(file.key, revision) === undefined)
+          world.countLimit('a failed wait also names a deleted item');
+        else return true;
+        return false;
       });
       const detail = `revision ${revision}: ${unrelated.map(({ dest, reason }) => `${dest}: ${reason?.message}`).join(' ')}`;
       world.check('an unrelated file fails no wait', unrelated.length === 0, detail);

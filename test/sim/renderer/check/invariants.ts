@@ -65,6 +65,9 @@ export type Limit =
   | 'a wait gives a mount one second'
   /** "Needless reloads" in life-of-a-file.md. */
   | 'a doubt costs one reload'
+  /** "Good changes that are delayed or blamed" in life-of-a-file.md. */
+  | 'an unrendered item may read any key'
+  | 'a failed wait also names a deleted item'
   /** "Up to date" in guarantees.md. */
   | "confetd can't see what is loaded";
 
