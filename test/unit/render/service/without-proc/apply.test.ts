@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { webSpec } from '../fake-web-server.js';
-import { apply, host, newHost, setSpec, web } from '../service-fixture.js';
+import { apply, host, newHost, prepareAndApply, setSpec, web } from '../service-fixture.js';
 
 const PID_FILE = '/run/web.pid';
 let kill: string;
@@ -39,6 +39,17 @@ describe('without /proc', () => {
       reason: 'the probe failed: http://a/: status 502',
       hasFailedProbe: true,
     });
+  });
+
+  test.each([
+    [{}, { status: 'unverified' }],
+    [{ requiresProbe: true }, { status: 'rejected', mayHeal: true }],
+    [{ isResumed: true }, { status: 'rejected', hasFailedProbe: true }],
+  ])('a probe that has failed before is judged as for other services: %o', async (change, result) => {
+    const probe = { http: 'http://a/', tcp: undefined, command: undefined, timeoutMs: 1_000 };
+    setSpec({ ...webSpec, probe });
+    host.pages.set('http://a/', () => ({ status: 502 }));
+    expect(await prepareAndApply('second', change)).toMatchObject(result);
   });
 
   test.each([
