@@ -2,16 +2,19 @@
  * The part of confetd that replaces confd. It keeps configuration files up to date with the keys of a store, and has
  * services load them. Nothing here imports `store/`: the embedded store is one backend among others.
  *
- * To follow a change from a key to a reloaded service, read these files in order:
+ * To follow a put from its key to a reloaded service, read these functions in order:
  *
- * 1. `daemon.ts` receives the changed keys.
- * 2. `reconcile/controller.ts` marks the files dirty that have read them, and starts their reload groups.
- * 3. `reconcile/reload-group.ts` has the files rendered, and chooses a batch of those that differ.
- * 4. `reconcile/apply.ts` checks, swaps and reloads that batch, or rolls it back.
+ * 1. `daemon.ts`: `#onKeyEvent` receives the changed keys.
+ * 2. `reconcile/controller.ts`: `onKeysChanged` marks the files dirty that have read them, and `#run` runs a reload group.
+ * 3. `reconcile/reload-group.ts`: `reconcile` calls `#evaluateAndApply`, which has the files rendered, and chooses a batch.
+ * 4. `reconcile/apply.ts`: `apply` checks, swaps and loads that batch, or rolls it back.
+ * 5. `reconcile/steps/load.ts`: `load` has the service reloaded, or runs the `reload_cmd`.
+ * 6. `session.ts`: `wait` joins the results of files and hooks for `put --wait`. `../success/` judges that response.
  *
  * Each row imports only from the rows below it:
  *
- * - `daemon.ts`, `once.ts` and `preview/` are the entry points: a daemon, a one-shot run, and a run that writes nothing.
+ * - `session.ts` is the top of a daemon: its files and its hooks. `config-reloader.ts` tells it when to load conf.d.
+ * - `daemon.ts`, `once.ts` and `preview/` are the entry points for files: a daemon, a one-shot run, and a dry run.
  * - `wiring.ts` creates the parts that the entry points have in common.
  * - `status/` listens, and answers those who ask: the status, waits, the log and metrics.
  * - `hooks/` runs commands when keys change.
@@ -23,7 +26,6 @@
  * - `service/` reloads a service, and proves that it has loaded its files. `backends/` supplies the keys.
  */
 
-export { Renderer } from './daemon.js';
 export {
   compileWith,
   environmentOf,
@@ -41,7 +43,6 @@ export {
   isWorldReadable,
   NodeLocks,
   NodeRenderFiles,
-  StateDirectory,
   WORLD_READABLE,
 } from './disk/index.js';
 export type { Activity, RenderEvent, RenderOptions, RolloutStop } from './model/index.js';
@@ -55,16 +56,14 @@ export type {
   SlotOutcome,
   SlotRequest,
 } from './reconcile/index.js';
+export { RendererSession, type SessionDeps } from './session.js';
 export {
   COLOR_CHOICES,
   type DrainQuery,
   type HostDrainState,
-  hookEvent,
   type RenderSummary,
   terminal,
   usesColor,
   type WaitOptions,
-  withHookOutcomes,
-  withHooks,
 } from './status/index.js';
 export type { RenderDeps } from './wiring.js';

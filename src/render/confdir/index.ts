@@ -13,9 +13,10 @@
  */
 
 export { QUIET_PERIOD_MS } from '../../lib/fs/index.js';
+export { type ConfigDirectory, configDirectory } from './config-directory.js';
 export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.js';
-export { configDigest, requireConfigDigest } from './digest.js';
-export { readExec, withSupervisedCommand } from './exec.js';
+export { requireConfigDigest } from './digest.js';
+export { readExec } from './exec.js';
 export { instantiate, itemNameError, watchedSubtrees } from './for-each.js';
 export { isHelperFile } from './helper-files.js';
 export { type ChangeVariable, isWebhook, parseHeader } from './hook.js';
@@ -26,8 +27,6 @@ export {
   type LoadOptions,
   load,
   logProblems,
-  parseSavedCopies,
-  readFiles,
   requireDefinitions,
   reservedDirectories,
 } from './load.js';
@@ -37,7 +36,6 @@ export { Recipes, readCustomRecipes } from './recipes/recipes.js';
 export { fillService, readService } from './recipes/service.js';
 export { type Recipe, type RecipeOrError, SCRIPT_ROLE } from './recipes/types.js';
 export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';
-export { resolveConfiguration } from './resolve.js';
 export { BLIND_CHECK, MAX_OUTPUT_BYTES } from './resource.js';
 export { checkUserOf, inRole } from './roles.js';
 export { confdSchema } from './schema/schema.js';
@@ -61,4 +59,4 @@ export {
   type Wait,
   type Webhook,
 } from './types.js';
-export { type PathWatcher, watchConfdir, watchPaths } from './watch.js';
+export { type PathWatcher, watchPaths } from './watch.js';

@@ -28,7 +28,7 @@ export {
 } from './coordinator.js';
 export { changeOfPut, type HookEvent } from './event.js';
 export type { FilesVerdict, HookFiles } from './file-gate.js';
-export { type HookOutcome, HookSet } from './hook-set.js';
+export { type HookOutcome, HookSet, type HookSetDeps } from './hook-set.js';
 export { hookEnvironment } from './input.js';
 export { isHookKey } from './keys.js';
 export { failureOf, loopOf, reasonOfBlock, shownKey, situationOf } from './reasons.js';

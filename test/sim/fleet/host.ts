@@ -6,11 +6,12 @@ import { type Handlers, Responder, type ResponderDeps } from '../../../src/fleet
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Log } from '../../../src/lib/io/log.js';
-import { Renderer } from '../../../src/render/daemon.js';
+import { type ConfigDirectory, NO_DEFINITIONS } from '../../../src/render/confdir/index.js';
+import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
 import type { RolloutSlots } from '../../../src/render/reconcile/rollout/rollout-slots.js';
 import type { ServiceChange } from '../../../src/render/service/types.js';
+import { RendererSession, type SessionDeps } from '../../../src/render/session.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
-import type { RenderDeps } from '../../../src/render/wiring.js';
 import type { Prng } from '../../../src/store/raft/prng.js';
 import { MemoryFiles, type Survivors } from '../../unit/render/scenarios/support/memory-files.js';
 import { resource } from '../../unit/render/scenarios/support/rig.js';
@@ -50,7 +51,7 @@ export interface HostOptions {
 interface Incarnation {
   readonly process: ProcessClock;
   readonly api: ClusterApi;
-  readonly renderer: Renderer;
+  readonly renderer: RendererSession;
   readonly slots: SlotCoordinator;
   readonly session: Session;
   readonly presence: { readonly reporter: HostReporter; readonly responder: Responder } | undefined;
@@ -71,8 +72,8 @@ export class RenderingHost {
   #version = 't0';
   #incarnation: Incarnation | undefined;
   #incarnations = 0;
-  /** The last renderer that has read conf.d. */
-  #configured: Renderer | undefined;
+  /** Set while a process watches the templates. */
+  #onDeployed: (() => void) | undefined;
   /** The last content that the service has accepted. */
   #loaded: string | undefined;
   #isRetired = false;
@@ -166,24 +167,33 @@ export class RenderingHost {
       intervalMs: 0,
       onEvent: () => presence?.reporter.changed(),
     };
-    const renderer = new Renderer(source, this.#ports(process, observedSlots), options);
-    const presence: Incarnation['presence'] = this.#announce(renderer, ports);
+    const renderer = new RendererSession(source, this.#ports(process, observedSlots), options);
+    const started = new Promise<RendererSession>((resolve) =>
+      process.enter(() => resolve(renderer.start().then(() => renderer))),
+    );
+    const presence: Incarnation['presence'] = this.#announce(started, ports);
     this.#incarnation = { process, api, renderer, slots, session, presence };
     void this.#files.crashed.then(() => {
       if (this.#incarnation?.process === process) this.kill();
     });
-    process.enter(() => void this.#boot(renderer));
   }
 
-  #announce(renderer: Renderer, ports: Omit<ResponderDeps, 'name'> & { readonly leases: ProcessLeases }) {
+  #announce(
+    started: Promise<RendererSession>,
+    ports: Omit<ResponderDeps, 'name'> & { readonly leases: ProcessLeases },
+  ) {
     const { name, waitCheck } = this.#options;
     if (waitCheck === undefined) return undefined;
-    const status = () => renderer.checkHealth().then(() => renderer.status());
+    const status = async () => (await started).status();
     const reporter = new HostReporter({ name, version: 'sim', ttlMs: REPORT_TTL_MS }, { ...ports, status });
     const handlers = requestHandlers({
       status,
-      wait: (...args) => renderer.wait(...args),
-      reread: () => renderer.repeatLookups().then(() => true),
+      wait: async (...args) => (await started).wait(...args),
+      reread: async (timeoutMs) =>
+        (await started).refresh(timeoutMs).then(
+          () => true,
+          () => false,
+        ),
     });
     const wait: Handlers['wait'] = async (request, revision, signal) => {
       const answer = await handlers.wait(request, revision, signal);
@@ -205,19 +215,25 @@ export class RenderingHost {
     return { reporter, responder };
   }
 
-  async #boot(renderer: Renderer): Promise<void> {
-    await renderer.start();
-    await this.#configure(renderer);
-  }
-
-  async #configure(renderer: Renderer): Promise<void> {
-    this.#configured = renderer;
+  #confdir(): ConfigDirectory {
     const rollout = { name: ROLLOUT, parallel: this.#options.parallel, healthyForMs: HEALTHY_FOR_MS };
     const resources = [resource('web', { subtrees: [DIRECTORY], service: SPEC, rollout })];
-    await renderer.setConfiguration({ resources, hooks: [], problems: [] });
+    return {
+      digest: async () => this.#version,
+      watch: async ({ onChange }) => {
+        this.#onDeployed = onChange;
+        return {
+          close: async () => {
+            this.#onDeployed = undefined;
+          },
+        };
+      },
+      parseCopies: () => [],
+      read: async () => ({ ...NO_DEFINITIONS, resources, problems: [] }),
+    };
   }
 
-  #ports(clock: ProcessClock, slots: RolloutSlots): RenderDeps {
+  #ports(clock: ProcessClock, slots: RolloutSlots): SessionDeps {
     const files = this.#files;
     const engine = new WordEngine(files);
     const unused = () => Promise.reject(new Error('nothing else is needed'));
@@ -230,6 +246,10 @@ export class RenderingHost {
       accounts: { user: unused, group: unused },
       resolver: { resolve: unused } as unknown as Resolver,
       run: unused,
+      send: unused,
+      coordinator: NO_COORDINATOR,
+      confdir: this.#confdir(),
+      storePosition: async () => undefined,
       services: () => this.#service,
       slots,
       env: {},
@@ -264,9 +284,9 @@ export class RenderingHost {
     this.#version = version;
     this.#files.put(TEMPLATE, `*${DIRECTORY}/* @rev ${version}`);
     const incarnation = this.#incarnation;
-    if (incarnation === undefined || incarnation.renderer !== this.#configured) return;
+    if (incarnation === undefined || this.#onDeployed === undefined) return;
     this.#trace(`gets the template ${version}`);
-    incarnation.process.enter(() => void this.#configure(incarnation.renderer));
+    incarnation.process.enter(() => this.#onDeployed?.());
   }
 
   /** Replaces the machine with a new one of the same name, which has only the template. */
@@ -385,6 +405,7 @@ export class RenderingHost {
     if (this.#incarnation === undefined) return;
     this.#incarnation.process.die();
     this.#incarnation = undefined;
+    this.#onDeployed = undefined;
     this.#check.interrupted(this.label);
     this.#world.clock.schedule(this.#prng.float() ** 3 * MAX_DOWN_MS, () => this.start());
   }

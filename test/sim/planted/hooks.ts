@@ -2,6 +2,7 @@ import { Backlog } from '../../../src/render/hooks/backlog.js';
 import { CheckpointFile } from '../../../src/render/hooks/checkpoints.js';
 import { FileGate } from '../../../src/render/hooks/file-gate.js';
 import type { HookBatch } from '../../../src/render/hooks/input.js';
+import { RendererSession } from '../../../src/render/session.js';
 import { Progress } from '../../../src/render/status/progress.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
@@ -49,9 +50,24 @@ const resumeWithoutGap: PlantedBug = {
     ),
 };
 
+const waitOnlyForFiles: PlantedBug = {
+  ...OF_HOOKS,
+  name: 'end a wait with the files, before the hooks have run',
+  plant: () =>
+    wrap(
+      RendererSession.prototype,
+      'wait',
+      (wait) =>
+        function (this: RendererSession, revision, timeoutMs, options) {
+          return wait.call(this, revision, timeoutMs, { ...options, skipsHooks: true });
+        },
+    ),
+};
+
 export const HOOK_BUGS: readonly PlantedBug[] = [
   dropFailedRun,
   forgetPosition,
   ignoreFiles,
   resumeWithoutGap,
+  waitOnlyForFiles,
 ];

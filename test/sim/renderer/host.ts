@@ -1,12 +1,19 @@
 import { codeOf, messageOf } from '../../../src/lib/errors.js';
 import { withTimeout } from '../../../src/lib/io/clock.js';
 import { silentLog } from '../../../src/lib/io/log.js';
-import { QUIET_PERIOD_MS } from '../../../src/render/confdir/index.js';
-import type { HookSet } from '../../../src/render/hooks/index.js';
-import { type OnceResult, type RenderDeps, Renderer, renderOnce } from '../../../src/render/index.js';
+import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
+import {
+  type OnceResult,
+  type RenderDeps,
+  RendererSession,
+  renderOnce,
+  type SessionDeps,
+} from '../../../src/render/index.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
+import { wrap } from '../wrap.js';
 import { commandRunner } from './commands.js';
 import { TEMPLATES, toConfiguration } from './confd.js';
+import { SimulatedConfdir } from './confdir.js';
 import { templateEngine } from './content.js';
 import type { Dice } from './dice.js';
 import { MAX_RETRY_MS, SimulatedFiles } from './files.js';
@@ -28,8 +35,8 @@ export type Crash = 'kill' | 'power loss';
 
 export interface Daemon {
   readonly process: Process;
-  readonly renderer: Renderer;
-  readonly hooks: HookSet | undefined;
+  readonly session: RendererSession;
+  readonly confdir: SimulatedConfdir;
   readonly slots: SimulatedSlots;
   phase: 'starting' | 'running' | 'stopping';
 }
@@ -128,26 +135,37 @@ export class Host {
   }
 
   #startDaemon(): void {
-    const { trace, keys } = this.#world;
+    const { trace, keys, checks, hooks } = this.#world;
     const process = this.#spawn('daemon');
     const slots = new SimulatedSlots(this.#world, process);
-    const [source, deps] = [keys.source(process.clock), this.#deps(process, slots)];
-    const renderer = new Renderer(source, deps, {
+    const confdir = new SimulatedConfdir(this.#world, process);
+    const common = this.#deps(process, slots);
+    const deps: SessionDeps = {
+      ...common,
+      confdir,
+      coordinator: NO_COORDINATOR,
+      storePosition: async () => undefined,
+      send: () => Promise.reject(new Error('there is no webhook')),
+      ...hooks?.onDaemon(process, common.run),
+    };
+    const session: RendererSession = new RendererSession(keys.source(process.clock), deps, {
       templates: TEMPLATES,
       stateDirectory: STATE_DIRECTORY,
       intervalMs: this.intervalMs,
-      onEvent: (event) => this.#world.checks.answers.onEvent(event),
+      onEvent: (event) => {
+        checks.answers.onEvent(event);
+        if (event.type === 'hook') hooks?.onChange(session, event.name);
+      },
     });
-    const hooks = this.#world.hooks?.start(process, renderer, source, deps);
-    const daemon: Daemon = { process, renderer, hooks, slots, phase: 'starting' };
+    const daemon: Daemon = { process, session, confdir, slots, phase: 'starting' };
+    this.#observeLoads(daemon);
     this.#daemon = daemon;
     const failures = this.#world.diskFaults.count;
     process
-      .call('start', () => renderer.start())
+      .call('start', () => session.start())
       .then(
         () => {
           daemon.phase = 'running';
-          return this.#loadConfd(daemon);
         },
         (error: unknown) => {
           if (this.#world.diskFaults.count === failures) throw error;
@@ -160,36 +178,52 @@ export class Host {
 
   /** The watcher has seen a change of conf.d or of a template. */
   notifyOfEdit(): void {
-    const daemon = this.#daemon;
-    daemon?.process.clock.schedule(QUIET_PERIOD_MS, () => {
-      if (daemon.phase === 'running') this.#loadConfd(daemon).catch(this.#world.onError);
+    this.#daemon?.confdir.notifyOfEdit();
+  }
+
+  /** Tells the model of each load of conf.d. The session only logs errors, but here they need a fault as their cause. */
+  #observeLoads(daemon: Daemon): void {
+    const { checks, trace, diskFaults, onError } = this.#world;
+    const { renderer, hooks } = daemon.session;
+    wrap(
+      hooks,
+      'setHooks',
+      (setHooks) =>
+        (...args) =>
+          setHooks.apply(hooks, args).catch(onError),
+    );
+    wrap(renderer, 'setConfiguration', (setConfiguration) => async (configuration) => {
+      trace.add('host', 'loads conf.d');
+      checks.rejections.onInput();
+      checks.rates.onStimulus();
+      const failures = diskFaults.count;
+      try {
+        await daemon.process.call('setConfiguration', () => setConfiguration.call(renderer, configuration));
+      } catch (error) {
+        if (diskFaults.count === failures) onError(error);
+        trace.add('host', `conf.d can't be applied: ${messageOf(error)}`);
+        throw error;
+      }
+      this.#endMoves(daemon).catch(onError);
     });
   }
 
-  async #loadConfd({ process, renderer, hooks }: Daemon): Promise<void> {
-    const { confd, destinations, checks, trace, clock, diskFaults } = this.#world;
-    trace.add('host', 'loads conf.d');
-    checks.rejections.onInput();
-    checks.rates.onStimulus();
-    hooks?.setHooks(this.#world.hooks?.definitions ?? []).catch(this.#world.onError);
-    const failures = diskFaults.count;
-    try {
-      await process.call('setConfiguration', () => renderer.setConfiguration(toConfiguration(confd)));
-    } catch (error) {
-      if (diskFaults.count === failures) throw error;
-      trace.add('host', `conf.d can't be applied: ${messageOf(error)}`);
-      this.notifyOfEdit();
-      return;
-    }
+  /** Waits until all groups have the conf.d that was just loaded, and then holds their files to it. */
+  async #endMoves(daemon: Daemon): Promise<void> {
+    const { destinations, checks, trace, clock, diskFaults } = this.#world;
+    const { process } = daemon;
+    const { renderer } = daemon.session;
+    const confd = daemon.confdir.lastRead;
+    const isStopping = (): boolean => daemon.phase === 'stopping';
     for (;;) {
       await process.call('idle', () => renderer.idle());
       // A group that can't finish a change is idle between its retries, but keeps its previous settings.
       const mayBeStalled = diskFaults.mayStall(clock.monotonicMs());
       if (!mayBeStalled && renderer.status().filesKnown) break;
       await process.delay(mayBeStalled ? MAX_RETRY_MS : 100);
-      if (this.daemon?.process !== process) return;
+      if (isStopping()) return;
     }
-    if (confd !== this.#world.confd || this.daemon?.process !== process) return;
+    if (confd !== this.#world.confd || isStopping()) return;
     if (destinations.some(({ isMoving }) => isMoving)) {
       trace.add('host', 'conf.d is in effect');
       checks.reloads.excuseAll();
@@ -197,18 +231,39 @@ export class Host {
     for (const file of destinations) file.endMove();
   }
 
-  /** Runs an operator's command, if confetd is running. It may fail if it has nothing to do, or if the disk does. */
-  async operate(command: string, request: (renderer: Renderer) => Promise<unknown>): Promise<void> {
-    const { daemon } = this;
-    if (daemon === undefined) return;
-    const { trace, diskFaults, checks } = this.#world;
-    const failures = diskFaults.count;
-    trace.add('admin', command);
+  /** Runs an operator's command for files, if confetd is running. */
+  operate(command: string, request: (session: RendererSession) => Promise<unknown>): Promise<void> {
+    return this.request(command, (session) => {
+      this.#onOperated();
+      return request(session);
+    });
+  }
+
+  /** A retry first examines all files and services, so it takes effect only when it returns. */
+  retry(dest: string): Promise<void> {
+    return this.request(`retry ${dest}`, async (session) => {
+      await session.retry(dest);
+      this.#world.checks.reloads.onRetry();
+      this.#onOperated();
+    });
+  }
+
+  #onOperated(): void {
+    const { checks } = this.#world;
     checks.reloads.excuseAll();
     checks.rejections.onInput();
     checks.rates.onStimulus();
+  }
+
+  /** Makes a request, if confetd is running. The request may fail if it has nothing to do, or if the disk does. */
+  async request(command: string, request: (session: RendererSession) => Promise<unknown>): Promise<void> {
+    const { daemon } = this;
+    if (daemon === undefined) return;
+    const { trace, diskFaults } = this.#world;
+    const failures = diskFaults.count;
+    trace.add('admin', command);
     try {
-      await daemon.process.request(command, () => request(daemon.renderer));
+      await daemon.process.request(command, () => request(daemon.session));
     } catch (error) {
       trace.add('admin', `${command}: ${messageOf(error)}`);
       if (codeOf(error) === undefined && diskFaults.count === failures) throw error;
@@ -217,7 +272,7 @@ export class Host {
 
   pause(dest: string, forMs: number): Promise<void> {
     const { checks, clock } = this.#world;
-    return this.operate(`pause ${dest} for ${forMs} ms`, (renderer) => {
+    return this.operate(`pause ${dest} for ${forMs} ms`, ({ renderer }) => {
       checks.reloads.onPause(dest);
       if (forMs > 0) clock.schedule(forMs, () => checks.reloads.onResuming());
       return renderer.pause(dest, forMs);
@@ -226,7 +281,7 @@ export class Host {
 
   resume(dest: string): Promise<void> {
     const { reloads } = this.#world.checks;
-    return this.operate(`resume ${dest}`, async (renderer) => {
+    return this.operate(`resume ${dest}`, async ({ renderer }) => {
       const end = reloads.onResuming(dest);
       await renderer.resume(dest);
       end();
@@ -242,14 +297,13 @@ export class Host {
       this.#interrupt.abort();
     }
     if (daemon === undefined) return;
-    const { process, renderer, hooks } = daemon;
+    const { process, session } = daemon;
     daemon.phase = 'stopping';
     await process.drainRequests();
     this.#world.trace.add('host', `shuts down, with ${reloadTimeoutMs} ms for reloads`);
     this.#world.checks.files.onFailure();
-    const shutdown = process.call('shutdown', () => renderer.shutdown(reloadTimeoutMs));
-    const closed = hooks && Promise.all([shutdown, hooks.close(reloadTimeoutMs)]);
-    await withTimeout<unknown>(process.clock, MAX_SHUTDOWN_MS, closed ?? shutdown);
+    const shutdown = process.call('shutdown', () => session.shutdown(reloadTimeoutMs));
+    await withTimeout(process.clock, MAX_SHUTDOWN_MS, shutdown);
     await process.clock.yield();
     this.#world.checks.answers.onShutdown(daemon);
     this.#exit(process);

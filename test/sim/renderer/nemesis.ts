@@ -335,8 +335,8 @@ export class Nemesis {
   #retryOrAccept(): void {
     const dest = this.#dice.chance(0.5) ? '' : this.#anyFile().dest;
     const verb = this.#dice.pick(['retry', 'accept'] as const);
-    if (verb === 'retry') this.#world.checks.reloads.onRetry();
     const { host, onError } = this.#world;
-    host.operate(`${verb} ${dest}`, async (renderer) => renderer[verb](dest)).catch(onError);
+    if (verb === 'retry') host.retry(dest).catch(onError);
+    else host.operate(`accept ${dest}`, (session) => session.accept(dest)).catch(onError);
   }
 }

@@ -13,9 +13,11 @@ import type {
   DrainQuery,
   HostDrainState,
   RenderEvent,
+  RendererSession,
   RenderOptions,
   RenderSummary,
   RolloutSlots,
+  SessionDeps,
 } from '../../../render/index.js';
 import type { SupervisedProgram } from '../../../render/service/index.js';
 import type { QuarantineData } from '../../../render/template/index.js';
@@ -43,11 +45,7 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
 export interface RendererMethods extends Omit<RenderControl, 'host' | 'preview' | 'check' | 'refresh'> {
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
-  /**
-   * Loads a changed configuration, and reads the polled inputs again. `isCurrent` is the result of `Source.refresh`, and
-   * `revision` is that of the renderer's keys afterwards. Rejects after the timeout.
-   */
-  refresh(timeoutMs: number): Promise<{ readonly revision: number; readonly isCurrent: boolean }>;
+  refresh: RendererSession['refresh'];
   /** Unlike `status`, it examines no file and no service. */
   summary(): Promise<RenderSummary>;
   /** Resolves once the reloads that are under way have ended, with their rollbacks. */
@@ -56,10 +54,8 @@ export interface RendererMethods extends Omit<RenderControl, 'host' | 'preview' 
   drainState(query: DrainQuery): Promise<HostDrainState>;
   /** For a hook of any host that waits for this host's files. */
   verdict: HookFiles['verdict'];
-  /** Reads conf.d, the templates and the polled inputs again, as on SIGHUP. */
-  reload(): Promise<void>;
-  /** Resolves when everything has stopped; a running reload command may take `reloadTimeoutMs`. */
-  shutdown(reloadTimeoutMs: number): Promise<void>;
+  reload: RendererSession['reload'];
+  shutdown: RendererSession['shutdown'];
   /** Delivers keys and their changes from the member in the main thread. */
   feed(message: FeedMessage): void;
   /** Delivers what a watch of the main thread's client has reported. Resolves when that has been processed. */
@@ -73,8 +69,7 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   readonly reportToRollout: RolloutSlots['report'];
   /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
-  /** The store's present revision; undefined if the backend has no history, or doesn't answer soon. */
-  storePosition(): Promise<SourcePosition | undefined>;
+  storePosition: SessionDeps['storePosition'];
   event(event: RenderEvent): void;
   commandState: SupervisedProgram['state'];
   restartCommand: SupervisedProgram['restart'];

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import type { Timer } from '../../../../src/lib/io/clock.js';
 import type {
   RenderStatusResponse,
   RenderWaitResponse,
@@ -6,6 +7,7 @@ import type {
 } from '../../../../src/proto/generated/render.js';
 import { stateName } from '../../../../src/proto/render-status.js';
 import type { OnceResult, RenderEvent } from '../../../../src/render/index.js';
+import { HOOK_GRACE_MS } from '../../../../src/render/session.js';
 import { SHARED_KEY } from '../content.js';
 import type { Daemon } from '../host.js';
 import type { ManagedFile, Text } from '../managed-file.js';
@@ -50,11 +52,10 @@ export class AnswerCheck {
     this.#world = world;
   }
 
-  /** Asks for the status as the API does, and checks each file that is up to date. */
-  async status({ process, renderer }: Daemon): Promise<readonly ResourceStatus[]> {
+  /** Asks for the status, and checks each file that is up to date. */
+  async status({ process, session }: Daemon): Promise<readonly ResourceStatus[]> {
     const askedAtMs = this.#world.clock.monotonicMs();
-    await process.request('status', () => Promise.all([renderer.checkDrift(), renderer.checkHealth()]));
-    const response = renderer.status();
+    const response = await process.request('status', () => session.status());
     const { resources, sourceRevision } = response;
     this.#world.count('statuses');
     for (const status of resources) {
@@ -120,20 +121,24 @@ export class AnswerCheck {
   }
 
   /** Waits for a revision as `put --wait` does, and checks each file that the revision changes. */
-  async wait({ process, renderer }: Daemon, revision: number): Promise<RenderWaitResponse> {
+  async wait({ process, session }: Daemon, revision: number): Promise<RenderWaitResponse> {
     const world = this.#world;
     const { clock, keys, destinations, trace } = world;
     const askedAtMs = clock.monotonicMs();
+    // Hooks get a wait of their own, so that one that is stuck doesn't keep the files from being checked.
+    const skipsHooks = world.hooks !== undefined;
     world.hooks?.wait(revision).catch(world.onError);
-    const hadSettled = renderer.status().resources.filter(({ status }) => (status?.appliedRevision ?? 0) > 0);
+    const hadSettled = session.renderer
+      .status()
+      .resources.filter(({ status }) => (status?.appliedRevision ?? 0) > 0);
     const isChanged = (key: string) => keys.value(key, revision) !== keys.value(key, revision - 1);
     const isStable = (file: ManagedFile) => !file.isMoving && file.movedAtMs < askedAtMs;
     const isUnrelated = (file: ManagedFile): boolean =>
       !keys.isPut(file.key, revision) && !keys.isPut(SHARED_KEY, revision);
     const isComparable = (): boolean => keys.snapshotRevision < revision && destinations.every(isStable);
-    const timers = OVERDUE_MS.map((delayMs) =>
+    const timers: Timer[] = OVERDUE_MS.map((delayMs) =>
       process.clock.schedule(delayMs, () => {
-        const { resources, sourceRevision, filesKnown } = renderer.status();
+        const { resources, sourceRevision, filesKnown } = session.renderer.status();
         if (!isComparable() || !filesKnown || sourceRevision < revision) return;
         // The items of a `for_each` share their keys.
         const related = resources.filter(
@@ -141,13 +146,15 @@ export class AnswerCheck {
         );
         const isOpen = related.some(({ status }) => stateName(status) !== 'up_to_date');
         const sinceMs = askedAtMs + (delayMs - MOUNT_TIMEOUT_MS);
+        const check = () =>
+          world.check('an unrelated file delays no wait', isOpen, `revision ${revision} is still waited for`);
         if (!isOpen && related.some(({ dest }) => world.file(dest).hungAtMs >= sinceMs))
           world.countLimit('a wait gives a mount one second');
-        else
-          world.check('an unrelated file delays no wait', isOpen, `revision ${revision} is still waited for`);
+        else if (skipsHooks) timers.push(process.clock.schedule(HOOK_GRACE_MS + 1, check));
+        else check();
       }),
     );
-    const response = await process.call('wait', () => renderer.wait(revision, WAIT_MS));
+    const response = await process.call('wait', () => session.wait(revision, WAIT_MS, { skipsHooks }));
     for (const timer of timers) timer.cancel();
     const { timedOut, problems, notices } = response;
     const warnings = notices.filter(({ reason }) => NOT_LOADED.includes(reason?.code ?? ''));

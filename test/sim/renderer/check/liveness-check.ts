@@ -84,7 +84,7 @@ export class LivenessCheck {
     await process.drainRequests();
     // If the record of a deleted item was unreadable, its file stays until the next start.
     if (process.unreadable.has(STATE_DIRECTORY)) await host.restart(10_000);
-    const { renderer } = await this.#daemon();
+    await this.#daemon();
     await host.resume('');
     for (const service of services)
       if (service.state === 'stopped' && !checks.services.isRestarting(service)) service.start();
@@ -101,9 +101,8 @@ export class LivenessCheck {
     if (left.length === 0) return;
     this.#world.count('recoveries with an operator');
     for (const { dest } of left.filter((file) => ['Modified', 'KeysMissing'].includes(codeOf(file))))
-      await host.operate(`accept ${dest}`, () => renderer.accept(dest));
-    checks.reloads.onRetry();
-    await host.operate('retry', async () => renderer.retry(''));
+      await host.operate(`accept ${dest}`, (session) => session.accept(dest));
+    await host.retry('');
     for (const service of services) service.startByHand();
     const invariant = 'an operator can get everything applied';
     const ignored = await this.#converge(
@@ -309,7 +308,7 @@ export class LivenessCheck {
         this.#work() === before,
         'a file was written or reloaded',
       );
-    for (const { dest } of daemon.renderer.status().resources) {
+    for (const { dest } of daemon.session.renderer.status().resources) {
       const staged = disk.list(dirname(dest)).filter((name) => name.startsWith(`.${basename(dest)}.`));
       this.#world.check('staged files are removed', staged.length === 0, staged.join(' '));
     }
@@ -335,7 +334,7 @@ export class LivenessCheck {
       await sleep(clock, stepMs);
       waitedMs += stepMs;
       const all = await checks.answers.status(daemon);
-      const { sourceRevision, configErrors } = daemon.renderer.status();
+      const { sourceRevision, configErrors } = daemon.session.renderer.status();
       const left = all.filter(({ status }) => stateName(status) !== 'up_to_date');
       const problems = [
         ...(sourceRevision < keys.revision && all.length > 0 ? ['the renderer is behind the keys'] : []),
@@ -366,7 +365,7 @@ export class LivenessCheck {
 
   async #daemon(): Promise<Daemon> {
     const { host, clock } = this.#world;
-    while (host.daemon?.renderer.status().filesKnown !== true) await sleep(clock, 1_000);
+    while (host.daemon?.session.renderer.status().filesKnown !== true) await sleep(clock, 1_000);
     return host.daemon;
   }
 }

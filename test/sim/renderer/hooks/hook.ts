@@ -2,6 +2,8 @@ import type { Hook } from '../../../../src/render/confdir/types.js';
 import { parseToml } from '../confd.js';
 import type { Dice } from '../dice.js';
 
+export const HOOK_COMMAND = 'notify';
+
 /** Entries of `keys`, and the keys that they select. */
 const SELECTIONS: readonly (readonly [readonly string[], RegExp])[] = [
   [[], /^$/],
@@ -52,7 +54,7 @@ export class SimulatedHook {
   #draw(dice: Dice): Hook {
     const lines = [
       '[[hook]]',
-      this.kind === 'command' ? 'command = "notify"' : 'url = "http://receiver.example/"',
+      this.kind === 'command' ? `command = "${HOOK_COMMAND}"` : 'url = "http://receiver.example/"',
       `keys = ${JSON.stringify([this.directory, ...this.#selection[0]])}`,
       `after_files = ${this.afterFiles}`,
       `on_unchanged = "${this.runsOnUnchanged ? 'run' : 'skip'}"`,

@@ -1,22 +1,15 @@
-import { sleep, withDeadline } from '../../../../src/lib/io/clock.js';
-import { RenderStatusResponse, RenderWaitResponse } from '../../../../src/proto/generated/render.js';
+import { sleep } from '../../../../src/lib/io/clock.js';
+import type { RunCommand } from '../../../../src/lib/subprocess/types.js';
+import type { RenderProblem } from '../../../../src/proto/generated/render.js';
 import { stateName } from '../../../../src/proto/render-status.js';
-import type { Source } from '../../../../src/render/backends/source.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
-import { HookSet, NO_COORDINATOR } from '../../../../src/render/hooks/index.js';
-import {
-  type RenderDeps,
-  type Renderer,
-  StateDirectory,
-  withHookOutcomes,
-  withHooks,
-} from '../../../../src/render/index.js';
+import type { RendererSession, SessionDeps } from '../../../../src/render/index.js';
+import { isWarning } from '../../../../src/success/index.js';
 import { HookCheck } from '../check/hook-check.js';
 import type { Dice } from '../dice.js';
-import { STATE_DIRECTORY } from '../host.js';
 import type { Process } from '../process.js';
 import type { World } from '../world.js';
-import { RECEIVER_FAULTS, SimulatedHook } from './hook.js';
+import { HOOK_COMMAND, RECEIVER_FAULTS, SimulatedHook } from './hook.js';
 import { receivers } from './receivers.js';
 
 const WAIT_MS = 120_000;
@@ -28,6 +21,8 @@ type Action = (check: HookCheck) => void;
 
 /** The hooks of the host: their part of each daemon, what is done to them, and what is asked about them. */
 export class Hooks {
+  /** How often a definition has been edited. */
+  edits = 0;
   readonly #world: World;
   readonly #dice: Dice;
   readonly #checks: { readonly command: HookCheck; readonly webhook: HookCheck };
@@ -47,7 +42,8 @@ export class Hooks {
       () => world.keys.compact(),
     ];
     const change = (check: HookCheck): void => this.#changeJobs(check);
-    this.#actions = [change, change, change, () => this.#status(), ...faults.filter(() => dice.chance(0.6))];
+    const ask = (): void => void this.#status().catch(world.onError);
+    this.#actions = [change, change, change, ask, ...faults.filter(() => dice.chance(0.6))];
     this.#traceDefinitions();
   }
 
@@ -59,23 +55,22 @@ export class Hooks {
     return this.checks.map(({ hook }) => hook.definition);
   }
 
-  /** The hooks of a new daemon, with the dependencies that main/threads/renderer/server.ts gives them. */
-  start(process: Process, renderer: Renderer, source: Source, deps: RenderDeps): HookSet {
+  /** Returns what a new daemon needs for its hooks. `runOther` runs the commands of files. */
+  onDaemon(process: Process, runOther: RunCommand): Pick<SessionDeps, 'run' | 'send' | 'maxQueuedEvents'> {
     for (const check of this.checks) check.onDaemon();
-    return new HookSet({
-      ...deps,
-      ...receivers(this.#world, process, this.#checks),
-      source,
+    const { run, send } = receivers(this.#world, process, this.#checks);
+    return {
+      run: (command, options) => (command === HOOK_COMMAND ? run : runOther)(command, options),
+      send,
       // With a short queue, a hook often has to catch up from the history.
       maxQueuedEvents: this.#dice.pick([1, 3, 10_000]),
-      files: renderer.forHooks,
-      pauses: renderer.pauses,
-      hasSensitiveKey: () => false,
-      readFile: async (path) => (await deps.files.read(path))?.content,
-      stateFiles: new StateDirectory(deps.files, STATE_DIRECTORY, deps.log),
-      coordinator: NO_COORDINATOR,
-      onChange: ({ hook, state }) => this.checkOf(hook.subtrees).onState(state),
-    });
+    };
+  }
+
+  /** The daemon has reported that the state of a hook has changed. */
+  onChange(session: RendererSession, name: string): void {
+    for (const { hook, state } of session.hooks.reports())
+      if (hook.name === name) this.checkOf(hook.subtrees).onState(state);
   }
 
   /** The check of the hook that reads these subtrees. */
@@ -96,20 +91,20 @@ export class Hooks {
   /** Waits for a revision as `put --wait` or `render wait` do. */
   async wait(revision: number): Promise<void> {
     const { host, keys, trace } = this.#world;
-    const { process, hooks } = host.daemon ?? {};
-    if (process === undefined || hooks === undefined) return;
+    const { process, session } = host.daemon ?? {};
+    if (process === undefined || session === undefined) return;
     const changed = keys.changes(revision, revision).map(({ key }) => key);
     const options = this.#dice.pick([{ keys: changed }, {}, { includesEarlier: true }]);
-    const outcomes = await process.call('wait for hooks', () =>
-      withDeadline(process.clock, WAIT_MS, undefined, (signal) => hooks.wait(revision, options, signal)),
+    const { timedOut, problems, notices } = await process.call('wait for hooks', () =>
+      session.wait(revision, WAIT_MS, options),
     );
-    const { timedOut, problems } = withHookOutcomes(RenderWaitResponse.fromPartial({}), outcomes);
-    const answer = outcomes.map(({ outcome, report }) => `${report.hook.name} ${outcome}`).join(', ');
+    const answer = timedOut ? 'timed out' : problems.map(({ dest }) => dest).join(' ') || 'success';
+    const isOfHook = ({ dest }: RenderProblem) => this.checks.some(({ hook }) => dest.startsWith(hook.kind));
     trace.add('wait', `hooks for revision ${revision}, ${JSON.stringify(options)}: ${answer}`);
     const isForAll = 'includesEarlier' in options;
     // `render wait` also fails for a hook that is stuck on an earlier change.
-    const isStuck = isForAll && outcomes.some(({ outcome }) => outcome === 'failedEarlier');
-    if (timedOut || problems.length > 0 || isStuck) return;
+    const isStuck = isForAll && notices.some((notice) => isOfHook(notice) && !isWarning(notice));
+    if (timedOut || problems.some(isOfHook) || isStuck) return;
     for (const check of this.checks) check.onWait(isForAll ? 0 : revision, revision);
   }
 
@@ -118,20 +113,24 @@ export class Hooks {
     const { clock } = this.#world;
     const isBehind = ({ check, reason }: { check: HookCheck; reason: string }) =>
       reason !== '' || !check.hasReceivedAll;
-    for (let waitedMs = 0; waitedMs < RECOVERY_MS && this.#status().some(isBehind); waitedMs += 5_000) {
-      for (const { check, reason } of this.#status()) {
+    for (let waitedMs = 0; waitedMs < RECOVERY_MS; waitedMs += 5_000) {
+      const statuses = await this.#status();
+      if (!statuses.some(isBehind)) break;
+      for (const { check, reason } of statuses) {
         if (reason === 'HookRefused') await this.#operate(check, 'retry');
         if (['KeysMissing', 'TooFewKeys'].includes(reason)) await this.#operate(check, 'accept');
       }
       await sleep(clock, 5_000);
     }
-    for (const { check, reason } of this.#status()) check.onRecovered(reason);
+    for (const { check, reason } of await this.#status()) check.onRecovered(reason);
   }
 
   /** Checks the hooks that are up to date. Returns the reason of each, which is '' for those. */
-  #status(): readonly { readonly check: HookCheck; readonly reason: string }[] {
-    const reports = this.#world.host.daemon?.hooks?.reports() ?? [];
-    return withHooks(RenderStatusResponse.fromPartial({}), reports).hooks.map(({ subtrees, status }) => {
+  async #status(): Promise<readonly { readonly check: HookCheck; readonly reason: string }[]> {
+    const { daemon } = this.#world.host;
+    if (daemon === undefined) return [];
+    const { hooks } = await daemon.process.request('status', () => daemon.session.status());
+    return hooks.map(({ subtrees, status }) => {
       const check = this.checkOf(subtrees);
       if (stateName(status) !== 'up_to_date') return { check, reason: status?.reason?.code ?? '' };
       check.onUpToDate();
@@ -160,22 +159,22 @@ export class Hooks {
 
   #edit({ hook }: HookCheck): void {
     hook.edit(this.#dice);
+    this.edits++;
     this.#traceDefinitions();
     this.#world.host.notifyOfEdit();
   }
 
-  /** Does what `render retry` and `render accept` do for the name of a hook. */
+  /** Runs `render retry` or `render accept` with the name of a hook. */
   async #operate(check: HookCheck, verb: 'retry' | 'accept'): Promise<void> {
-    const { host, trace, checks } = this.#world;
-    const { process, hooks } = host.daemon ?? {};
-    const report = hooks?.reports().find(({ hook }) => this.checkOf(hook.subtrees) === check);
-    if (process === undefined || hooks === undefined || report === undefined) return;
+    const { host, checks } = this.#world;
+    const report = host.daemon?.session.hooks
+      .reports()
+      .find(({ hook }) => this.checkOf(hook.subtrees) === check);
+    if (report === undefined) return;
     const { name } = report.hook;
-    trace.add('admin', `${verb} ${name}, which is ${report.state.is}`);
     checks.rates.onStimulus();
-    if (verb === 'retry') return void hooks.retry(name);
-    check.onAccept(report.state);
-    await process.request(`accept ${name}`, async () => (await hooks.skip(name)) || hooks.accept(name));
+    if (verb === 'accept') check.onAccept(report.state);
+    await host.request(`${verb} ${name}, which is ${report.state.is}`, (session) => session[verb](name));
   }
 
   #traceDefinitions(): void {

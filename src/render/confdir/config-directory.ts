@@ -1,0 +1,40 @@
+import type { Clock } from '../../lib/io/index.js';
+import { configDigest } from './digest.js';
+import { withSupervisedCommand } from './exec.js';
+import { type LoadOptions, parseSavedCopies, readFiles, reservedDirectories } from './load.js';
+import { resolveConfiguration } from './resolve.js';
+import type { TemplateSpec } from './template-spec.js';
+import type { ConfdFile, Configuration } from './types.js';
+import { type PathWatcher, type WatchOptions, watchConfdir } from './watch.js';
+
+/** A daemon's access to its configuration directory. */
+export interface ConfigDirectory {
+  /** See {@link configDigest}. */
+  digest(): Promise<string>;
+  watch(listeners: Omit<WatchOptions, 'clock'>): Promise<PathWatcher>;
+  /** See {@link parseSavedCopies}. */
+  parseCopies(copies: readonly Pick<ConfdFile, 'name' | 'text' | 'env'>[]): readonly ConfdFile[];
+  /** Reads conf.d. A file that is invalid, or whose template is, stays in its `previous` version. */
+  read(
+    previous: readonly ConfdFile[],
+    templateErrors: (specs: readonly TemplateSpec[]) => Promise<ReadonlyMap<string, string>>,
+  ): Promise<Configuration>;
+}
+
+/** The directory `confdir` of the real file system. */
+export function configDirectory(confdir: string, options: LoadOptions, clock: Clock): ConfigDirectory {
+  return {
+    digest: () => configDigest(confdir, clock),
+    watch: (listeners) => watchConfdir(confdir, { clock, ...listeners }),
+    parseCopies: (copies) => parseSavedCopies(copies, confdir, options),
+    async read(previous, templateErrors) {
+      const found = await readFiles(confdir, options, previous);
+      const configuration = await resolveConfiguration(found, {
+        reserved: reservedDirectories(confdir, options),
+        previous,
+        templateErrors: await templateErrors(found.files.flatMap(({ resources }) => resources)),
+      });
+      return withSupervisedCommand(configuration, options.exec);
+    },
+  };
+}

@@ -1,0 +1,256 @@
+import { ConfetdError, messageOf } from '../lib/index.js';
+import { unlessAborted, withDeadline } from '../lib/io/index.js';
+import {
+  type RenderAcceptResponse,
+  type RenderStatusResponse,
+  type RenderWaitResponse,
+  RenderWhyResponse,
+} from '../proto/generated/render.js';
+import type { Source, SourcePosition } from './backends/index.js';
+import { type ConfigDirectory, type Configuration, NO_DEFINITIONS, type Problem } from './confdir/index.js';
+import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
+import { Renderer, type RendererSettings } from './daemon.js';
+import { StateDirectory } from './disk/index.js';
+import { HookSet, type HookSetDeps } from './hooks/index.js';
+import {
+  hookEvent,
+  type RenderSummary,
+  type WaitOptions,
+  withHookOutcomes,
+  withHooks,
+} from './status/index.js';
+import type { Quarantine } from './template/index.js';
+import type { RenderDeps } from './wiring.js';
+
+/** How long a wait that skips hooks gives them after its files, so that it doesn't warn of each hook that has just begun. */
+export const HOOK_GRACE_MS = 200;
+/** How long a retry waits for polled inputs. It has to answer within a client's timeout for requests. */
+const REREAD_WAIT_MS = 2_000;
+
+export interface SessionDeps
+  extends RenderDeps,
+    Pick<HookSetDeps, 'send' | 'coordinator' | 'maxQueuedEvents'>,
+    Pick<ConfigReloaderDeps, 'storePosition'> {
+  readonly confdir: ConfigDirectory;
+  /** Has the templates that crashed an earlier thread. A retry of their files releases them. */
+  readonly quarantine?: Pick<Quarantine, 'release'>;
+}
+
+export type SessionSettings = Omit<RendererSettings, 'isHook'>;
+
+/**
+ * The top of a daemon's renderer. The session gives the configuration to the files (`renderer`) and to the hooks, and joins
+ * their answers. Requests that need nothing from the hooks go to `renderer` directly.
+ */
+export class RendererSession {
+  readonly renderer: Renderer;
+  readonly hooks: HookSet;
+  readonly #source: Source;
+  readonly #deps: SessionDeps;
+  readonly #settings: SessionSettings;
+  readonly #reloader: ConfigReloader;
+  readonly #closing = new AbortController();
+  /** The configuration as it was last loaded from conf.d. */
+  #configuration: Configuration = { ...NO_DEFINITIONS, problems: [] };
+  #hasLoaded = false;
+
+  constructor(source: Source, deps: SessionDeps, settings: SessionSettings) {
+    this.#source = source;
+    this.#deps = deps;
+    this.#settings = settings;
+    this.renderer = new Renderer(source, deps, { ...settings, isHook: (name) => this.hooks.has(name) });
+    this.hooks = new HookSet({
+      ...deps,
+      source,
+      acceptsSource: settings.options?.acceptSource,
+      files: this.renderer.forHooks,
+      pauses: this.renderer.pauses,
+      hasSensitiveKey: (keys) =>
+        this.renderer.sensitivity.hasSensitiveKey(this.#configuration.resources, keys),
+      readFile: async (path) => (await deps.files.read(path))?.content,
+      stateFiles: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
+      onChange: (report, run) => settings.onEvent?.(hookEvent(report, run)),
+    });
+    this.#reloader = new ConfigReloader({
+      ...deps,
+      closing: this.#closing.signal,
+      watchFiles: settings.watchFiles ?? true,
+      revision: () => this.renderer.revision,
+      load: (declaredAt) => this.#load(declaredAt),
+    });
+  }
+
+  /** The problems of the configuration that was last loaded. */
+  get problems(): readonly Problem[] {
+    return this.#configuration.problems;
+  }
+
+  /**
+   * Loads the state directory and the configuration. Requests must wait for that. Hooks without a checkpoint start at
+   * `position`, or else at the present.
+   */
+  async start(position?: SourcePosition): Promise<void> {
+    const files = this.#deps.confdir.parseCopies(await this.renderer.start());
+    this.#configuration = { ...this.#configuration, files };
+    await this.#reloader.start(position);
+  }
+
+  /** Like {@link Renderer.wait}, but also waits for a changed configuration before the files, and for the hooks beside them. */
+  async wait(
+    revision: number,
+    timeoutMs: number,
+    options: WaitOptions = {},
+    reveal = false,
+  ): Promise<RenderWaitResponse> {
+    const { clock } = this.#deps;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    // A wait for all files includes a deployment that has just ended, which the watcher may not have reported yet.
+    const loadedAt = await withDeadline(clock, timeoutMs, this.#closing.signal, (signal) =>
+      options.includesEarlier
+        ? this.#reloader.catchUpWithDisk(signal)
+        : this.#reloader.loadNoticedChange(signal),
+    );
+    const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
+    const rendered = this.renderer.wait(
+      Math.max(revision, loadedAt ?? 0),
+      remainingMs,
+      { since: revision, ...options },
+      reveal,
+    );
+    const awaitHooks = (limitMs: number) =>
+      withDeadline(clock, limitMs, undefined, (signal) => this.hooks.wait(revision, options, signal));
+    const [files, outcomes] = await Promise.all([
+      rendered,
+      options.skipsHooks ? rendered.then(() => awaitHooks(HOOK_GRACE_MS)) : awaitHooks(remainingMs),
+    ]);
+    const timedOut = files.timedOut || loadedAt === undefined;
+    return withHookOutcomes({ ...files, timedOut }, outcomes, options.skipsHooks);
+  }
+
+  async status(): Promise<RenderStatusResponse> {
+    await this.#examine();
+    return this.#knownStatus();
+  }
+
+  /** Unlike `status`, examines no file and no service. */
+  summary(): RenderSummary {
+    return this.renderer.summary(this.#knownStatus());
+  }
+
+  /** Like {@link Renderer.why}. With `reveal`, `resource` may name a hook, whose last output is then returned. */
+  async why(
+    dest: string,
+    resource: string,
+    limit: number,
+    reveal = false,
+    texts = false,
+  ): ReturnType<Renderer['why']> {
+    await this.#examine();
+    return reveal && dest === '' && this.hooks.has(resource)
+      ? {
+          ...RenderWhyResponse.fromPartial({ hookOutput: this.hooks.revealedOutput(resource) }),
+          diffIsForeign: false,
+        }
+      : await this.renderer.why(dest, resource, limit, reveal, texts);
+  }
+
+  /** Like {@link Renderer.accept}, but '' includes the hooks whose keys seem lost, and `dest` may name a hook that is stuck. */
+  async accept(dest: string): Promise<RenderAcceptResponse> {
+    const { renderer, hooks } = this;
+    if (!hooks.has(dest))
+      return { dests: [...(await renderer.accept(dest)), ...hooks.accept(dest)], effect: '' };
+    const dests = [dest];
+    if (await hooks.skip(dest)) return { dests, effect: 'skips the changes that it was stuck on' };
+    if (hooks.accept(dest).length > 0) return { dests, effect: 'resumes with a gap' };
+    if (await hooks.release(dest)) return { dests, effect: 'no longer waits for the files of any host' };
+    throw new ConfetdError(
+      'not_found',
+      `the hook ${dest} hasn't failed and isn't blocked, so there is nothing to skip`,
+    );
+  }
+
+  /** Retries a file or a hook with fresh inputs, or all failed ones for ''. Returns their paths and names. */
+  async retry(dest: string): Promise<readonly string[]> {
+    const { renderer, hooks } = this;
+    await this.#requestReread();
+    await this.#examine();
+    if (hooks.has(dest)) return hooks.retry(dest);
+    const retried = renderer.retry(dest);
+    // The files are rendered only after this call has returned.
+    this.#deps.quarantine?.release(retried);
+    return [...retried, ...hooks.retry(dest)];
+  }
+
+  /**
+   * Loads a changed configuration, and reads the polled inputs again. `isCurrent` is the result of `Source.refresh`, and
+   * `revision` is that of the renderer's keys afterwards. Rejects after the timeout.
+   */
+  refresh(timeoutMs: number): Promise<{ readonly revision: number; readonly isCurrent: boolean }> {
+    return withDeadline(this.#deps.clock, timeoutMs, undefined, async (signal) => {
+      // The configuration comes first: a subscription to other keys may count its revisions from 1 again.
+      await this.#reloader.catchUpWithDisk(signal);
+      const isCurrent = await this.#reread(signal);
+      return { revision: this.renderer.revision, isCurrent };
+    });
+  }
+
+  /** Reads conf.d, the templates and the polled inputs again, as on SIGHUP. */
+  async reload(): Promise<void> {
+    await this.#reloader.reload();
+    void this.#requestReread();
+  }
+
+  /** Resolves when everything has stopped; a running reload or hook may take `reloadTimeoutMs`. */
+  async shutdown(reloadTimeoutMs: number): Promise<void> {
+    this.#closing.abort();
+    await this.#reloader.close();
+    await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.hooks.close(reloadTimeoutMs)]);
+    await this.#source.close();
+  }
+
+  async #load(declaredAt: Promise<SourcePosition | undefined>): Promise<void> {
+    const previous = this.#configuration.files ?? [];
+    this.#configuration = await this.#deps.confdir.read(previous, (specs) =>
+      this.renderer.templateErrors(specs),
+    );
+    // Nothing would stop a hook that starts now.
+    this.#closing.signal.throwIfAborted();
+    const isFirstLoad = !this.#hasLoaded;
+    this.#hasLoaded = true;
+    // With --strict, the daemon is about to exit because of these problems, so nothing may be rendered or run.
+    if (isFirstLoad && this.#settings.options?.strict === true && this.#configuration.problems.length > 0)
+      return;
+    this.hooks
+      .setHooks(this.#configuration.hooks, declaredAt)
+      .catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
+    await this.renderer.setConfiguration(this.#configuration);
+  }
+
+  /** Looks for edits by hand and crashed services, so that the response reflects them. */
+  async #examine(): Promise<void> {
+    await Promise.all([this.renderer.checkDrift(), this.renderer.checkHealth()]);
+  }
+
+  #knownStatus(): RenderStatusResponse {
+    const { renderer, hooks } = this;
+    const status = withHooks(renderer.status(), hooks.reports(), renderer.configErrors);
+    return { ...status, configDigest: this.#reloader.digest };
+  }
+
+  /** Reads the polled inputs, but waits only briefly. A slow read continues, and the status and the log report a failed one. */
+  async #requestReread(): Promise<void> {
+    await withDeadline(this.#deps.clock, REREAD_WAIT_MS, undefined, (signal) => this.#reread(signal)).catch(
+      () => undefined,
+    );
+  }
+
+  /** Reads all inputs whose changes nothing reports: polled backends, and lookups. The result is that of `Source.refresh`. */
+  async #reread(signal: AbortSignal): Promise<boolean> {
+    const [isCurrent = false] = await Promise.all([
+      this.#source.refresh?.(signal),
+      unlessAborted(this.renderer.repeatLookups(), signal),
+    ]);
+    signal.throwIfAborted();
+    return isCurrent;
+  }
+}

@@ -1,0 +1,55 @@
+import {
+  type ConfigDirectory,
+  type Configuration,
+  QUIET_PERIOD_MS,
+} from '../../../src/render/confdir/index.js';
+import { type Confd, toConfiguration } from './confd.js';
+import type { Process } from './process.js';
+import type { World } from './world.js';
+
+type Listeners = Parameters<ConfigDirectory['watch']>[0];
+
+/** The configuration directory as one daemon sees it. conf.d is always valid, so no earlier version of it is needed. */
+export class SimulatedConfdir implements ConfigDirectory {
+  lastRead: Confd | undefined;
+  readonly #world: World;
+  readonly #process: Process;
+  #listeners: Listeners | undefined;
+
+  constructor(world: World, process: Process) {
+    this.#world = world;
+    this.#process = process;
+  }
+
+  async digest(): Promise<string> {
+    const { confd, templates, hooks } = this.#world;
+    return JSON.stringify([confd, [...templates], hooks?.edits]);
+  }
+
+  async watch(listeners: Listeners) {
+    this.#listeners = listeners;
+    return {
+      close: async () => {
+        this.#listeners = undefined;
+      },
+    };
+  }
+
+  parseCopies() {
+    return [];
+  }
+
+  async read(): Promise<Configuration> {
+    await this.#process.delay();
+    const { confd, hooks } = this.#world;
+    this.lastRead = confd;
+    return { ...toConfiguration(confd), hooks: hooks?.definitions ?? [] };
+  }
+
+  notifyOfEdit(): void {
+    const listeners = this.#listeners;
+    if (listeners === undefined) return;
+    listeners.onNotice?.();
+    this.#process.clock.schedule(QUIET_PERIOD_MS, () => this.#listeners?.onChange());
+  }
+}
