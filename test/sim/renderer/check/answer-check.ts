@@ -162,11 +162,11 @@ export class AnswerCheck {
     trace.add('wait', `revision ${revision}: ${timedOut ? 'timed out' : named.join(' ') || 'success'}`);
     if (isComparable()) {
       const failsForOwnItem = problems.some(
-        ({ dest }) => world.file(dest).isItem && !isUnrelated(world.file(dest)),
+        ({ dest }) => dest !== '' && world.file(dest).isItem && !isUnrelated(world.file(dest)),
       );
       const unrelated = problems.filter(({ dest, reason }) => {
-        const file = world.file(dest);
-        if (!hadSettled.some((one) => one.dest === dest) || !isUnrelated(file)) return false;
+        const file = hadSettled.find((one) => one.dest === dest) && world.file(dest);
+        if (file === undefined || !isUnrelated(file)) return false;
         if (!file.isItem) return true;
         if (world.diskFaults.mayStall(askedAtMs) || NOT_RENDERED.includes(reason?.code ?? ''))
           world.countLimit('an unrendered item may read any key');
