@@ -1,5 +1,5 @@
 import { type KeyRange, withoutReserved } from '../lib/index.js';
-import { type Change, fetchHistory } from './api/history.js';
+import { fetchHistory, type HistoryChange } from './api/history.js';
 import { groupByRevision, MAX_TXN_KEYS } from './model/transactions.js';
 
 /** Number of recent revisions to keep, and of older ones to load at once. */
@@ -10,7 +10,7 @@ const MAX_LIMIT = 1_000;
 /** The key changes of the most recent revisions, newest first, updated incrementally. */
 export class RecentChanges {
   readonly #ranges: readonly KeyRange[];
-  #changes: readonly Change[] = [];
+  #changes: readonly HistoryChange[] = [];
   #capacity = PAGE_SIZE;
   /** The revision up to which the changes were read. */
   #revision = 0;
@@ -19,7 +19,7 @@ export class RecentChanges {
     this.#ranges = readable.flatMap(withoutReserved);
   }
 
-  get list(): readonly Change[] {
+  get list(): readonly HistoryChange[] {
     return this.#changes;
   }
 
@@ -49,7 +49,7 @@ export class RecentChanges {
 export async function fetchChangesSince(
   readable: readonly KeyRange[],
   since: number,
-): Promise<{ readonly since: number; readonly changes: readonly Change[] } | undefined> {
+): Promise<{ readonly since: number; readonly changes: readonly HistoryChange[] } | undefined> {
   const query = { since, upTo: 0, count: 10 * PAGE_SIZE, expected: PAGE_SIZE };
   const { changes, isComplete } = await fetchRevisions(readable.flatMap(withoutReserved), query);
   return isComplete ? { since, changes: newestRevisions(changes, Number.POSITIVE_INFINITY) } : undefined;
@@ -59,12 +59,12 @@ export async function fetchChangesSince(
 export async function fetchTransaction(
   readable: readonly KeyRange[],
   revision: number,
-): Promise<readonly Change[]> {
+): Promise<readonly HistoryChange[]> {
   const query = { since: revision - 1, upTo: revision, count: 1, expected: 1 };
   return (await fetchRevisions(readable.flatMap(withoutReserved), query)).changes;
 }
 
-function newestRevisions(changes: readonly Change[], count: number): readonly Change[] {
+function newestRevisions(changes: readonly HistoryChange[], count: number): readonly HistoryChange[] {
   return groupByRevision(changes.toSorted((a, b) => b.revision - a.revision))
     .slice(0, count)
     .flat();
@@ -80,7 +80,7 @@ interface Query {
 }
 
 interface Fetched {
-  readonly changes: readonly Change[];
+  readonly changes: readonly HistoryChange[];
   /** Whether these are all changes after `since`. */
   readonly isComplete: boolean;
   /** The newest revision that was searched. */
@@ -114,7 +114,7 @@ async function fetchRevisions(ranges: readonly KeyRange[], query: Query): Promis
 async function fetchRange(range: KeyRange, query: Query): Promise<Fetched> {
   const { since, count, expected } = query;
   let { upTo } = query;
-  const changes: Change[] = [];
+  const changes: HistoryChange[] = [];
   const sizes = new Map<number, number>();
   let isComplete = true;
   // One more change shows that the last revision is complete.

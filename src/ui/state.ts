@@ -1,7 +1,7 @@
 import { computed, signal } from '@preact/signals';
 import { inKeyRanges } from '../render/backends/index.js';
 import { serverTime } from './api/gateway.js';
-import type { Change } from './api/history.js';
+import type { HistoryChange } from './api/history.js';
 import type { LocalStatus } from './api/render.js';
 import type { Session } from './api/session.js';
 import { type Fleet, NO_FLEET } from './fleet-records.js';
@@ -43,7 +43,7 @@ export const localStatus = signal<LocalStatus | undefined>(undefined);
 /** The records of the hosts and the rollouts. */
 export const fleet = signal<Fleet>(NO_FLEET);
 /** The newest changes of keys; undefined until they are loaded. */
-export const changes = signal<readonly Change[] | undefined>(undefined);
+export const changes = signal<readonly HistoryChange[] | undefined>(undefined);
 /** The serving host's time. It is updated with each refresh, and relative times follow it. */
 export const now = signal(serverTime());
 

@@ -2,7 +2,7 @@
 
 import { type ByteString, prefixEnd } from '../lib/index.js';
 import { GRPC_CODE, RpcError } from './api/gateway.js';
-import type { Change } from './api/history.js';
+import type { HistoryChange } from './api/history.js';
 import { findLeasedKeys, type KeyValue, readRanges } from './api/kv.js';
 import { displayLine } from './model/bytes.js';
 import { MAX_TXN_KEYS, netChanges } from './model/transactions.js';
@@ -11,7 +11,7 @@ import { session } from './state.js';
 
 export interface Undoable {
   /** One change for each key, whose `previous` is the value to restore. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly HistoryChange[];
   /** The current versions of those keys, in the same order. */
   readonly current: readonly (KeyValue | undefined)[];
   /** The keys that had a lease before the changes. */
@@ -59,7 +59,7 @@ export async function loadRollback(keys: readonly ByteString[], revision: number
 }
 
 /** `revision` is the one before the changes. */
-async function withCurrent(unsorted: readonly Change[], revision: number): Promise<Undoable> {
+async function withCurrent(unsorted: readonly HistoryChange[], revision: number): Promise<Undoable> {
   const changes = unsorted.toSorted((a, b) => (a.key < b.key ? -1 : 1));
   const keys = changes.map(({ key }) => key);
   if (keys.length > MAX_TXN_KEYS)

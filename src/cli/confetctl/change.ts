@@ -11,7 +11,7 @@ import { abbreviateList } from '../progress.js';
 import type { Report } from './report.js';
 
 /** What a command has asked the store to do. */
-export interface Change {
+export interface RequestedChange {
   /** Its last revision; if nothing was written, that of the store. */
   readonly revision: number;
   /** Its first revision; undefined if nothing was written, because the keys already were as requested. */
@@ -24,7 +24,7 @@ export interface Change {
 }
 
 /** With --wait or --drain, waits until a change has been applied, and fails unless that is a success. */
-export type WaitForChange = (report: Report, change: Change) => Promise<void>;
+export type WaitForChange = (report: Report, change: RequestedChange) => Promise<void>;
 
 /** Reads the existing keys that a command may write or delete, as they were at a revision; 0 means the newest. */
 export type ReadPrevious = (revision: number) => Promise<readonly KeyValue[]>;
@@ -38,7 +38,7 @@ export function waitRequestOf({
   since,
   written,
   deleted,
-}: Change): Pick<RenderWaitRequest, 'keys' | 'since'> {
+}: RequestedChange): Pick<RenderWaitRequest, 'keys' | 'since'> {
   const keys = deleted === undefined ? [] : [...written, ...deleted];
   const fits =
     keys.length <= MAX_WAIT_KEYS && keys.reduce((sum, { length }) => sum + length, 0) <= MAX_KEY_BYTES;
@@ -63,7 +63,7 @@ export function unreadText(names: readonly string[], where: string): string {
  * if the whole change is.
  */
 export function describeUnread(
-  change: Change,
+  change: RequestedChange,
   { unread, unreadKeys }: { readonly unread: boolean; readonly unreadKeys: readonly string[] },
   where: string,
 ): string | undefined {

@@ -11,7 +11,7 @@ import { type Attempt, type Candidate, isSameTester, type Tester } from './recor
 import type { RolloutStore, RolloutView, SlotDeps } from './store.js';
 
 /** A change that has begun in a slot. */
-export interface Change {
+export interface AdmittedChange {
   readonly slot: Pick<Slot, 'lease' | 'release'>;
   readonly tester: Tester;
   readonly attempt: Attempt;
@@ -20,7 +20,7 @@ export interface Change {
 export interface AdmissionListener {
   /** Another request may get a different decision. */
   available(): void;
-  began(change: Change): void;
+  began(change: AdmittedChange): void;
 }
 
 /** Delay after an error, or a conflict. */

@@ -2,7 +2,7 @@ import { type Backoff, backoffMs } from '../../lib/index.js';
 import { sleep } from '../../lib/io/index.js';
 import type { RolloutReport, SlotOutcome } from '../../render/index.js';
 import { renewLease } from '../leases/lease.js';
-import type { Change } from './admission.js';
+import type { AdmittedChange } from './admission.js';
 import { type Attempt, isSameTester, type Tester } from './record.js';
 import { afterOutcome, afterRecovery } from './results.js';
 import type { RolloutStore, RolloutView, SlotDeps } from './store.js';
@@ -21,7 +21,7 @@ export class ReportWriter {
   readonly #store: RolloutStore;
   readonly #name: () => string;
   readonly #deps: SlotDeps;
-  #change: Change | undefined;
+  #change: AdmittedChange | undefined;
   /** The newest report, and the outcome of that or an earlier one, until they are written. */
   #report: RolloutReport | undefined;
   #outcome: SlotOutcome | undefined;
@@ -42,7 +42,7 @@ export class ReportWriter {
     return this.#outcome !== undefined;
   }
 
-  onBegan(change: Change): void {
+  onBegan(change: AdmittedChange): void {
     this.#change = change;
   }
 
@@ -116,7 +116,7 @@ export class ReportWriter {
     return false;
   }
 
-  #fromEarlierProcess({ holders }: RolloutView, self: Tester): Change | undefined {
+  #fromEarlierProcess({ holders }: RolloutView, self: Tester): AdmittedChange | undefined {
     const { lease = 0n, attempt } =
       holders.find((holder) => holder.attempt && isSameTester(holder, self)) ?? {};
     // If this fails, the slot expires.

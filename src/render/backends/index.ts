@@ -41,9 +41,9 @@ export {
 } from './registry.js';
 export type { RelistOptions } from './relisting.js';
 export type {
-  Change,
   ChangeBatch,
   History,
+  KeyUpdate,
   LayerKeys,
   Pair,
   PairLease,

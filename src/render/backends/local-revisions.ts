@@ -1,4 +1,4 @@
-import type { Change, DeletionCause, Pair, Snapshot, Subtree } from './source.js';
+import type { DeletionCause, KeyUpdate, Pair, Snapshot, Subtree } from './source.js';
 import { inSubtrees } from './subtree.js';
 
 /**
@@ -21,10 +21,10 @@ export class LocalRevisions {
   }
 
   /** Replaces the current keys, which creates a new revision if they differ, and returns the differences. */
-  update(keys: ReadonlyMap<string, string>): readonly Change[] {
+  update(keys: ReadonlyMap<string, string>): readonly KeyUpdate[] {
     const revision = this.#revision + 1;
     const pairs = new Map<string, Pair>();
-    const changes: Change[] = [];
+    const changes: KeyUpdate[] = [];
     // Sorted by key, so that a `Mirror` can bulk-load them into its B-tree.
     for (const [key, value] of [...keys].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const before = this.#pairs.get(key);
@@ -61,7 +61,7 @@ export class LocalRevisions {
 
 /** Returns `ChangeBatch.deletions` for some changes. */
 export function deletionsOf(
-  changes: readonly Change[],
+  changes: readonly KeyUpdate[],
   causeOf: (key: string) => DeletionCause | undefined,
 ): ReadonlyMap<string, DeletionCause> {
   const causes = new Map<string, DeletionCause>();

@@ -75,7 +75,7 @@ export interface LayerKeys extends Pick<SourcePosition, 'origin'> {
   storedPairs(subtrees: readonly Subtree[]): readonly Pair[];
 }
 
-export type Change =
+export type KeyUpdate =
   | { readonly type: 'put'; readonly pair: Pair }
   | { readonly type: 'delete'; readonly key: string; readonly modRevision: number };
 
@@ -97,7 +97,7 @@ export interface ChangeOrigin {
  */
 export interface ChangeBatch {
   readonly revision: number;
-  readonly changes: readonly Change[];
+  readonly changes: readonly KeyUpdate[];
   /** The origin of each revision, if the source knows it. */
   readonly origins?: ReadonlyMap<number, ChangeOrigin>;
   /** For a source without a history: why keys were deleted, as far as it has revealed that. */

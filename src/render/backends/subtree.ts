@@ -1,5 +1,5 @@
 import { ALL_KEYS, assert, type KeyRange, utf8ToByteString } from '../../lib/index.js';
-import type { Change, Subtree } from './source.js';
+import type { KeyUpdate, Subtree } from './source.js';
 
 /**
  * Returns the name under which a template sees a key: with a leading slash, without empty or `.` segments, and without
@@ -28,11 +28,11 @@ const SLASH = 47;
 /** The byte after the slash: `/a0` is the first key after everything under `/a/`. */
 const AFTER_SLASH = '0';
 
-export function keyOfChange(change: Change): string {
+export function keyOfChange(change: KeyUpdate): string {
   return change.type === 'put' ? change.pair.key : change.key;
 }
 
-export function revisionOfChange(change: Change): number {
+export function revisionOfChange(change: KeyUpdate): number {
   return change.type === 'put' ? change.pair.modRevision : change.modRevision;
 }
 

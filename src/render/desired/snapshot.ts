@@ -1,4 +1,4 @@
-import { type Change, inSubtree, type Mirror } from '../backends/index.js';
+import { inSubtree, type KeyUpdate, type Mirror } from '../backends/index.js';
 import type { Outage } from '../guards/index.js';
 import type { KeyLookups } from './key-guard.js';
 
@@ -13,7 +13,7 @@ export function keysOf(dest: string, { keys, outages }: KeySnapshot): Mirror {
   const retained = outages.filter(({ dests }) => dests.has(dest)).flatMap(({ pairs }) => pairs);
   if (retained.length === 0) return keys;
   const copy = keys.clone();
-  const changes = retained.map((pair): Change => ({ type: 'put', pair }));
+  const changes = retained.map((pair): KeyUpdate => ({ type: 'put', pair }));
   copy.apply({ revision: keys.revision, changes, committedAtMs: undefined });
   return copy;
 }

@@ -1,9 +1,9 @@
 import { compileGlob } from '../../lib/index.js';
 import {
-  type Change,
   type ChangeBatch,
   cleanKey,
   isHiddenKey,
+  type KeyUpdate,
   keyOfChange,
   type Pair,
   type PairLease,
@@ -141,7 +141,7 @@ export class LeaseGuard {
   }
 
   /** The end of a lease is a revision of its own, which does nothing but delete the keys of that lease. */
-  #guessCause(changes: readonly Change[]): Cause {
+  #guessCause(changes: readonly KeyUpdate[]): Cause {
     if (changes.some(({ type }) => type === 'put')) return 'deleted';
     const leases = new Set(
       changes.map((change) => this.#leased.get(cleanKey(keyOfChange(change)))?.lease.id),
@@ -284,8 +284,8 @@ function directoriesOf(name: string): readonly string[] {
   return paths;
 }
 
-function byRevision(changes: readonly Change[]): ReadonlyMap<number, readonly Change[]> {
-  const revisions = new Map<number, Change[]>();
+function byRevision(changes: readonly KeyUpdate[]): ReadonlyMap<number, readonly KeyUpdate[]> {
+  const revisions = new Map<number, KeyUpdate[]>();
   for (const change of changes) {
     const { modRevision } = change.type === 'put' ? change.pair : change;
     const own = revisions.get(modRevision) ?? [];

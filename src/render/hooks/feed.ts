@@ -1,8 +1,8 @@
 import {
-  type Change,
   type ChangeBatch,
   inSubtrees,
   isRestoredSince,
+  type KeyUpdate,
   keyOfChange,
   type Pair,
   type Snapshot,
@@ -196,7 +196,7 @@ export function differences(
   ];
 }
 
-type Deletion = Omit<Extract<Change, { type: 'delete' }>, 'type'>;
+type Deletion = Omit<Extract<KeyUpdate, { type: 'delete' }>, 'type'>;
 
 function putEvent({ key, value, modRevision }: Pair, before: Pair | undefined): HookEvent {
   const previous = before?.value;

@@ -4,10 +4,10 @@ import {
   type RenderPreviewResponse,
 } from '../../proto/generated/render.js';
 import {
-  type Change,
   cleanKey,
   combinedSubtrees,
   inSubtrees,
+  type KeyUpdate,
   type Snapshot,
   type Subtree,
   withStoreChanges,
@@ -125,7 +125,7 @@ export function unreadNames(names: readonly string[], files: readonly PreviewFil
 
 export function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snapshot {
   const changes = keys.map(
-    ({ key, value }): Change =>
+    ({ key, value }): KeyUpdate =>
       value === undefined
         ? { type: 'delete', key, modRevision: 0 }
         : { type: 'put', pair: { key, value, modRevision: 0 } },

@@ -13,13 +13,13 @@ import {
 import type { FileUses } from '../service/index.js';
 import type { Change } from './change.js';
 import type { VerifyFailure } from './commands/checker.js';
+import type { FileTransaction } from './file-transaction.js';
 import type { BatchKind, BatchPlan } from './rules/plan.js';
 import type { RetryBatch } from './rules/retries.js';
-import type { Transaction } from './transaction.js';
 
 /** The changes that one reconcile applies together, and what has become of each file so far. */
 export class Batch {
-  readonly transaction: Transaction;
+  readonly transaction: FileTransaction;
   settings: ReloadSettings;
   /** The keys that the files were rendered from; undefined if the batch comes from a journal. */
   readonly keys: Mirror | undefined;
@@ -46,7 +46,12 @@ export class Batch {
   #changes: readonly Change[] = [];
   #results: readonly Result[];
 
-  constructor(transaction: Transaction, settings: ReloadSettings, plan?: BatchPlan<Change>, keys?: Mirror) {
+  constructor(
+    transaction: FileTransaction,
+    settings: ReloadSettings,
+    plan?: BatchPlan<Change>,
+    keys?: Mirror,
+  ) {
     this.transaction = transaction;
     this.settings = settings;
     this.keys = keys;

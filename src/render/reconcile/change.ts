@@ -4,7 +4,7 @@ import { inRole, type Resource } from '../confdir/index.js';
 import { type Desired, type Dirty, fingerprint, type ManagedFile } from '../desired/index.js';
 import { type JournalEntry, type Observed, sha256 } from '../disk/index.js';
 import type { ChangeFacts } from '../model/index.js';
-import { changesetOf } from './members.js';
+import { changesetOf } from './group-files.js';
 
 /** A file that differs from what its template yields. The same object goes from the evaluation to the record. */
 export interface Change extends ChangeFacts {

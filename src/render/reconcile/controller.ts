@@ -19,7 +19,7 @@ import {
   selectorOfSubtrees,
   type Trigger,
 } from '../desired/index.js';
-import { groupKeyOf } from './members.js';
+import { groupKeyOf } from './group-files.js';
 import { ReloadGroup, type ReloadGroupDeps } from './reload-group.js';
 import type { FileReport, GroupReport, Schedule } from './reports.js';
 import { RETRY_BACKOFF } from './rules/retries.js';
@@ -99,7 +99,7 @@ export class Controller {
   scheduleOf(file: ManagedFile): Schedule {
     const group = this.#groupOf.get(file);
     return {
-      isDebouncing: this.#timers.isDebouncing(group?.members.groupedWith(file) ?? file),
+      isDebouncing: this.#timers.isDebouncing(group?.managedFiles.groupedWith(file) ?? file),
       deferral: group?.deferralOf(file),
       dueReload: group?.dueReloadOf(file),
       retryAtMs: this.#groupDeps.policy.retries
@@ -220,7 +220,7 @@ export class Controller {
       if (isAffected) this.files.refresh(file);
       if (isAffected && wait !== undefined && file.finished !== undefined) {
         // The files of a [[group]] change together, so they wait as one.
-        const grouped = this.#groupOf.get(file)?.members.groupedWith(file);
+        const grouped = this.#groupOf.get(file)?.managedFiles.groupedWith(file);
         this.#timers.debounce(grouped ?? file, wait, {
           type: 'dirty',
           files: grouped ?? [file],
@@ -325,7 +325,7 @@ export class Controller {
     else if (group.hasWork || group.queue.isScanning) {
       this.#waiting[group.hasWork ? 'dirty' : 'scan'].add(group);
       this.#draining ??= this.#drain();
-    } else if (group.members.size === 0 && group.isIdle && this.#groups.get(group.key) === group) {
+    } else if (group.managedFiles.size === 0 && group.isIdle && this.#groups.get(group.key) === group) {
       this.#groups.delete(group.key);
       for (const groups of [this.#serviceGroups, this.#polled, this.#timers]) groups.delete(group);
     }
@@ -342,7 +342,7 @@ export class Controller {
         for (const group of groups) {
           if (budget <= 0) break;
           groups.delete(group);
-          budget -= Math.max(1, group.members.size);
+          budget -= Math.max(1, group.managedFiles.size);
           if (!this.#running.has(group)) this.#running.set(group, this.#run(group));
         }
       }

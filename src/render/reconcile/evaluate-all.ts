@@ -14,8 +14,8 @@ import {
 import type { FileWriter, Locks } from '../disk/index.js';
 import { type EvaluatedFile, type Policy, type RecordUpdate, stateOf } from '../model/index.js';
 import { type Change, newChange } from './change.js';
+import { changesetOf, type GroupFiles } from './group-files.js';
 import { type Listener, setWarning } from './listener.js';
-import { changesetOf, type Members } from './members.js';
 import { SLICE } from './work-queue.js';
 
 export interface EvaluateDeps {
@@ -58,7 +58,7 @@ export async function takeOver(
 export async function evaluateAll(
   taken: ReadonlyMap<ManagedFile, Dirty>,
   snapshot: KeySnapshot,
-  members: Pick<Members, 'hasApplied'>,
+  managedFiles: Pick<GroupFiles, 'hasApplied'>,
   { clock, evaluator, locks, writer, listener, index, policy }: EvaluateDeps,
 ): Promise<Evaluated> {
   const all: Evaluated = {
@@ -70,7 +70,7 @@ export async function evaluateAll(
     usable: new Set(),
   };
   const forEaches = new Set([...taken.keys()].flatMap(({ resource }) => resource.item?.of ?? []));
-  const established = new Set([...forEaches].filter((name) => members.hasApplied(name)));
+  const established = new Set([...forEaches].filter((name) => managedFiles.hasApplied(name)));
 
   const classify = (
     file: ManagedFile,

@@ -4,11 +4,11 @@ import type { ObserveDeps } from '../disk/index.js';
 import type { Policy } from '../model/index.js';
 import type { Activator } from './commands/activator.js';
 import type { Checker } from './commands/checker.js';
+import type { GroupFiles } from './group-files.js';
 import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
 import type { GroupWarnings } from './group-warnings.js';
 import type { Listener } from './listener.js';
-import type { Members } from './members.js';
 import type { Pacing } from './pacing.js';
 import type { Prerequisites } from './prerequisites.js';
 import type { GroupRollout } from './rollout/rollout.js';
@@ -16,7 +16,7 @@ import type { GroupRollout } from './rollout/rollout.js';
 /** What the steps of `apply.ts` work with. Each step names the parts that it uses. */
 export interface GroupParts {
   /** The parts of one reload group. */
-  readonly members: Members;
+  readonly managedFiles: GroupFiles;
   readonly records: GroupRecords;
   readonly service: GroupService;
   readonly rollout: GroupRollout;

@@ -9,7 +9,7 @@ import {
   reasonOf,
   updated,
 } from '../model/index.js';
-import type { Members } from './members.js';
+import type { GroupFiles } from './group-files.js';
 
 export interface GroupRecordsDeps {
   readonly records: Pick<Records, 'of'>;
@@ -19,13 +19,13 @@ export interface GroupRecordsDeps {
 
 /** The only writer of the records of a reload group's files. */
 export class GroupRecords {
-  readonly #members: Members;
+  readonly #managedFiles: GroupFiles;
   readonly #deps: GroupRecordsDeps;
   /** The destinations whose records have changed since they were last saved. */
   readonly #unsaved = new Set<string>();
 
-  constructor(members: Members, deps: GroupRecordsDeps) {
-    this.#members = members;
+  constructor(managedFiles: GroupFiles, deps: GroupRecordsDeps) {
+    this.#managedFiles = managedFiles;
     this.#deps = deps;
   }
 
@@ -38,11 +38,11 @@ export class GroupRecords {
   write(updates: readonly RecordUpdate[]): void {
     const { records, clock } = this.#deps;
     for (const update of updates) {
-      const file = this.#members.get(update.dest);
+      const file = this.#managedFiles.get(update.dest);
       const record = records.of(update.dest);
       // A file of a journal that is no longer declared keeps its due reload, in case it comes back.
       record.set(updated(record.value, update, file === undefined ? '' : reloaderOf(file.resource)));
-      if (file !== undefined) this.#members.refresh(file, clock.wallMs());
+      if (file !== undefined) this.#managedFiles.refresh(file, clock.wallMs());
       if (record.isUnsaved) this.#unsaved.add(update.dest);
     }
   }
@@ -64,7 +64,7 @@ export class GroupRecords {
     const save = async (dest: string): Promise<void> => {
       this.#unsaved.delete(dest);
       // The record of a file that has left the group belongs to another group, or has been released.
-      if (this.#members.get(dest) === undefined && !journaled.has(dest)) return;
+      if (this.#managedFiles.get(dest) === undefined && !journaled.has(dest)) return;
       try {
         await this.#deps.records.of(dest).save();
       } catch (error) {

@@ -4,7 +4,7 @@ import { afterObservation, hasMissedFile, isReloadDue, type Policy } from '../mo
 import type { Health } from '../service/index.js';
 import type { Change } from './change.js';
 import type { Activator, Reloader } from './commands/activator.js';
-import { groupKeyOf, type Members } from './members.js';
+import { type GroupFiles, groupKeyOf } from './group-files.js';
 
 export interface GroupServiceDeps {
   readonly activator: Pick<Activator, 'reloaderOf'>;
@@ -15,7 +15,7 @@ export interface GroupServiceDeps {
 /** The service or the `reload_cmd` of a reload group: its health, its generation, and the files that it has yet to load. */
 export class GroupService {
   readonly #key: string;
-  readonly #members: Members;
+  readonly #managedFiles: GroupFiles;
   readonly #deps: GroupServiceDeps;
   #health: Health | undefined;
   /** The last answer about the service's processes, also from within a reconcile. A reload keeps only its generation. */
@@ -24,15 +24,15 @@ export class GroupService {
   /** Counts the calls of {@link whileLoading}, so that an answer from before one of them can be discarded. */
   #loads = 0;
 
-  constructor(key: string, members: Members, deps: GroupServiceDeps) {
+  constructor(key: string, managedFiles: GroupFiles, deps: GroupServiceDeps) {
     this.#key = key;
-    this.#members = members;
+    this.#managedFiles = managedFiles;
     this.#deps = deps;
   }
 
   /** Undefined if nothing reloads the files. */
   get reloader(): Reloader | undefined {
-    return this.#deps.activator.reloaderOf(this.#members.resources);
+    return this.#deps.activator.reloaderOf(this.#managedFiles.resources);
   }
 
   /** Undefined if the service hasn't been asked since its last reload. */
@@ -42,17 +42,18 @@ export class GroupService {
 
   /** The generation that was last seen, which may have ended since. See `Loaded`. */
   get generation(): string {
-    return `${this.#processes?.generation ?? ''}@${this.#members.reloadedAt}`;
+    return `${this.#processes?.generation ?? ''}@${this.#managedFiles.reloadedAt}`;
   }
 
   /** The files whose reload is due. */
   get dueFiles(): readonly ManagedFile[] {
-    return [...this.#members.unloaded].filter((file) => this.#isDue(file));
+    return [...this.#managedFiles.unloaded].filter((file) => this.#isDue(file));
   }
 
   /** Whether a reload is due that hasn't been given up. Stops at the first file, since with `--sync-only` all are due. */
   get hasDueReload(): boolean {
-    for (const file of this.#members.unloaded) if (this.#isDue(file) && !file.isReloadExhausted) return true;
+    for (const file of this.#managedFiles.unloaded)
+      if (this.#isDue(file) && !file.isReloadExhausted) return true;
     return false;
   }
 
@@ -60,13 +61,13 @@ export class GroupService {
   reloaderFor(changes: readonly Change[]): Reloader {
     const reloader = this.#deps.activator.reloaderOf([
       ...changes.map(({ file }) => file.resource),
-      ...this.#members.resources.filter((resource) => groupKeyOf(resource) === this.#key),
+      ...this.#managedFiles.resources.filter((resource) => groupKeyOf(resource) === this.#key),
     ]);
     assert(reloader !== undefined, `nothing reloads the group ${this.#key}`);
     return reloader;
   }
 
-  /** Whether conf.d has moved a file to another group. The file stays a member until its journal is finished. */
+  /** Whether conf.d has moved a file to another group. The file stays in this one until its journal is finished. */
   hasLeft({ resource }: ManagedFile): boolean {
     return groupKeyOf(resource) !== this.#key;
   }
@@ -113,7 +114,10 @@ export class GroupService {
   }
 
   /** Asks the service for its generation. `reloadedAt` is the end of a reload that isn't recorded yet, in Unix milliseconds. */
-  async readGeneration(reloader = this.reloader, reloadedAt = this.#members.reloadedAt): Promise<string> {
+  async readGeneration(
+    reloader = this.reloader,
+    reloadedAt = this.#managedFiles.reloadedAt,
+  ): Promise<string> {
     if (reloader?.spec !== undefined && this.#deps.policy.runsCommands)
       this.#processes = await reloader.service.health();
     return `${this.#processes?.generation ?? ''}@${reloadedAt}`;
@@ -127,7 +131,7 @@ export class GroupService {
     const health = await reloader.service.health();
     if (this.#loads !== loads) return false;
     // The first check after a change is compared with what the records say.
-    const known = this.#health?.status ?? (this.#members.awaitingStart.size > 0 ? 'stopped' : 'running');
+    const known = this.#health?.status ?? (this.#managedFiles.awaitingStart.size > 0 ? 'stopped' : 'running');
     this.#health = health;
     this.#processes = health;
     return known !== health.status;

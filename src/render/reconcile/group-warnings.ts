@@ -15,14 +15,14 @@ import {
 import type { WarningSource } from '../service/index.js';
 import type { Batch } from './batch.js';
 import type { Checker } from './commands/checker.js';
+import type { GroupFiles } from './group-files.js';
 import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
 import type { Listener } from './listener.js';
-import type { Members } from './members.js';
 import type { FileReport } from './reports.js';
 
 export interface GroupWarningsDeps {
-  readonly members: Members;
+  readonly managedFiles: GroupFiles;
   readonly records: GroupRecords;
   readonly service: GroupService;
   readonly checker: Pick<Checker, 'readWarningsInPlace' | 'takeWarnings'>;
@@ -51,12 +51,14 @@ export class GroupWarnings {
    * them: before confetd's start, or with a reload of their own.
    */
   async refresh(files: Iterable<ManagedFile>): Promise<void> {
-    const { members, service, checker } = this.#deps;
+    const { managedFiles, service, checker } = this.#deps;
     if (this.#generation === service.generation) return;
     this.#generation = service.generation;
     // Unlike a check, a reload can't be repeated to learn its warnings, so they come from the records.
     if (!this.#previous.has('reload')) {
-      const last = [...members].find(({ record }) => record.value.reload?.at === members.reloadedAt);
+      const last = [...managedFiles].find(
+        ({ record }) => record.value.reload?.at === managedFiles.reloadedAt,
+      );
       if (last !== undefined) this.#previous.set('reload', countsOf(last.record.value.reloadWarnings));
     }
     const found = await checker.readWarningsInPlace(files);
@@ -99,14 +101,14 @@ export class GroupWarnings {
     written: readonly FileReport[],
     keys: Batch['keys'],
   ): void {
-    const { members, sensitivity, listener } = this.#deps;
+    const { managedFiles, sensitivity, listener } = this.#deps;
     const redact = ({ resource, dest }: ManagedFile, text: string): string =>
       sensitivity.outputRedactor(
-        [resource, ...filesOf(written).map((file) => file.resource), ...members.resources],
+        [resource, ...filesOf(written).map((file) => file.resource), ...managedFiles.resources],
         dest,
       )(text);
     const byId = new Map(found.map((warning) => [warning.id, warning]));
-    for (const file of members.warned) {
+    for (const file of managedFiles.warned) {
       const printed = file.record.value.warnings.flatMap((shown) => {
         if (shown.source !== source) return shown;
         const current = byId.get(shown.id);

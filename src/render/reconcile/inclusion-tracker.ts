@@ -3,10 +3,10 @@ import type { ManagedFile } from '../desired/index.js';
 import type { FileUses, ShadowedFiles } from '../service/index.js';
 import type { Batch } from './batch.js';
 import { findUses, hasScriptRole } from './file-uses.js';
+import type { GroupFiles } from './group-files.js';
 import type { GroupParts } from './group-parts.js';
 import type { GroupService } from './group-service.js';
 import { setWarning } from './listener.js';
-import type { Members } from './members.js';
 import type { FileReport } from './reports.js';
 
 const UNCOMPILED =
@@ -30,7 +30,7 @@ export interface Inclusion {
  * may have changed its configuration. No method rejects.
  */
 export class InclusionTracker {
-  readonly #members: Members;
+  readonly #managedFiles: GroupFiles;
   readonly #service: GroupService;
   readonly #deps: Deps;
   /** The files that another certificate shadows. */
@@ -43,8 +43,8 @@ export class InclusionTracker {
   /** The files that the service's driver has found to be uncompiled scripts. */
   readonly #scripts = new WeakSet<ManagedFile>();
 
-  constructor(members: Members, service: GroupService, deps: Deps) {
-    this.#members = members;
+  constructor(managedFiles: GroupFiles, service: GroupService, deps: Deps) {
+    this.#managedFiles = managedFiles;
     this.#service = service;
     this.#deps = deps;
   }
@@ -101,7 +101,9 @@ export class InclusionTracker {
     if (generation === this.#inclusionFor) return undefined;
     const unknown = some?.filter((file) => this.#lookedForIn.get(file) !== generation);
     if (unknown?.length === 0) return undefined;
-    const files = (unknown ?? [...this.#members]).filter(({ record }) => record.value.applied !== undefined);
+    const files = (unknown ?? [...this.#managedFiles]).filter(
+      ({ record }) => record.value.applied !== undefined,
+    );
     const [uses, shadowed] = [await this.#findUses(files), await this.#findShadowed(files)];
     return { generation, isComplete: some === undefined, files, uses, shadowed };
   }

@@ -19,9 +19,9 @@ export { lastLines, missingProgram, skippedProgram, skippingMissingPrograms } fr
 export { findWarnings, isParse } from './commands/warnings.js';
 export { Controller, type ControllerDeps } from './controller.js';
 export { editBeforeLoad, factsOf } from './facts.js';
+export { changesetOf, groupKeyOf } from './group-files.js';
 export { problemOfFilesInPlace } from './last-good.js';
 export type { Listener } from './listener.js';
-export { changesetOf, groupKeyOf } from './members.js';
 export type { ReloadGroup, ReloadGroupDeps } from './reload-group.js';
 export type { FileReport, GroupReport, ReportedGroup, Schedule } from './reports.js';
 export type {

@@ -12,7 +12,7 @@ import type { RenderFiles } from '../disk/index.js';
 import type { EvaluatedFile, Reason, Result } from '../model/index.js';
 import type { Services } from '../service/index.js';
 import type { Change } from './change.js';
-import type { Members } from './members.js';
+import type { GroupFiles } from './group-files.js';
 
 export interface KeyPairDeps {
   readonly clock: Clock;
@@ -24,13 +24,13 @@ export interface KeyPairDeps {
 
 /** The certificates and keys of one reload group. */
 export class KeyPairs {
-  readonly #members: Pick<Members, 'get'>;
+  readonly #managedFiles: Pick<GroupFiles, 'get'>;
   readonly #deps: KeyPairDeps;
   /** The files in PEM format that are behind their keys, and so may be what another one lacks. */
   readonly #behind = new Set<ManagedFile>();
 
-  constructor(members: Pick<Members, 'get'>, deps: KeyPairDeps) {
-    this.#members = members;
+  constructor(managedFiles: Pick<GroupFiles, 'get'>, deps: KeyPairDeps) {
+    this.#managedFiles = managedFiles;
     this.#deps = deps;
   }
 
@@ -83,13 +83,13 @@ export class KeyPairs {
   ): Promise<readonly EvaluatedFile<Change>[]> {
     const { pemParser, sensitivity } = this.#deps;
     const parse = (path: string, content: Buffer) =>
-      (this.#members.get(path)?.certificates ?? pemParser).parse(content);
+      (this.#managedFiles.get(path)?.certificates ?? pemParser).parse(content);
     const { problems, together } = await checkPairs(changed, { ...this.#deps, parse });
     const changesetOf = mergeChangesets(evaluatedFiles, together);
     return evaluatedFiles.map((evaluated): EvaluatedFile<Change> => {
       const { dest } = evaluated;
       const [file, problem, changeset] = [
-        this.#members.get(dest),
+        this.#managedFiles.get(dest),
         problems.get(dest),
         changesetOf(evaluated.changeset),
       ];
@@ -98,7 +98,7 @@ export class KeyPairs {
       evaluated.changeset = changeset;
       if (file === undefined || problem === undefined) return evaluated;
       // Any other path is a quotation of the service's configuration.
-      const isQuoted = problem.other !== undefined && this.#members.get(problem.other) === undefined;
+      const isQuoted = problem.other !== undefined && this.#managedFiles.get(problem.other) === undefined;
       const other = isQuoted ? sensitivity.outputRedactor([file.resource])(problem.other) : problem.other;
       const reason: Reason = { code: 'KeyUnusable', ...problem, other };
       return { dest, changeset, type: 'failed', reason };

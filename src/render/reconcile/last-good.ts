@@ -43,10 +43,10 @@ async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<s
   const { checker, policy } = deps;
   const inPlace: FileInPlace[] = [];
   const failures = new Map<string, Reason>();
-  for (const file of group.members) {
+  for (const file of group.managedFiles) {
     const { dest, record } = file;
     // Only a journal tells which other files the change has replaced.
-    if (!group.isIdle || (group.members.size > 1 && (await deps.writer.isInterrupted(file.resource))))
+    if (!group.isIdle || (group.managedFiles.size > 1 && (await deps.writer.isInterrupted(file.resource))))
       return `a change of ${dest} was interrupted`;
     await takeOver(file, deps);
     if (file.resource.absent) continue;

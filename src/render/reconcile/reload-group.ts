@@ -33,6 +33,8 @@ import type { Activator } from './commands/activator.js';
 import type { Checker } from './commands/checker.js';
 import { type EvaluateDeps, type Evaluated, evaluateAll } from './evaluate-all.js';
 import { reportOf } from './file-report.js';
+import { FileTransaction, type FileTransactionDeps } from './file-transaction.js';
+import { changesetOf, GroupFiles } from './group-files.js';
 import type { GroupParts } from './group-parts.js';
 import { GroupRecords } from './group-records.js';
 import { GroupService } from './group-service.js';
@@ -40,7 +42,6 @@ import { GroupWarnings } from './group-warnings.js';
 import { InclusionTracker } from './inclusion-tracker.js';
 import { KeyPairs } from './key-pairs.js';
 import { type Listener, setWarning } from './listener.js';
-import { changesetOf, Members } from './members.js';
 import { Pacing } from './pacing.js';
 import { Prerequisites } from './prerequisites.js';
 import type { GroupReport } from './reports.js';
@@ -48,7 +49,6 @@ import { GroupRollout, type GroupRolloutDeps } from './rollout/rollout.js';
 import { RETRY_BACKOFF, type RetryBatch, retryAtMs } from './rules/retries.js';
 import { entriesToRestore } from './steps/roll-back.js';
 import { findBrokenEdits } from './steps/verify.js';
-import { Transaction, type TransactionDeps } from './transaction.js';
 import { type Candidates, SLICE, WorkQueue } from './work-queue.js';
 
 export interface ReloadGroupDeps {
@@ -76,7 +76,7 @@ export interface ReloadGroupDeps {
   readonly resolver: Resolver;
   /** What the group passes on to its evaluations, its transactions and its rollout. */
   readonly evaluation: EvaluateDeps;
-  readonly transactions: TransactionDeps;
+  readonly transactions: FileTransactionDeps;
   readonly rollouts: GroupRolloutDeps;
 }
 
@@ -101,7 +101,7 @@ type State =
  */
 export class ReloadGroup {
   readonly key: string;
-  readonly members = new Members();
+  readonly managedFiles = new GroupFiles();
   readonly queue = new WorkQueue<ManagedFile>();
   readonly rollout: GroupRollout;
   readonly #deps: ReloadGroupDeps;
@@ -125,29 +125,29 @@ export class ReloadGroup {
   constructor(key: string, deps: ReloadGroupDeps) {
     const { clock, random, log, policy, listener, stopping, disk, pauses } = deps;
     const { checker, activator, services, sensitivity, pemParser, resolver } = deps;
-    const { members } = this;
-    const records = new GroupRecords(members, { records: deps.records, clock, log });
-    const service = new GroupService(key, members, { activator, pauses, policy });
+    const { managedFiles } = this;
+    const records = new GroupRecords(managedFiles, { records: deps.records, clock, log });
+    const service = new GroupService(key, managedFiles, { activator, pauses, policy });
     const pacing = new Pacing(clock, random);
     const prerequisites = new Prerequisites(pacing, { clock, files: disk.files, resolver, stopping });
-    const rollout = new GroupRollout(key, members, deps.rollouts);
+    const rollout = new GroupRollout(key, managedFiles, deps.rollouts);
     this.key = key;
     this.rollout = rollout;
     this.#deps = deps;
     this.#records = records;
     this.#service = service;
     this.#pacing = pacing;
-    this.#pairs = new KeyPairs(members, { clock, files: disk.files, services, pemParser, sensitivity });
-    this.#inclusion = new InclusionTracker(members, service, { disk, policy, listener, stopping });
-    const warnings = new GroupWarnings({ members, records, service, checker, sensitivity, listener });
+    this.#pairs = new KeyPairs(managedFiles, { clock, files: disk.files, services, pemParser, sensitivity });
+    this.#inclusion = new InclusionTracker(managedFiles, service, { disk, policy, listener, stopping });
+    const warnings = new GroupWarnings({ managedFiles, records, service, checker, sensitivity, listener });
     this.#parts = {
-      ...{ members, records, service, rollout, pacing, warnings, prerequisites },
+      ...{ managedFiles, records, service, rollout, pacing, warnings, prerequisites },
       ...{ checker, activator, pauses, sensitivity, listener, disk, clock, policy, stopping },
     };
 
     const journal = deps.transactions.journals.take(key);
     if (journal === undefined) return;
-    const batch = new Batch(new Transaction(key, journal, deps.transactions), this.#settings());
+    const batch = new Batch(new FileTransaction(key, journal, deps.transactions), this.#settings());
     const stall = { step: 'recover', cause: APPLYING } as const;
     this.#state = { is: 'stalled', stall, batch, failures: 0, wakeAtMs: undefined };
     this.wake();
@@ -184,23 +184,23 @@ export class ReloadGroup {
 
   /** Whether {@link poll} may find something that no event reports. */
   get needsPolling(): boolean {
-    const { resources, unknown, size } = this.members;
+    const { resources, unknown, size } = this.managedFiles;
     if (!this.#deps.policy.runsCommands) return false;
     if (resources.some(({ service }) => service !== undefined)) return true;
     const { generation } = this;
     if (unknown.size > 0) return true;
     if (this.#scannedGeneration === generation) return false;
-    if (size > SLICE) return Number.isFinite(this.members.reloadedAt);
-    // A reload looks at all files of a small group. But the generation also changes with the members, and with the clock.
+    if (size > SLICE) return Number.isFinite(this.managedFiles.reloadedAt);
+    // A reload looks at all files of a small group. But the generation also changes with the set of files, and with the clock.
     const isOfEarlierGeneration = ({ record: { value } }: ManagedFile): boolean =>
       value.loaded?.is === 'Known' && value.loaded.generation !== generation;
-    return [...this.members].some(isOfEarlierGeneration);
+    return [...this.managedFiles].some(isOfEarlierGeneration);
   }
 
   /** The rejected files that were last evaluated while the service was stopped, if the service runs now. */
   get releasedByStart(): readonly ManagedFile[] {
     if (this.health?.status !== 'running') return [];
-    return [...this.members.rejected].filter(
+    return [...this.managedFiles.rejected].filter(
       ({ finished, isDirty, reason }) =>
         finished !== undefined && !isDirty && (reason === undefined || awaitsStart(reason)),
     );
@@ -245,19 +245,25 @@ export class ReloadGroup {
   }
 
   add(file: ManagedFile): void {
-    this.members.add(file, this.#deps.clock.wallMs());
+    this.managedFiles.add(file, this.#deps.clock.wallMs());
     // The service may run with files that it has never loaded. Finding that out needs no keys.
-    if (this.members.unloaded.has(file)) this.wake();
+    if (this.managedFiles.unloaded.has(file)) this.wake();
   }
 
   delete(files: readonly ManagedFile[]): void {
     const dests = new Set(destsOf(files));
     // The rest of a [[group]] may have been blocked by one of the deleted files.
-    for (const grouped of new Set(files.map((file) => this.members.groupedWith(file))))
+    for (const grouped of new Set(files.map((file) => this.managedFiles.groupedWith(file))))
       for (const other of grouped ?? [])
         if (other.reason?.code === 'GroupBlocked' && dests.has(other.reason.by)) this.queue.add(other);
     for (const file of files)
-      for (const index of [this.members, this.queue, this.#stalled, this.#pairs, this.#parts.prerequisites])
+      for (const index of [
+        this.managedFiles,
+        this.queue,
+        this.#stalled,
+        this.#pairs,
+        this.#parts.prerequisites,
+      ])
         index.delete(file);
   }
 
@@ -306,16 +312,18 @@ export class ReloadGroup {
     const isChanged = await this.#service.checkHealth();
     // The warning says that the service may not start with the file, which it now has.
     if (isChanged && this.health?.status === 'running')
-      for (const file of this.members) setWarning(file, 'rejection', undefined, this.#deps.listener);
+      for (const file of this.managedFiles) setWarning(file, 'rejection', undefined, this.#deps.listener);
     await this.#recordStart();
     return isChanged;
   }
 
   /** If the service runs, erases from the records that it was stopped. */
   async #recordStart(): Promise<void> {
-    const files = [...this.members.awaitingStart];
+    const files = [...this.managedFiles.awaitingStart];
     for (let start = 0; start < files.length && this.#service.isRunning; start += SLICE) {
-      const slice = files.slice(start, start + SLICE).filter((file) => this.members.awaitingStart.has(file));
+      const slice = files
+        .slice(start, start + SLICE)
+        .filter((file) => this.managedFiles.awaitingStart.has(file));
       for (const file of slice) setWarning(file, 'rejection', undefined, this.#deps.listener);
       await this.#records.writeAhead(slice.map(({ dest }) => ({ dest, type: 'Started' })));
     }
@@ -323,17 +331,17 @@ export class ReloadGroup {
 
   /** Ends the warnings whose causes somebody else has removed, unless the group is busy. */
   async recheckWarnings(): Promise<void> {
-    const { warnings, members, policy, stopping } = this.#parts;
-    const isDue = (): boolean => members.warned.size > 0 && this.isIdle && !stopping.aborted;
+    const { warnings, managedFiles, policy, stopping } = this.#parts;
+    const isDue = (): boolean => managedFiles.warned.size > 0 && this.isIdle && !stopping.aborted;
     if (!policy.runsCommands || !isDue()) return;
     await this.exclusively(async () => {
-      if (isDue()) await warnings.refresh(members.warned);
+      if (isDue()) await warnings.refresh(managedFiles.warned);
     });
   }
 
   /** Asks the service about the files that aren't in effect, unless the group is busy. Returns those that now are. */
   async recheckNotInEffect(): Promise<readonly ManagedFile[]> {
-    const files = [...this.members.notInEffect];
+    const files = [...this.managedFiles.notInEffect];
     if (files.length === 0 || !this.isIdle) return [];
     await this.#records.writeAhead(await this.#deps.activator.recheck(files));
     for (const file of files) this.#deps.listener.onRechecked(file);
@@ -354,8 +362,8 @@ export class ReloadGroup {
    */
   async poll(): Promise<void> {
     const { clock, disk } = this.#deps;
-    const { generation, members } = this;
-    const files = generation === this.#scannedGeneration ? [...members.unknown] : [...members];
+    const { generation, managedFiles } = this;
+    const files = generation === this.#scannedGeneration ? [...managedFiles.unknown] : [...managedFiles];
     let isComplete = true;
     for (let start = 0; start < files.length; start += SLICE) {
       if (start > 0) await clock.yield();
@@ -368,11 +376,11 @@ export class ReloadGroup {
         ({ destination }) => destination.disk !== undefined && !destination.isOverdue,
       );
       isComplete &&= seen.length === slice.length;
-      const stillMembers = seen.filter((file) => members.get(file.dest) === file);
+      const stillMembers = seen.filter((file) => managedFiles.get(file.dest) === file);
       this.#records.write(observationsOf(stillMembers, generation));
     }
     if (isComplete) this.#scannedGeneration = generation;
-    if (this.isIdle) this.#records.write(this.#missed([...files, ...members.notInEffect]));
+    if (this.isIdle) this.#records.write(this.#missed([...files, ...managedFiles.notInEffect]));
     // During a backoff, a timer is set already.
     if (this.#service.hasDueReload && this.#pacing.reloadAtMs <= clock.monotonicMs()) this.wake();
   }
@@ -382,7 +390,7 @@ export class ReloadGroup {
     const { clock } = this.#deps;
     const beganAtMs = clock.monotonicMs();
     const [before, loopBefore, isAccepted] = [this.#state, this.loop, this.#wake === 'accepted'];
-    const requested = [...this.#requested].filter((dest) => this.members.get(dest) !== undefined);
+    const requested = [...this.#requested].filter((dest) => this.managedFiles.get(dest) !== undefined);
     this.#records.write(requested.map((dest) => ({ dest, type: 'Requested' })));
     this.#requested.clear();
     this.#wake = 'no';
@@ -414,7 +422,7 @@ export class ReloadGroup {
     const { clock, log, transactions } = this.#deps;
     this.#state = { is: 'busy', batch: undefined };
     const due = this.#pacing.dueRetry;
-    const transaction = new Transaction(this.key, undefined, transactions);
+    const transaction = new FileTransaction(this.key, undefined, transactions);
     const evaluated = await this.#evaluate(taken, due).catch((error: unknown) => {
       log.debug(
         { group: this.key, error: messageOf(error) },
@@ -472,10 +480,10 @@ export class ReloadGroup {
     const { failed } = this.#pacing.retries;
     const queued = this.queue.peek();
     const dests = due?.changesets.flatMap((changeset) => failed.get(changeset)?.dests ?? []) ?? [];
-    const retried = new Set(dests.flatMap((dest) => this.members.get(dest) ?? []));
+    const retried = new Set(dests.flatMap((dest) => this.managedFiles.get(dest) ?? []));
     const files = new Set([...queued.files, ...retried]);
     for (const file of this.#pairs.companionsOf(files)) files.add(file);
-    for (const grouped of new Set([...files].map((file) => this.members.groupedWith(file))))
+    for (const grouped of new Set([...files].map((file) => this.managedFiles.groupedWith(file))))
       for (const file of grouped ?? []) if (file.isDirty || file.reason !== undefined) files.add(file);
     return { files, scanned: new Set([...queued.scanned].filter((file) => !retried.has(file))) };
   }
@@ -489,12 +497,14 @@ export class ReloadGroup {
     due: RetryBatch | undefined,
   ): Promise<Evaluated | undefined> {
     const { snapshot: currentKeys, covers, evaluation, disk, policy, stopping } = this.#deps;
-    const { members, queue, generation } = this;
+    const { managedFiles, queue, generation } = this;
     const earlier = this.rollout.takeEarlier();
     const { files: candidates, scanned } = earlier
       ? { ...earlier, scanned: new Set() }
       : this.#candidates(due);
-    const uncovered = new Set(members.resources.filter(({ subtrees }) => !covers(subtrees)).map(changesetOf));
+    const uncovered = new Set(
+      managedFiles.resources.filter(({ subtrees }) => !covers(subtrees)).map(changesetOf),
+    );
     const retried = new Set(due?.changesets);
     for (const file of candidates) {
       const changeset = changesetOf(file.resource);
@@ -504,15 +514,15 @@ export class ReloadGroup {
     }
 
     const snapshot = earlier?.snapshot ?? currentKeys();
-    const evaluated = await evaluateAll(taken, snapshot, members, evaluation);
-    const others = [...members.unknown].filter((file) => !evaluated.observed.has(file));
+    const evaluated = await evaluateAll(taken, snapshot, managedFiles, evaluation);
+    const others = [...managedFiles.unknown].filter((file) => !evaluated.observed.has(file));
     await scan(others, disk);
     if (stopping.aborted) return undefined;
     // A file that is blocked because the source is behind is evaluated again if the source has moved on meanwhile.
     if (currentKeys() !== snapshot) for (const file of taken.keys()) if (file.awaitsRevision) queue.add(file);
     // A scanned file that differs waits for the end of the scan, so that all such files share one reload.
     const found = evaluated.files.filter(({ dest, type }) => {
-      const file = members.get(dest);
+      const file = managedFiles.get(dest);
       const waits = file !== undefined && scanned.has(file) && (type === 'change' || type === 'unchecked');
       if (waits) queue.onDiffers(file);
       return !waits;
@@ -525,7 +535,7 @@ export class ReloadGroup {
     const touched = new Set(observed.filter(isTouched));
     // The first look shows whether the main process is still the one that has loaded the files.
     const isFirstLook = !this.#service.isObserved && observed.some(({ record }) => record.value.service);
-    if (touched.size > 0 || isFirstLook || members.awaitingStart.size > 0)
+    if (touched.size > 0 || isFirstLook || managedFiles.awaitingStart.size > 0)
       await this.#service.readGeneration();
     this.#records.write([
       ...observationsOf([...observed.filter((file) => !touched.has(file)), ...others], generation),
@@ -551,7 +561,8 @@ export class ReloadGroup {
    */
   async #endedRejections(evaluatedFiles: readonly EvaluatedFile<Change>[]): Promise<readonly RecordUpdate[]> {
     const undone = evaluatedFiles.filter(
-      ({ dest, type }) => (type === 'unchanged' || type === 'unchecked') && this.members.get(dest)?.rejection,
+      ({ dest, type }) =>
+        (type === 'unchanged' || type === 'unchecked') && this.managedFiles.get(dest)?.rejection,
     );
     if (undone.length === 0) return [];
     const health = await this.#service.reloader?.service.health();
@@ -561,7 +572,7 @@ export class ReloadGroup {
 
   #settings(): ReloadSettings {
     const { clock, policy, defersReload } = this.#deps;
-    const { resources, reloadedAt } = this.members;
+    const { resources, reloadedAt } = this.managedFiles;
     const intervals = resources.flatMap(({ minReloadIntervalMs }) => minReloadIntervalMs ?? []);
     const sinceMs = clock.wallMs() - reloadedAt;
     const when = !policy.runsCommands || defersReload?.(this.key) === true ? 'later' : 'now';
@@ -585,7 +596,7 @@ export class ReloadGroup {
     if (stopping.aborted && transaction.hasJournal) return;
     const { isCombinedDue, failed } = this.#pacing.retries;
     const strict = results.map((result): Result => {
-      const file = this.members.get(result.dest);
+      const file = this.managedFiles.get(result.dest);
       // A change that has failed halts the rollout even if it is about to be tried with other files. This host still
       // gets a slot for that attempt.
       const failure = isCombinedDue && file ? failed.get(changesetOf(file.resource))?.reason : undefined;
@@ -602,7 +613,7 @@ export class ReloadGroup {
     if (!this.isIdle || !policy.retries || !policy.runsCommands || stopping.aborted) return false;
     return (
       results.some(hasFailedCheck) ||
-      [...this.members.unloaded].some(({ outdated }) => outdated?.failure?.code === 'CheckFailed')
+      [...this.managedFiles.unloaded].some(({ outdated }) => outdated?.failure?.code === 'CheckFailed')
     );
   }
 
@@ -615,7 +626,7 @@ export class ReloadGroup {
     }
     return results.map((result) => {
       if (!hasFailedCheck(result)) return result;
-      this.members.get(result.dest)?.markDirty({ request: 'retry' });
+      this.managedFiles.get(result.dest)?.markDirty({ request: 'retry' });
       return { dest: result.dest, type: 'deferred', reason: APPLYING };
     });
   }
@@ -629,7 +640,7 @@ export class ReloadGroup {
     // Files that have got an earlier revision have yet to be compared with the current one.
     if (this.rollout.isEarlier) this.wake();
     for (const result of this.rollout.isEarlier ? [] : ofBatch) {
-      const file = this.members.get(result.dest);
+      const file = this.managedFiles.get(result.dest);
       if (file !== undefined) results.set(file, result);
     }
     for (const [file, result] of results) {

@@ -37,7 +37,7 @@ export interface Schedule {
 
 /** A reload group. */
 export interface ReportedGroup {
-  readonly members: Iterable<ManagedFile> & { get(dest: string): ManagedFile | undefined };
+  readonly managedFiles: Iterable<ManagedFile> & { get(dest: string): ManagedFile | undefined };
   readonly health: Health | undefined;
   /** In terms of Clock.monotonicMs(). */
   retryAtMs(file: ManagedFile): number | undefined;

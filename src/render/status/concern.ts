@@ -4,7 +4,7 @@
  * is judged by its `keys`.
  */
 import { type FileSet, isAtOrBelow, itemKeyOf, type ManagedFile } from '../desired/index.js';
-import { type Change, subtreeTest } from './recent-changes.js';
+import { type RecentChange, subtreeTest } from './recent-changes.js';
 
 export interface ConcernDeps {
   readonly files: FileSet;
@@ -14,7 +14,7 @@ export interface ConcernDeps {
 
 /** The files that a wait for one change concerns. The cost of finding them doesn't depend on unrelated files. */
 export class Concern {
-  readonly change: Change;
+  readonly change: RecentChange;
   readonly #revision: number;
   readonly #deps: ConcernDeps;
   readonly #marked: ReadonlySet<ManagedFile>;
@@ -22,9 +22,9 @@ export class Concern {
   #candidates: ReadonlyMap<ManagedFile, ReadonlySet<string>> = new Map();
   #redefined: ReadonlySet<ManagedFile> = new Set();
   /** The results of {@link #outsideItems} since the last {@link find}. */
-  readonly #outside = new Map<string, Change['hasKeyIn']>();
+  readonly #outside = new Map<string, RecentChange['hasKeyIn']>();
 
-  constructor(change: Change, revision: number, deps: ConcernDeps) {
+  constructor(change: RecentChange, revision: number, deps: ConcernDeps) {
     this.change = change;
     this.#revision = revision;
     this.#deps = deps;
@@ -65,10 +65,10 @@ export class Concern {
   }
 
   /**
-   * Like `Change.hasKeyIn`, but without the keys of those items of a `for_each` that the change reaches. An item that has
+   * Like `RecentChange.hasKeyIn`, but without the keys of those items of a `for_each` that the change reaches. An item that has
    * never been rendered may need shared keys, but isn't assumed to need those of another item.
    */
-  #outsideItems(forEach: string): Change['hasKeyIn'] {
+  #outsideItems(forEach: string): RecentChange['hasKeyIn'] {
     const known = this.#outside.get(forEach);
     if (known !== undefined) return known;
     const files = [...this.#marked, ...this.#candidates.keys()].filter(

@@ -46,11 +46,11 @@ export async function observeDrain(
   const states: DrainState[] = [];
   const observed = new Map<string, DrainObservation>();
   for (const group of [...deps.serviceGroups]) {
-    const spec = group.members.resources.find(({ service }) => service !== undefined)?.service;
+    const spec = group.managedFiles.resources.find(({ service }) => service !== undefined)?.service;
     if (spec === undefined || deps.syncOnly) continue;
     const service = deps.services(spec);
     if (service.balancesLoad !== true) continue;
-    const request = { addresses, since, dests: [...group.members].map(({ dest }) => dest) };
+    const request = { addresses, since, dests: [...group.managedFiles].map(({ dest }) => dest) };
     const found = await observeService(group, service, request, earlier?.get(spec.id));
     if (found === undefined) continue;
     observed.set(spec.id, found.baseline);

@@ -46,7 +46,7 @@ export interface ProgressDeps {
     'configuration' | 'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
   >;
   readonly controller: WaitedFiles & {
-    readonly serviceGroups: Iterable<Pick<ReloadGroup, 'health' | 'members'>>;
+    readonly serviceGroups: Iterable<Pick<ReloadGroup, 'health' | 'managedFiles'>>;
   };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters' | 'onStartDelayed'>;
@@ -283,8 +283,8 @@ export class Progress {
   /** The files that a change concerns, and those of the others that are already known to have a problem. */
   #noteworthy(affected: ReadonlySet<ManagedFile>): readonly ManagedFile[] {
     const { files, serviceGroups } = this.#deps.controller;
-    const crashed = [...serviceGroups].flatMap(({ health, members }) =>
-      health?.status === 'crashed' ? [...members] : [],
+    const crashed = [...serviceGroups].flatMap(({ health, managedFiles }) =>
+      health?.status === 'crashed' ? [...managedFiles] : [],
     );
     const managed = [...affected].filter((file) => files.has(file));
     return files.inOrder(new Set([...managed, ...files.behind, ...files.withKeyWarnings, ...crashed]));

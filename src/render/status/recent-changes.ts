@@ -16,7 +16,7 @@ interface Entry {
 }
 
 /** The change that a caller waits for. */
-export interface Change {
+export interface RecentChange {
   /** Undefined if the change is no longer remembered, or hasn't arrived. It may then have changed any key. */
   readonly names: ReadonlySet<string> | undefined;
   readonly hasKeyIn: (subtree: string) => boolean;
@@ -46,7 +46,7 @@ export class RecentChanges {
   }
 
   /** The change of these revisions. If the caller names `keys`, it consists of those. */
-  changeOf(revisions: Range, keys: readonly string[]): Change {
+  changeOf(revisions: Range, keys: readonly string[]): RecentChange {
     const entries = this.#entries.filter(({ range }) => overlap(range, revisions));
     const names = keys.length > 0 ? new Set(keys.map(cleanKey)) : this.#namesOf(revisions, entries);
     const hasKeyIn = names === undefined ? () => true : subtreeTest(names);

@@ -171,7 +171,7 @@ export class Reporter implements Listener {
     keys: () => Mirror,
   ): void {
     const { sensitivity } = this.#deps;
-    const [first] = group.members;
+    const [first] = group.managedFiles;
     if (loop !== undefined && first !== undefined) this.#warn(first.resource, loop);
     for (const file of files) this.#reportDelay(group, file);
     for (const { file, change, revision } of files)
@@ -231,8 +231,8 @@ export class Reporter implements Listener {
     return this.#awaitsCommand && result.status === 'stopped';
   }
 
-  onHealthChanged({ members, health }: ReportedGroup): void {
-    const [file] = members;
+  onHealthChanged({ managedFiles, health }: ReportedGroup): void {
+    const [file] = managedFiles;
     const service = file?.resource.service?.name;
     if (file === undefined || service === undefined || health === undefined) return;
     const crash = crashOf(service, health);
@@ -359,11 +359,11 @@ export class Reporter implements Listener {
     const { clock, log, policy } = this.#deps;
     const { reloader: command, isService, dests, durationMs, result } = reload;
     const [dest = ''] = dests;
-    const file = group.members.get(dest);
+    const file = group.managedFiles.get(dest);
     const failure: Reason | undefined = reload.isInterrupted
       ? {
           code: 'ReloadInterrupted',
-          isRepeated: dests.every((one) => group.members.get(one)?.isReloadExhausted),
+          isRepeated: dests.every((one) => group.managedFiles.get(one)?.isReloadExhausted),
         }
       : failureInPlace(reload);
     const retryAtMs = policy.retries ? failure && file && group.retryAtMs(file) : undefined;
@@ -390,11 +390,11 @@ export class Reporter implements Listener {
     const warning = found && markExpected(found, this.#deps.options);
     const isExpected = warning !== undefined && 'isExpected' in warning;
     for (const other of result.notInEffect?.keys() ?? []) {
-      const member = group.members.get(other);
+      const member = group.managedFiles.get(other);
       if (member !== undefined) this.#reportNotInEffect(member);
     }
     const isUnused = (one: string): boolean =>
-      failure === undefined && group.members.get(one)?.isUnused === true;
+      failure === undefined && group.managedFiles.get(one)?.isUnused === true;
     const used = dests.filter((one) => result.notInEffect?.has(one) !== true && !isUnused(one));
     if (used.length === 0 && dests.length > 0) return;
     if (failure !== undefined && policy.logsLikeConfd)

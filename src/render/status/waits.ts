@@ -5,7 +5,7 @@ import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.js'
 import { type Reason, reasonOfFile, stateOf } from '../model/index.js';
 import { changesetOf, editBeforeLoad, factsOf, type Schedule } from '../reconcile/index.js';
 import { Concern, type ConcernDeps } from './concern.js';
-import { type Change, RecentChanges } from './recent-changes.js';
+import { type RecentChange, RecentChanges } from './recent-changes.js';
 
 const MAX_WAITING = 1_024;
 
@@ -50,7 +50,7 @@ export interface WaitRequest extends WaitOptions {
 /** What has become of the files that a wait concerns. */
 export interface RevisionReport
   extends Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
-  readonly change: Change;
+  readonly change: RecentChange;
   /** The files that the change concerns, whether or not they had to be written. */
   readonly affected: ReadonlySet<ManagedFile>;
   readonly problems: readonly { readonly dest: string; readonly reason: Reason }[];
@@ -235,7 +235,7 @@ export class Waits {
     return !hasFailed && (isInDoubt || this.#controller.scheduleOf(file).dueReload !== undefined);
   }
 
-  #changeOf({ revision, since = revision, keys = [] }: WaitRequest): Change {
+  #changeOf({ revision, since = revision, keys = [] }: WaitRequest): RecentChange {
     return this.#changes.changeOf({ from: since, to: revision }, keys);
   }
 

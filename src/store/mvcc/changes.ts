@@ -30,7 +30,7 @@ export interface ChangePosition {
 }
 
 /** What happened to a key in one revision. */
-export interface Change {
+export interface StoredChange {
   readonly key: ByteString;
   readonly revision: number;
   /** Undefined if the key was deleted. */
@@ -44,7 +44,7 @@ export interface Change {
 
 export interface ChangesPage {
   /** The newest first. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly StoredChange[];
   /** The next page has the changes before this position; undefined if there are none. */
   readonly next: ChangePosition | undefined;
 }
@@ -65,7 +65,7 @@ export interface ChangesSource {
 /** One step of a search: a change, or an event of another key. */
 interface Step {
   readonly position: ChangePosition;
-  readonly change?: Omit<Change, 'expired' | 'origin'>;
+  readonly change?: Omit<StoredChange, 'expired' | 'origin'>;
 }
 
 /**
@@ -78,7 +78,7 @@ export function* readChanges(
   budget: SliceBudget,
 ): Sliced<ChangesPage> {
   const limit = query.limit > 0 ? Math.min(query.limit, MAX_PAGE_CHANGES) : MAX_PAGE_CHANGES;
-  const changes: Change[] = [];
+  const changes: StoredChange[] = [];
   let next: ChangePosition | undefined;
   let bytes = 0;
   let skipped = 0;
@@ -168,8 +168,8 @@ function recordValue(key: ByteString, record: Buffer | undefined): Buffer | unde
 /** The cause and origin of a change, which the first event of its revision records. */
 function readCause(
   { rows }: ChangesSource,
-  { revision, value }: Pick<Change, 'revision' | 'value'>,
-): Pick<Change, 'expired' | 'origin'> {
+  { revision, value }: Pick<StoredChange, 'revision' | 'value'>,
+): Pick<StoredChange, 'expired' | 'origin'> {
   const row = rows.get('events', eventKey(revision, 0));
   if (row === undefined) return { expired: false, origin: undefined };
   const first = decodeEvent(row);

@@ -21,7 +21,7 @@ export {
 } from './backend/backend.js';
 export { LmdbBackend } from './backend/lmdb.js';
 export { removeDatabase } from './backend/lmdb-directory.js';
-export { type Change, hasVersions, readChanges } from './changes.js';
+export { hasVersions, readChanges, type StoredChange } from './changes.js';
 export { decodeEvent, type EventRecord, encodeEvent } from './events.js';
 export {
   checkKey,

@@ -6,7 +6,7 @@ import { call, type GatewayJson, toNumber } from './gateway.js';
 import { rangeRequest } from './kv.js';
 
 /** One change of one key. */
-export interface Change {
+export interface HistoryChange {
   readonly key: ByteString;
   readonly revision: number;
   readonly kind: 'put' | 'deleted' | 'lease ended';
@@ -22,7 +22,7 @@ export interface Change {
 
 /** One page of the history of a key range. `cursor` fetches the next, older page; it is undefined on the last page. */
 export interface HistoryPage {
-  readonly changes: readonly Change[];
+  readonly changes: readonly HistoryChange[];
   readonly cursor: object | undefined;
   /** Changes up to this revision were compacted; 0 if none were. */
   readonly compactRevision: number;
@@ -68,7 +68,7 @@ function toChange({
   value,
   previous_value,
   origin,
-}: GatewayJson<KeyChange>): Change {
+}: GatewayJson<KeyChange>): HistoryChange {
   return {
     kind: KINDS[kind as keyof typeof KINDS],
     key: fromBase64(key),

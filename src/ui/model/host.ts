@@ -9,7 +9,7 @@ import {
 } from '../../fleet/index.js';
 import { stateName } from '../../proto/index.js';
 import { cleanKey, inKeyRanges } from '../../render/backends/index.js';
-import type { Change } from '../api/history.js';
+import type { HistoryChange } from '../api/history.js';
 import type { LocalStatus } from '../api/render.js';
 import type { Badge } from './badges.js';
 import { decodeUtf8 } from './bytes.js';
@@ -44,7 +44,7 @@ const pathsCache = new WeakMap<HostResources, readonly string[]>();
  */
 export function toHostViews(
   records: readonly HostRecords[],
-  changes: readonly Pick<Change, 'key' | 'revision'>[] = [],
+  changes: readonly Pick<HistoryChange, 'key' | 'revision'>[] = [],
 ): readonly HostView[] {
   const names = changes.map(({ key, revision }) => ({ name: decodeUtf8(key) ?? '', revision }));
   const newestChanges = new Map(

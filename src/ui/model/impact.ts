@@ -1,6 +1,6 @@
 import type { ByteString } from '../../lib/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
-import type { Change } from '../api/history.js';
+import type { HistoryChange } from '../api/history.js';
 import type { KeyWrite } from '../api/kv.js';
 import type { PreviewedFile } from '../api/render.js';
 import { decodeUtf8 } from './bytes.js';
@@ -14,7 +14,7 @@ type Write = Pick<KeyWrite, 'key' | 'value'>;
 /** All changes after the revision `since`, newest first. */
 export interface ChangesSince {
   readonly since: number;
-  readonly changes: readonly Pick<Change, 'key' | 'revision' | 'value' | 'previous'>[];
+  readonly changes: readonly Pick<HistoryChange, 'key' | 'revision' | 'value' | 'previous'>[];
 }
 
 /** What pending writes do to one file on the hosts that have it. */

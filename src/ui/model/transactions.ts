@@ -1,15 +1,15 @@
 import type { ByteString } from '../../lib/index.js';
-import type { Change } from '../api/history.js';
+import type { HistoryChange } from '../api/history.js';
 
 /** etcd's default for the number of operations in a transaction (--max-txn-ops). */
 export const MAX_TXN_KEYS = 128;
 
 /** The changes of one revision. If there are more than {@link MAX_TXN_KEYS}, some may be missing. */
-export type Transaction = readonly [Change, ...Change[]];
+export type Transaction = readonly [HistoryChange, ...HistoryChange[]];
 
 /** Groups changes by their revision, and keeps the order of the revisions. */
-export function groupByRevision(changes: readonly Change[]): readonly Transaction[] {
-  const groups = new Map<number, [Change, ...Change[]]>();
+export function groupByRevision(changes: readonly HistoryChange[]): readonly Transaction[] {
+  const groups = new Map<number, [HistoryChange, ...HistoryChange[]]>();
   for (const change of changes) {
     const group = groups.get(change.revision);
     if (group === undefined) groups.set(change.revision, [change]);
@@ -28,8 +28,8 @@ export function commonDirectory(keys: readonly ByteString[]): ByteString {
 }
 
 /** Combines the changes of each key, given newest first, into one. Omits a key that has its first value again. */
-export function netChanges(changes: readonly Change[]): readonly Change[] {
-  const byKey = new Map<ByteString, Change>();
+export function netChanges(changes: readonly HistoryChange[]): readonly HistoryChange[] {
+  const byKey = new Map<ByteString, HistoryChange>();
   for (const change of changes)
     byKey.set(change.key, { ...(byKey.get(change.key) ?? change), previous: change.previous });
   return [...byKey.values()].filter(({ value, previous }) => value !== previous);

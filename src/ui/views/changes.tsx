@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import type { Change } from '../api/history.js';
+import type { HistoryChange } from '../api/history.js';
 import { loadOlderChanges } from '../live.js';
 import { displayLine } from '../model/bytes.js';
 import { candidateFiles } from '../model/propagation.js';
@@ -20,7 +20,7 @@ const INITIAL_ROWS = 10;
 const ROWS_PER_PAGE = 30;
 
 /** The newest changes of keys, with one row for each transaction. */
-export function Changes({ list }: { readonly list: readonly Change[] }) {
+export function Changes({ list }: { readonly list: readonly HistoryChange[] }) {
   const count = useSignal(INITIAL_ROWS);
   const transactions = groupByRevision(list);
   const showMore = async () => {
@@ -196,7 +196,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
   );
 }
 
-function KeyChange({ change }: { readonly change: Change }) {
+function KeyChange({ change }: { readonly change: HistoryChange }) {
   return (
     <>
       <KeyLink name={change.key} /> <ValueChange change={change} />

@@ -1,4 +1,4 @@
-import type { Change } from '../api/history.js';
+import type { HistoryChange } from '../api/history.js';
 import { ShortValue } from './masked.js';
 
 /** Longer values are truncated; the key's own view shows them in full. */
@@ -8,7 +8,7 @@ const MAX_VALUE_BYTES = 60;
 export function ValueChange({
   change: { key, value, previous },
 }: {
-  readonly change: Pick<Change, 'key' | 'value' | 'previous'>;
+  readonly change: Pick<HistoryChange, 'key' | 'value' | 'previous'>;
 }) {
   const side = (bytes: string | undefined, absent: string) => {
     if (bytes === undefined) return <i>{absent}</i>;

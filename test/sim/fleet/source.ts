@@ -1,8 +1,8 @@
 import { byteStringToUtf8 } from '../../../src/lib/bytes.js';
 import { type Clock, sleep } from '../../../src/lib/io/clock.js';
 import {
-  type Change,
   type History,
+  type KeyUpdate,
   type Snapshot,
   type Source,
   type SourceListener,
@@ -77,7 +77,7 @@ export class KeySource implements Source {
   #watch(snapshot: Snapshot, listener: SourceListener, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       let delivered = snapshot.revision;
-      const publish = (revision: number, changes: readonly Change[]) => {
+      const publish = (revision: number, changes: readonly KeyUpdate[]) => {
         if (signal.aborted || revision <= delivered) return;
         delivered = revision;
         listener.changes({ revision, changes, committedAtMs: undefined });
@@ -99,7 +99,7 @@ export class KeySource implements Source {
   }
 }
 
-function toChange({ type, kv }: StoreEvent): Change {
+function toChange({ type, kv }: StoreEvent): KeyUpdate {
   const key = byteStringToUtf8(kv.key);
   const { modRevision } = kv;
   return type === 'put'

@@ -4,9 +4,9 @@ import { FileWriter } from '../../../src/render/disk/file-writer.js';
 import { Journals } from '../../../src/render/disk/journal.js';
 import { StoredRecord } from '../../../src/render/disk/records.js';
 import { Checker } from '../../../src/render/reconcile/commands/checker.js';
+import { FileTransaction } from '../../../src/render/reconcile/file-transaction.js';
 import { Pacing } from '../../../src/render/reconcile/pacing.js';
 import { ReloadGroup } from '../../../src/render/reconcile/reload-group.js';
-import { Transaction } from '../../../src/render/reconcile/transaction.js';
 import { ServiceObserver } from '../../../src/render/service/observation/observer.js';
 import { SocketHolders } from '../../../src/render/service/process/holders.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
@@ -30,10 +30,10 @@ const endJournalEarly: PlantedBug = {
   name: 'delete the journal before the reload',
   plant: () =>
     wrap(
-      Transaction.prototype,
+      FileTransaction.prototype,
       'swap',
       (swap) =>
-        async function (this: Transaction, replacements, onSwapped) {
+        async function (this: FileTransaction, replacements, onSwapped) {
           const failures = await swap.call(this, replacements, onSwapped);
           if (failures.size > 0) return failures;
           await this.end(new Map());
@@ -47,10 +47,10 @@ const ignoreFailedSwap: PlantedBug = {
   name: 'activate after a failed swap',
   plant: () =>
     wrap(
-      Transaction.prototype,
+      FileTransaction.prototype,
       'swap',
       (swap) =>
-        async function (this: Transaction, replacements, onSwapped) {
+        async function (this: FileTransaction, replacements, onSwapped) {
           await swap.call(this, replacements, onSwapped);
           return new Map();
         },
@@ -194,7 +194,7 @@ const reloadForEachGeneration: PlantedBug = {
           const [before = processes, reloadedBefore] = known.get(this)?.split('@') ?? [];
           known.set(this, this.generation);
           if (this.isIdle && processes !== before && reloadedAt === reloadedBefore)
-            for (const file of this.members) this.requestReload(file);
+            for (const file of this.managedFiles) this.requestReload(file);
           return poll.call(this);
         },
     );

@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../../src/lib/errors.js';
 import { type Clock, sleep } from '../../../src/lib/io/clock.js';
-import type { Change, Pair, Source, SourceListener } from '../../../src/render/backends/source.js';
+import type { KeyUpdate, Pair, Source, SourceListener } from '../../../src/render/backends/source.js';
 import { inSubtrees } from '../../../src/render/backends/subtree.js';
 import type { World } from './world.js';
 
@@ -139,8 +139,8 @@ export class Keys {
     };
   }
 
-  #changesAfter(subtrees: readonly string[], from: number): readonly Change[] {
-    const changes: Change[] = [];
+  #changesAfter(subtrees: readonly string[], from: number): readonly KeyUpdate[] {
+    const changes: KeyUpdate[] = [];
     for (let modRevision = from + 1; modRevision <= this.revision; modRevision++) {
       for (const pair of this.#pairs(subtrees, modRevision))
         if (pair.modRevision === modRevision) changes.push({ type: 'put', pair });

@@ -3,7 +3,7 @@ import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { isFailure, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
-import type { Change, ReadPrevious, WaitForChange } from '../change.js';
+import type { ReadPrevious, RequestedChange, WaitForChange } from '../change.js';
 import type { Invocation } from '../command.js';
 import { prepareWaitRequest } from '../hosts/request.js';
 import { requestForChange } from '../hosts/wait.js';
@@ -44,7 +44,11 @@ export async function prepareDrain(
    * A server that stays in the list with another value may still get requests, or may have got the weight 0. Only the load
    * balancers know which, so each such server is drained unless they still route to it.
    */
-  async function drainKept(kept: readonly string[], change: Change, deadlineMs: number): Promise<void> {
+  async function drainKept(
+    kept: readonly string[],
+    change: RequestedChange,
+    deadlineMs: number,
+  ): Promise<void> {
     const { clock } = invocation.deps;
     for (const address of kept) {
       const request = { ...requestForChange(change, hosts), addresses: [address] };
@@ -65,7 +69,11 @@ export async function prepareDrain(
   }
 
   /** Runs a wait, and accounts for the previous values that it doesn't drain. */
-  async function withUndrained(replaced: readonly KeyValue[], change: Change, wait: () => Promise<void>) {
+  async function withUndrained(
+    replaced: readonly KeyValue[],
+    change: RequestedChange,
+    wait: () => Promise<void>,
+  ) {
     if (given !== undefined) return await wait();
     const { deps } = invocation;
     const deadlineMs = deps.clock.monotonicMs() + timeoutMs;
@@ -111,7 +119,7 @@ export async function prepareDrain(
   };
 }
 
-function isReplacedBy({ written, deleted }: Change): (pair: KeyValue) => boolean {
+function isReplacedBy({ written, deleted }: RequestedChange): (pair: KeyValue) => boolean {
   const keys = new Set([...written, ...(deleted ?? [])].map((key) => byteText(key)));
   return ({ key }) => deleted === undefined || keys.has(byteText(key));
 }

@@ -8,7 +8,7 @@ import { NoRendererError } from '../../exit-error.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
-import { type Change, waitRequestOf } from '../change.js';
+import { type RequestedChange, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import { shortenPath } from './paths.js';
 
@@ -42,7 +42,7 @@ export async function awaitRender(
   client: Client,
   revision: number,
   timeoutMs: number,
-  change?: Change,
+  change?: RequestedChange,
 ): Promise<RenderWaitResponse> {
   const { clock } = invocation.deps;
   const progress = invocation.progress();

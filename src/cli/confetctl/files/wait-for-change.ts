@@ -4,7 +4,7 @@ import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { outcomeOfChange, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { formatMilliseconds } from '../../output/time.js';
-import { type Change, describeUnread, enforceContract } from '../change.js';
+import { describeUnread, enforceContract, type RequestedChange } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
 import { storeConnection, suggest } from '../suggestions.js';
@@ -16,7 +16,7 @@ import { awaitRender, fileLines, filesJson } from './renderer.js';
 export async function waitForRender(
   invocation: Invocation,
   report: Report,
-  change: Change,
+  change: RequestedChange,
   timeoutMs: number,
   strictness: Strictness,
 ): Promise<void> {

@@ -17,7 +17,7 @@ import { cleanKey } from '../../../render/backends/index.js';
 import type { Finding, Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
-import { type Change, describeUnread, enforceContract, waitRequestOf } from '../change.js';
+import { describeUnread, enforceContract, type RequestedChange, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
 import { causeLines, storeConnection, suggest } from '../suggestions.js';
@@ -43,14 +43,14 @@ type Answered = Replies<'wait'>['answered'];
 export interface FleetWait {
   readonly fleet: KnownFleet;
   readonly request: FleetRequest<'wait'>;
-  readonly change?: Change;
+  readonly change?: RequestedChange;
   /** The directory whose digest the request has. */
   readonly confdir?: string;
   readonly timeoutMs: number;
   readonly strictness: Strictness;
 }
 
-export function requestForChange(change: Change, hosts: string): FleetRequest<'wait'> {
+export function requestForChange(change: RequestedChange, hosts: string): FleetRequest<'wait'> {
   const { keys, since } = waitRequestOf(change);
   const { revision, skipsHooks } = change;
   return {
@@ -184,7 +184,7 @@ function describeSilence(
 
 /** A key is unread only if no host reads it. */
 export function findUnread(
-  change: Change,
+  change: RequestedChange,
   request: FleetRequest<'wait'>,
   { answered, uncounted }: Pick<Replies<'wait'>, 'answered' | 'uncounted'>,
 ): string | undefined {

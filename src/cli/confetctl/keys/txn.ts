@@ -9,7 +9,7 @@ import {
 import { EXIT, ExitError } from '../../exit-error.js';
 import { txnJson } from '../../output/json.js';
 import type { RangeSelector } from '../arguments.js';
-import type { Change } from '../change.js';
+import type { RequestedChange } from '../change.js';
 import { badArguments, command } from '../command.js';
 import { readLines } from '../lines.js';
 import { withReport } from '../report.js';
@@ -63,7 +63,7 @@ function rangesOf(ops: readonly RequestOp[]): readonly RangeSelector[] {
 }
 
 /** `ops` are the requests that have run. */
-function changeOf(ops: readonly RequestOp[], { header, responses }: TxnResponse): Change {
+function changeOf(ops: readonly RequestOp[], { header, responses }: TxnResponse): RequestedChange {
   const written = ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? [request.value.key] : []));
   const deletions = ops.flatMap(({ request }) =>
     request?.$case === 'requestDeleteRange' ? request.value : [],

@@ -3,7 +3,7 @@ import { messageOf } from '../../../lib/index.js';
 import type { Strictness } from '../../../success/index.js';
 import { ExitError, exitCodeOf } from '../../exit-error.js';
 import type { RangeSelector } from '../arguments.js';
-import type { Change, ReadPrevious, WaitForChange } from '../change.js';
+import type { ReadPrevious, RequestedChange, WaitForChange } from '../change.js';
 import { badArguments, type Invocation } from '../command.js';
 import { ENDPOINT, endpointHost, hostAt } from '../hosts/endpoint.js';
 import type { Report } from '../report.js';
@@ -73,7 +73,7 @@ export async function prepareWait(
   return (report, change) => wait(report, change).catch(rethrowAfter(describeStored(change)));
 }
 
-function describeStored({ revision, since }: Change): string {
+function describeStored({ revision, since }: RequestedChange): string {
   return since === undefined ? 'there was nothing to store, and' : `revision ${revision} is stored, but`;
 }
 

@@ -8,7 +8,7 @@ import {
 } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
-import type { Change, ChangeOrigin, Pair, SourcePosition } from '../source.js';
+import type { ChangeOrigin, KeyUpdate, Pair, SourcePosition } from '../source.js';
 import { inKeyRanges, keyRanges, slashlessRanges } from '../subtree.js';
 import type {
   EmbeddedFeed,
@@ -96,7 +96,7 @@ export class FeedServer {
 /** Changes collected for one message. */
 interface PendingBatch {
   revision: number;
-  changes: Change[];
+  changes: KeyUpdate[];
   origins: Map<number, ChangeOrigin>;
   committedAtMs: number | undefined;
   bytes: number;

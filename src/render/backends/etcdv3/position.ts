@@ -11,7 +11,7 @@ import { type Clock, sleep } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { RangeRequest } from '../../../proto/generated/etcd_rpc.js';
-import type { Change, Pair, SourceListener, Subtree } from '../source.js';
+import type { KeyUpdate, Pair, SourceListener, Subtree } from '../source.js';
 import { inKeyRanges, revisionOfChange } from '../subtree.js';
 import type { ClusterClient } from './client.js';
 import { withLease } from './decode.js';
@@ -57,7 +57,7 @@ export class WatchPosition {
   #delivered: number;
   /** The listener's pairs, by their keys. */
   readonly #pairs = new Map<string, Pair>();
-  #pending: Change[] = [];
+  #pending: KeyUpdate[] = [];
   /** The revision that is being completed by reads. */
   #completing: { readonly revision: number; readonly done: Promise<void> } | undefined;
 

@@ -1,7 +1,7 @@
 import { ConfetdError, compileGlob, type Glob, Mutex, messageOf } from '../../../lib/index.js';
 import { type Clock, unlessAborted } from '../../../lib/io/index.js';
 import { deletionsOf, LocalRevisions } from '../local-revisions.js';
-import type { Change, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
+import type { KeyUpdate, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
 import { inSubtrees, keyOfChange } from '../subtree.js';
 import { readKeys } from './read.js';
 
@@ -145,7 +145,7 @@ export class FileSource implements Source {
   /**
    * `isFileLost` means that a file has vanished or was truncated, so its keys weren't necessarily deleted on purpose.
    */
-  #notify(subscriber: FileSubscriber, changes: readonly Change[], isFileLost: boolean): void {
+  #notify(subscriber: FileSubscriber, changes: readonly KeyUpdate[], isFileLost: boolean): void {
     const { subtrees, listener, started, disconnected } = subscriber;
     if (disconnected || !started) listener.connected(this.#paths.join(', '));
     subscriber.disconnected = false;

@@ -2,7 +2,7 @@
 
 import { variableFor } from '../env/names.js';
 import { isHiddenKey } from '../mirror.js';
-import type { Change, LayerKeys, Pair, Subtree } from '../source.js';
+import type { KeyUpdate, LayerKeys, Pair, Subtree } from '../source.js';
 import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../subtree.js';
 
 /** Returns the pairs of all layers in the subtrees, in order. */
@@ -31,10 +31,10 @@ export function mergeChanges(
   layers: readonly LayerKeys[],
   index: number,
   before: LayerKeys,
-  changes: readonly Change[],
-): Change[] {
+  changes: readonly KeyUpdate[],
+): KeyUpdate[] {
   // Hooks get the clean name, so a change of `a/b` must not pass for one of the `/a/b` that hides it.
-  const isShadowed = (change: Change, name: string): boolean => {
+  const isShadowed = (change: KeyUpdate, name: string): boolean => {
     if (name === keyOfChange(change)) return false;
     const [old, current] = [before.get(name), layers[index]?.get(name)];
     return old !== undefined && old.value === current?.value && old.modRevision === current.modRevision;
@@ -43,7 +43,7 @@ export function mergeChanges(
     .map((change) => ({ change, key: cleanKey(keyOfChange(change)) }))
     .filter(({ change, key }) => !isHiddenKey(key) && !isShadowed(change, key));
   const lastChanges = new Map(named.map(({ key, change }) => [key, change]));
-  return named.flatMap(({ change, key }): Change | [] => {
+  return named.flatMap(({ change, key }): KeyUpdate | [] => {
     const modRevision = revisionOfChange(change);
     const pairs = layers.map((layer) => layer.get(key));
     // Hooks also get the values that a key had in between.

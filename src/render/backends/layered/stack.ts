@@ -1,6 +1,6 @@
 import { assert } from '../../../lib/index.js';
 import { Mirror } from '../mirror.js';
-import type { Change, ChangeBatch, Snapshot, SourcePosition, Subtree } from '../source.js';
+import type { ChangeBatch, KeyUpdate, Snapshot, SourcePosition, Subtree } from '../source.js';
 import { keyOfChange } from '../subtree.js';
 import { mergeChanges, mergeLayers } from './merge.js';
 
@@ -71,7 +71,7 @@ export class LayerStack {
 }
 
 /** Returns the snapshot that would follow if the store had these changes. */
-export function withStoreChanges(snapshot: Snapshot, changes: readonly Change[]): Snapshot {
+export function withStoreChanges(snapshot: Snapshot, changes: readonly KeyUpdate[]): Snapshot {
   const { origin, revision } = snapshot;
   if (snapshot.layers === undefined) {
     const changed = new Set(changes.map(keyOfChange));
@@ -90,7 +90,7 @@ export function withStoreChanges(snapshot: Snapshot, changes: readonly Change[])
 }
 
 /** Marks a change as one of a layer beside the store. */
-function withoutRevision(change: Change): Change {
+function withoutRevision(change: KeyUpdate): KeyUpdate {
   return change.type === 'put'
     ? { ...change, pair: { ...change.pair, modRevision: 0 } }
     : { ...change, modRevision: 0 };

@@ -22,13 +22,13 @@ const LOAD_TIMEOUT_MS = 30_000;
 /** `parents` are the group's resources with a `for_each`. Resolves with the reason if the revision can't be rendered. */
 export async function loadEarlierKeys(
   revision: number,
-  members: readonly ManagedFile[],
+  managedFiles: readonly ManagedFile[],
   parents: readonly Resource[],
   { clock, history, stopping }: EarlierKeysDeps,
 ): Promise<EarlierKeys | string> {
   if (history === undefined) return 'the backend keeps no history';
   const subtrees = [
-    ...members.flatMap(({ resource }) => (resource.item === undefined ? resource.subtrees : [])),
+    ...managedFiles.flatMap(({ resource }) => (resource.item === undefined ? resource.subtrees : [])),
     ...parents.flatMap(({ forEach }) => (forEach === undefined ? [] : watchedSubtrees(forEach))),
   ];
   let keys: Mirror;
@@ -38,7 +38,7 @@ export async function loadEarlierKeys(
   } catch (error) {
     return messageOf(error);
   }
-  const files = members.filter(
+  const files = managedFiles.filter(
     ({ resource: { item, prefix, absent } }) =>
       item === undefined || (!absent && keys.hasSubtree(prefix + item.key)),
   );

@@ -11,7 +11,7 @@ import {
   type Result,
   stateOf,
 } from '../../model/index.js';
-import { groupKeyOf, type Members } from '../members.js';
+import { type GroupFiles, groupKeyOf } from '../group-files.js';
 import type { FileReport } from '../reports.js';
 import { type EarlierKeys, type EarlierKeysDeps, loadEarlierKeys } from './earlier-keys.js';
 import type { Digests, RolloutSlots, SlotDecision, SlotOutcome, SlotRequest } from './rollout-slots.js';
@@ -56,7 +56,7 @@ const EARLIER_INTERVAL_MS = 20_000;
 /** A reload group's part in its rollout. The protocol between hosts is in fleet/. */
 export class GroupRollout {
   readonly #key: string;
-  readonly #members: Members;
+  readonly #managedFiles: GroupFiles;
   readonly #deps: GroupRolloutDeps;
   #turn = NONE;
   /** For the next reconcile, unless the templates change until then. */
@@ -65,15 +65,17 @@ export class GroupRollout {
   #lastEarlier: { readonly atMs: number; readonly problem: string | undefined } | undefined;
   #goodRevision: number | undefined;
 
-  constructor(key: string, members: Members, deps: GroupRolloutDeps) {
+  constructor(key: string, managedFiles: GroupFiles, deps: GroupRolloutDeps) {
     this.#key = key;
-    this.#members = members;
+    this.#managedFiles = managedFiles;
     this.#deps = deps;
   }
 
   /** Undefined if the group takes part in none, or if other hosts can't be asked. */
   get settings(): Rollout | undefined {
-    return this.#deps.slots && this.#members.resources.find(({ rollout }) => rollout !== undefined)?.rollout;
+    return (
+      this.#deps.slots && this.#managedFiles.resources.find(({ rollout }) => rollout !== undefined)?.rollout
+    );
   }
 
   /** The last good revision, if this process has brought all files to it. */
@@ -94,14 +96,14 @@ export class GroupRollout {
   /** The files to try again when the rollout may give another answer. */
   get waitingFiles(): readonly ManagedFile[] {
     const asking = this.#turn.is === 'Asking' ? this.#turn.files : [];
-    return [...new Set([...asking, ...[...this.#members].filter(isWaiting)])];
+    return [...new Set([...asking, ...[...this.#managedFiles].filter(isWaiting)])];
   }
 
   /** Called before the evaluation. Returns the keys and files that take the place of the current ones, if there are any. */
   takeEarlier(): EarlierKeys | undefined {
     const earlier = this.#earlier;
     this.#earlier = undefined;
-    if (earlier === undefined || !isDeepStrictEqual(earlier.digests, digestsOf(this.#members)))
+    if (earlier === undefined || !isDeepStrictEqual(earlier.digests, digestsOf(this.#managedFiles)))
       return undefined;
     const { snapshot, files } = earlier.keys;
     this.#turn = { is: 'Earlier', revision: snapshot.keys.revision };
@@ -109,7 +111,7 @@ export class GroupRollout {
     const isCurrent = ({ finished, reason, deferral }: ManagedFile): boolean =>
       finished !== undefined && (reason ?? deferral) === undefined;
     const isNeeded = (file: ManagedFile): boolean =>
-      this.#members.get(file.dest) === file && !isCurrent(file);
+      this.#managedFiles.get(file.dest) === file && !isCurrent(file);
     return { snapshot, files: files.filter(isNeeded) };
   }
 
@@ -123,13 +125,13 @@ export class GroupRollout {
     const files = change.changes.map(({ file }) => file);
     const isReadOnly = !policy.joinsRollouts;
     const request = {
-      ...slotRequest(settings, this.#members, change, expansion),
+      ...slotRequest(settings, this.#managedFiles, change, expansion),
       service: this.#key,
       isReadOnly,
       // A one-shot run can't wait, so it gets the last good revision whatever an earlier run has left.
       ...(!policy.retries && { isNew: this.#goodRevision === undefined }),
     };
-    const deadlineMs = clock.monotonicMs() + swapWithinMs(this.#members.resources);
+    const deadlineMs = clock.monotonicMs() + swapWithinMs(this.#managedFiles.resources);
     this.#turn = { is: 'Asking', files };
     const decision = await unlessAborted(slots.acquire(request), stopping);
     if (decision !== undefined && decision.status !== 'granted') return this.#deny(decision, request);
@@ -162,7 +164,7 @@ export class GroupRollout {
     const hasNews = revision !== undefined && turn.is !== 'Earlier';
     const rollout = turn.is === 'Ended' ? turn.rollout : hasNews ? this.settings?.name : undefined;
     if (rollout === undefined || !this.#deps.policy.joinsRollouts) return;
-    const members = [...this.#members];
+    const managedFiles = [...this.#managedFiles];
     const written = new Set(files.flatMap(({ file, result }) => (result.type === 'written' ? file : [])));
     const isBehind = (file: ManagedFile): boolean =>
       file.finished === undefined ||
@@ -171,11 +173,11 @@ export class GroupRollout {
     void this.#deps.slots?.report({
       rollout,
       service: this.#key,
-      outcome: turn.is === 'Ended' ? withUndos(turn.outcome, this.#members) : undefined,
-      isWaiting: members.some(isWaiting),
+      outcome: turn.is === 'Ended' ? withUndos(turn.outcome, this.#managedFiles) : undefined,
+      isWaiting: managedFiles.some(isWaiting),
       revision: revision ?? 0,
-      behind: destsOf(members.filter(isBehind)),
-      ...digestsOf(members),
+      behind: destsOf(managedFiles.filter(isBehind)),
+      ...digestsOf(managedFiles),
     });
   }
 
@@ -201,7 +203,7 @@ export class GroupRollout {
     const atMs = clock.monotonicMs();
     if (this.#lastEarlier !== undefined && atMs - this.#lastEarlier.atMs < EARLIER_INTERVAL_MS) return;
     const parents = expansion.parents.filter((resource) => groupKeyOf(resource) === this.#key);
-    const keys = await loadEarlierKeys(revision, [...this.#members], parents, this.#deps);
+    const keys = await loadEarlierKeys(revision, [...this.#managedFiles], parents, this.#deps);
     this.#lastEarlier = { atMs, problem: typeof keys === 'string' ? keys : undefined };
     if (typeof keys !== 'string' && keys.files.length > 0)
       this.#earlier = { keys, digests: { templates, definitions } };

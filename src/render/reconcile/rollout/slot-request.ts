@@ -23,7 +23,7 @@ import {
 } from '../../model/index.js';
 import type { Health, ServiceSpec } from '../../service/index.js';
 import type { Change } from '../change.js';
-import type { Members } from '../members.js';
+import type { GroupFiles } from '../group-files.js';
 import type { Content, Digests, SlotOutcome, SlotRequest } from './rollout-slots.js';
 
 /** Time until the files are replaced, apart from their checks. */
@@ -48,11 +48,11 @@ export function swapWithinMs(resources: readonly Resource[]): number {
 
 export function slotRequest(
   { name, parallel, healthyForMs }: Rollout,
-  members: Members,
+  managedFiles: GroupFiles,
   { changes, keys, spec, health }: PlannedChange,
   expansion: Pick<Expansion, 'changedRevision'>,
 ): Omit<SlotRequest, 'service' | 'isReadOnly'> {
-  const { resources } = members;
+  const { resources } = managedFiles;
   const files = changes.map(({ file }) => file);
   // Whether an item exists depends on keys that its file may not read.
   const roots = files.filter(comesOrGoes).flatMap(({ resource }) => resource.pattern?.root ?? []);
@@ -64,7 +64,7 @@ export function slotRequest(
   };
   const longest = (ms: (resource: Resource) => number): number => Math.max(...resources.map(ms));
   const activationMs = spec.reloadTimeoutMs + spec.proofTimeoutMs + 2 * (spec.probe?.timeoutMs ?? 0);
-  const isNew = !members.hasApplied();
+  const isNew = !managedFiles.hasApplied();
   const canTest = health !== 'stopped';
   return {
     rollout: name,
@@ -74,9 +74,9 @@ export function slotRequest(
     subtrees,
     keyCount: countStoredKeys(keys, subtrees),
     hasKeyChange: files.some((file) => newestChange(file) > (file.record.value.applied?.revision ?? 0)),
-    ...digestsOf(members),
-    edits: editsOf(files, members),
-    previous: health === 'crashed' ? undefined : previousContent(changes, members, keys, newestChange),
+    ...digestsOf(managedFiles),
+    edits: editsOf(files, managedFiles),
+    previous: health === 'crashed' ? undefined : previousContent(changes, managedFiles, keys, newestChange),
     isNew,
     isInUse: !isNew || (canTest && changes.some(({ observed }) => observed.file !== undefined)),
     canTest,
@@ -114,9 +114,9 @@ export function slotOutcome(results: readonly Result[], reload: Reload | undefin
 }
 
 /** Adds to a failure how its keys are undone for all of its files: the first change, and then all changes since. */
-export function withUndos(outcome: SlotOutcome, members: Members): SlotOutcome {
+export function withUndos(outcome: SlotOutcome, managedFiles: GroupFiles): SlotOutcome {
   if (outcome.type !== 'failed') return outcome;
-  const lists = outcome.dests.map((dest) => members.get(dest)?.history.undo.undos ?? []);
+  const lists = outcome.dests.map((dest) => managedFiles.get(dest)?.history.undo.undos ?? []);
   const first = combineUndos(lists.flatMap((undos) => undos.slice(0, 1)));
   const all = lists.some(({ length }) => length > 1) ? combineUndos(lists.flat()) : undefined;
   return { ...outcome, undos: [first, all].filter((undo) => undo !== undefined) };
@@ -136,9 +136,11 @@ export function isWaiting({ deferral, reason }: ManagedFile): boolean {
   return deferral !== undefined || reason?.code === 'RolloutHalted' || reason?.code === 'RolloutPaused';
 }
 
-function editsOf(files: readonly ManagedFile[], members: Members): readonly string[] {
+function editsOf(files: readonly ManagedFile[], managedFiles: GroupFiles): readonly string[] {
   const established = new Set(
-    unique(files.flatMap(({ resource }) => resource.item?.of ?? [])).filter((of) => members.hasApplied(of)),
+    unique(files.flatMap(({ resource }) => resource.item?.of ?? [])).filter((of) =>
+      managedFiles.hasApplied(of),
+    ),
   );
   const templates: string[] = [];
   const settings: string[] = [];
@@ -172,11 +174,11 @@ function settingsOf({ resource }: ManagedFile, version?: Pick<FileVersion, 'scop
 /** The revision is the newest one that is known to lack the change, because old ones are compacted first. */
 function previousContent(
   changes: readonly Change[],
-  members: Members,
+  managedFiles: GroupFiles,
   keys: Mirror,
   newestChange: NewestChange,
 ): Content | undefined {
-  const versions = [...members].flatMap(({ record }) => record.value.applied ?? []);
+  const versions = [...managedFiles].flatMap(({ record }) => record.value.applied ?? []);
   if (versions.length === 0 || versions.some(({ origin }) => origin !== keys.origin)) return undefined;
   const lastApplied = versions.reduce((newest, { revision }) => Math.max(newest, revision), 0);
   const dirtyFrom = new Map(changes.map(({ file, dirty }) => [file, dirty.range?.from ?? 0]));
@@ -193,11 +195,11 @@ function previousContent(
       newest > (applied?.revision ?? 0) ? Math.min(lastApplied, newest - 1) : lastApplied,
     );
   };
-  const settings = [...members].flatMap((file) => {
+  const settings = [...managedFiles].flatMap((file) => {
     const { applied } = file.record.value;
     return applied === undefined ? [] : settingsOf(file, applied);
   });
-  const behind = [...members].filter((file) => dirtyFrom.has(file) || isWaiting(file));
+  const behind = [...managedFiles].filter((file) => dirtyFrom.has(file) || isWaiting(file));
   return {
     revision: behind.reduce((oldest, file) => Math.min(oldest, matchedRevision(file)), keys.revision),
     templates: unique(versions.map(({ template }) => template)),

@@ -24,26 +24,26 @@ export type OrderStep<File> =
 export function orderOf<File extends OrderedFile>(files: readonly File[]): readonly OrderStep<File>[] {
   const groups = new Map<string, File[]>();
   for (const file of files) {
-    const members = groups.get(file.group) ?? [];
-    members.push(file);
-    groups.set(file.group, members);
+    const grouped = groups.get(file.group) ?? [];
+    grouped.push(file);
+    groups.set(file.group, grouped);
   }
-  const isSplit = (members: readonly File[]): boolean =>
-    members.every(({ isSeparable }) => isSeparable) &&
-    new Set(members.map(({ resource }) => resource)).size > 1;
-  const split = new Set([...groups].filter(([, members]) => isSplit(members)).map(([group]) => group));
+  const isSplit = (grouped: readonly File[]): boolean =>
+    grouped.every(({ isSeparable }) => isSeparable) &&
+    new Set(grouped.map(({ resource }) => resource)).size > 1;
+  const split = new Set([...groups].filter(([, grouped]) => isSplit(grouped)).map(([group]) => group));
 
   const steps: OrderStep<File>[] = [];
   let batch: { readonly type: 'reconcile'; readonly files: File[] } | undefined;
   for (const file of files) {
-    const members = groups.get(file.group) ?? [];
-    const isLast = members.at(-1) === file;
+    const grouped = groups.get(file.group) ?? [];
+    const isLast = grouped.at(-1) === file;
     if (!isLast && !split.has(file.group)) continue;
     if (batch === undefined || !mayOverlap(batch.files.at(-1), file)) {
       batch = { type: 'reconcile', files: [] };
       steps.push(batch);
     }
-    for (const member of split.has(file.group) ? [file] : members) batch.files.push(member);
+    for (const one of split.has(file.group) ? [file] : grouped) batch.files.push(one);
     if (isLast && split.has(file.group)) {
       steps.push({ type: 'reload', group: file.group });
       batch = undefined;

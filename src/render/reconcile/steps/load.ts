@@ -19,8 +19,8 @@ import {
   titleOf,
   type Verdict,
 } from '../commands/activator.js';
+import type { GroupFiles } from '../group-files.js';
 import type { GroupParts } from '../group-parts.js';
-import type { Members } from '../members.js';
 import { judgeProbe } from '../rules/failed-probes.js';
 import { SLICE } from '../work-queue.js';
 import { atomicSetsOf, describeChange, type Prepared } from './prepare.js';
@@ -29,7 +29,7 @@ import { asInPlace, findEditedFiles, runVerifyCommands } from './verify.js';
 
 type LoadParts = Pick<
   GroupParts,
-  'members' | 'records' | 'service' | 'pacing' | 'checker' | 'activator' | 'disk' | 'stopping'
+  'managedFiles' | 'records' | 'service' | 'pacing' | 'checker' | 'activator' | 'disk' | 'stopping'
 >;
 
 /**
@@ -183,13 +183,13 @@ async function reloadInPlace(
 async function activate(
   request: Omit<ActivationRequest<BatchFailure>, 'onRestart'>,
   batch: Batch,
-  { members, records, service, activator, disk }: LoadParts,
+  { managedFiles, records, service, activator, disk }: LoadParts,
   due: readonly ManagedFile[],
   baseGeneration: string | undefined,
 ): Promise<{ readonly reload: Reload; readonly verdict: Verdict<BatchFailure> }> {
   const { reloader, files } = request;
   const named = new Set(files.map(({ file }) => file));
-  const observed = [...named, ...alsoLoaded(members, reloader.spec).filter((file) => !named.has(file))];
+  const observed = [...named, ...alsoLoaded(managedFiles, reloader.spec).filter((file) => !named.has(file))];
   // A reload may end confetd, as by restarting its unit. Counting it beforehand keeps that from repeating for ever.
   await records.writeAhead(due.map(({ dest }) => ({ dest, type: 'Reloading' })));
   await refreshAll(observed, disk);
@@ -272,12 +272,12 @@ async function describeInPlace(
  * The other files that a reload reads, as far as that is worth recording. Without this, each file that has been touched
  * would need a reload of its own. A `reload_cmd` may touch any file of its group, which in a large group only a scan finds.
  */
-function alsoLoaded(members: Members, spec: ServiceSpec | undefined): readonly ManagedFile[] {
+function alsoLoaded(managedFiles: GroupFiles, spec: ServiceSpec | undefined): readonly ManagedFile[] {
   const readsAll = Object.values(spec?.roles ?? {}).every(({ reload }) =>
     isDeepStrictEqual(reload, spec?.reload),
   );
   if (!readsAll) return [];
-  const files = spec === undefined && members.size <= SLICE ? members : members.touched;
+  const files = spec === undefined && managedFiles.size <= SLICE ? managedFiles : managedFiles.touched;
   return [...files].filter(
     ({ record: { value } }) => value.loaded?.is === 'Known' && value.applied !== undefined,
   );

@@ -6,10 +6,10 @@ import type { FileChange, Preparation } from '../../service/index.js';
 import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.js';
 import type { Change } from '../change.js';
 import type { Reloader } from '../commands/activator.js';
+import { appliedContent, isLoadAssumed } from '../file-transaction.js';
 import type { GroupParts } from '../group-parts.js';
 import { atomicSets } from '../rules/atomic-sets.js';
 import { keptAfterFailedProbe } from '../rules/failed-probes.js';
-import { appliedContent, isLoadAssumed } from '../transaction.js';
 
 /** What the service has said about a batch. */
 export interface Prepared extends Preparation {

@@ -5,7 +5,7 @@ import type { Change } from '../change.js';
 import type { GroupParts } from '../group-parts.js';
 import { asInPlace } from './verify.js';
 
-type RecordParts = Pick<GroupParts, 'members' | 'records' | 'checker' | 'disk' | 'stopping'>;
+type RecordParts = Pick<GroupParts, 'managedFiles' | 'records' | 'checker' | 'disk' | 'stopping'>;
 
 /** Finishes the remaining changes of a batch as applied. */
 export function commit(batch: Batch, group: Pick<GroupParts, 'records' | 'pacing' | 'prerequisites'>): void {
@@ -57,10 +57,10 @@ export async function record(
 /** Checks the files that match their keys but that confetd hasn't written. Each is recorded as applied only if it passes. */
 async function checkUnchanged(
   batch: Batch,
-  { members, records, checker, disk, stopping }: RecordParts,
+  { managedFiles, records, checker, disk, stopping }: RecordParts,
 ): Promise<void> {
   const { unchecked } = batch;
-  const files = unchecked.flatMap(({ dest }) => members.get(dest) ?? []);
+  const files = unchecked.flatMap(({ dest }) => managedFiles.get(dest) ?? []);
   const { updates, failures } = await asInPlace(files, batch, disk)
     .then((inPlace) => checker.checkInPlace(inPlace))
     .catch((error: unknown) => ({

@@ -16,21 +16,21 @@ import type { GroupParts } from '../group-parts.js';
 export async function readJournal(
   batch: Batch,
   {
-    members,
+    managedFiles,
     records,
     service,
     rollout,
     pauses,
     disk,
     clock,
-  }: Pick<GroupParts, 'members' | 'records' | 'service' | 'rollout' | 'pauses' | 'disk' | 'clock'>,
+  }: Pick<GroupParts, 'managedFiles' | 'records' | 'service' | 'rollout' | 'pauses' | 'disk' | 'clock'>,
 ): Promise<'swapped' | 'interruptedTooOften' | 'incomplete'> {
   const { transaction } = batch;
-  await transaction.takeOver(members);
+  await transaction.takeOver(managedFiles);
   const entries = [...transaction.entries.values()];
   await records.load(destsOf(entries));
   const declared = entries.flatMap((entry) => {
-    const file = members.get(entry.dest);
+    const file = managedFiles.get(entry.dest);
     return file === undefined ? [] : { file, entry };
   });
   const files = declared.map(({ file }) => file);
@@ -52,7 +52,7 @@ export async function readJournal(
   );
 
   // A damaged journal doesn't say which files the service may have read, so all of them have to be reloaded.
-  const unknown = entries.length > 0 ? [] : [...members];
+  const unknown = entries.length > 0 ? [] : [...managedFiles];
   // The first reload of a change isn't counted beforehand, so it is counted now that it is known to have been interrupted.
   const uncounted = isSwapped && !isExhausted ? files.filter(({ outdated }) => !outdated?.interruptions) : [];
   records.write([

@@ -18,14 +18,14 @@ export async function rollBack(
   batch: Batch,
   group: Pick<
     GroupParts,
-    'members' | 'records' | 'service' | 'pauses' | 'listener' | 'disk' | 'policy' | 'stopping'
+    'managedFiles' | 'records' | 'service' | 'pauses' | 'listener' | 'disk' | 'policy' | 'stopping'
   >,
   failure: BatchFailure,
 ): Promise<void> {
-  const { members, records, pauses, listener } = group;
+  const { managedFiles, records, pauses, listener } = group;
   const { transaction, isNotified, settings } = batch;
   const entries = entriesToRestore(batch, failure);
-  const files = entries.flatMap(({ dest }) => members.get(dest) ?? []);
+  const files = entries.flatMap(({ dest }) => managedFiles.get(dest) ?? []);
   // A reboot during the rollback must find the rejection, or the stopped service would get the rejected files.
   await records.writeAhead(rejectionsOf(entries, batch, failure), transaction.entries);
   try {

@@ -12,10 +12,10 @@ import {
 import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.js';
 import type { Change } from '../change.js';
 import { isDeferrable } from '../commands/check-plan.js';
+import { failuresOf } from '../file-transaction.js';
 import type { GroupParts } from '../group-parts.js';
 import { setWarning } from '../listener.js';
 import { withoutBlocked } from '../rules/plan.js';
-import { failuresOf } from '../transaction.js';
 import type { Prepared } from './prepare.js';
 
 /** The delay after a rollout slot has expired before the swap, because this host hung. */

@@ -102,9 +102,9 @@ async function resourceInPlace(
 /** Looks at all files of the group that can be verified, and returns those that somebody else has changed. */
 export async function findEditedFiles(
   batch: Batch,
-  { members, disk }: Pick<GroupParts, 'members' | 'disk'>,
+  { managedFiles, disk }: Pick<GroupParts, 'managedFiles' | 'disk'>,
 ): Promise<readonly FileInPlace[]> {
-  const files = [...members].filter(
+  const files = [...managedFiles].filter(
     ({ resource }) => !resource.absent && (resource.service ?? resource.verifyCmd) !== undefined,
   );
   await scan(files, disk);
@@ -117,7 +117,7 @@ export async function findEditedFiles(
 /** The files that `on_drift` allows to repair, and whose edits fail their checks. Never rejects. */
 export async function findBrokenEdits(
   batch: Batch,
-  group: Pick<GroupParts, 'members' | 'disk' | 'checker' | 'pauses'>,
+  group: Pick<GroupParts, 'managedFiles' | 'disk' | 'checker' | 'pauses'>,
 ): Promise<readonly ManagedFile[]> {
   // A file that is dirty gets its repair anyway, and one with a reason has had its attempt.
   const edited = (await findEditedFiles(batch, group)).filter(

@@ -7,12 +7,12 @@ import {
 } from '../../../proto/generated/history.js';
 import { getMember } from '../../cluster/index.js';
 import {
-  type Change,
   type Origin,
   type ReadView,
   type RowReads,
   readChanges,
   type Store,
+  type StoredChange,
 } from '../../mvcc/index.js';
 import { revisionHeader } from '../apply/convert.js';
 
@@ -41,7 +41,7 @@ export async function readKeyHistory(store: Store, request: ChangesRequest): Pro
   });
 }
 
-function toKeyChange(change: Change, members: RowReads): KeyChange {
+function toKeyChange(change: StoredChange, members: RowReads): KeyChange {
   const { key, revision, value, previous, expired, origin } = change;
   const deleted = expired ? KeyChange_Kind.LEASE_END : KeyChange_Kind.DELETE;
   return {

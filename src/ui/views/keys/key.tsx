@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
-import { type Change, fetchHistory, type HistoryPage } from '../../api/history.js';
+import { fetchHistory, type HistoryChange, type HistoryPage } from '../../api/history.js';
 import { type KeyValue, readRange } from '../../api/kv.js';
 import { isSensitive, setMasked } from '../../masking.js';
 import { decodeUtf8, displayLine, displayMultiline, encodeUtf8, isEditable } from '../../model/bytes.js';
@@ -252,7 +252,7 @@ interface KeyHistoryProps {
 
 function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
   const range = { key: name, end: '' };
-  const older = useSignal<readonly Change[]>([]);
+  const older = useSignal<readonly HistoryChange[]>([]);
   const lastPage = useSignal<HistoryPage | undefined>(undefined);
   const { value: firstPage, error } = useAsync(async () => {
     const page = await fetchHistory(range, PAGE_SIZE);

@@ -1,6 +1,6 @@
 import { signal, useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
-import type { Change } from '../../api/history.js';
+import type { HistoryChange } from '../../api/history.js';
 import { displayLine } from '../../model/bytes.js';
 import { formatList } from '../../model/text.js';
 import { connection, session } from '../../state.js';
@@ -23,7 +23,7 @@ const target = signal<UndoTarget | undefined>(undefined);
 export function UndoButton({
   change: { key, revision },
 }: {
-  readonly change: Pick<Change, 'key' | 'revision'>;
+  readonly change: Pick<HistoryChange, 'key' | 'revision'>;
 }) {
   if (session.value?.access.allows('write', key) !== true) return null;
   return (

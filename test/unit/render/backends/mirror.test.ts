@@ -1,19 +1,23 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
-import type { Change, Pair } from '../../../../src/render/backends/source.js';
+import type { KeyUpdate, Pair } from '../../../../src/render/backends/source.js';
 import { cleanKey, inSubtree } from '../../../../src/render/backends/subtree.js';
 
 const pair = (key: string, value = key, modRevision = 1): Pair => ({ key, value, modRevision });
-const put = (key: string, value = key, modRevision = 2): Change => ({
+const put = (key: string, value = key, modRevision = 2): KeyUpdate => ({
   type: 'put',
   pair: pair(key, value, modRevision),
 });
-const remove = (key: string): Change => ({ type: 'delete', key, modRevision: 2 });
+const remove = (key: string): KeyUpdate => ({ type: 'delete', key, modRevision: 2 });
 const mirrorOf = (...keys: string[]) =>
   new Mirror({ origin: 'o', revision: 1, pairs: keys.map((key) => pair(key)) });
 const all = (mirror: Mirror) => mirror.withPrefix('').map(({ key, value }) => [key, value]);
-const batch = (revision: number, ...changes: Change[]) => ({ revision, changes, committedAtMs: undefined });
+const batch = (revision: number, ...changes: KeyUpdate[]) => ({
+  revision,
+  changes,
+  committedAtMs: undefined,
+});
 
 describe('Mirror', () => {
   it('has the origin and revision of its snapshot, and is replaced by the next one', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
-import type { Change, Pair } from '../../../../src/render/backends/source.js';
+import type { KeyUpdate, Pair } from '../../../../src/render/backends/source.js';
 import { MirrorView } from '../../../../src/render/desired/keys/view.js';
 import { type KeyReader, LeaseGuard } from '../../../../src/render/guards/lease-guard.js';
 
@@ -31,7 +31,7 @@ function run(keys: string, readers: readonly KeyReader[], steps: readonly Step[]
   for (const [index, [action, atSeconds, ...names]] of steps.entries()) {
     const revision = index + 2;
     const changes = names.map(
-      (key): Change =>
+      (key): KeyUpdate =>
         action === 'put'
           ? { type: 'put', pair: pairOf(key, revision) }
           : { type: 'delete', key, modRevision: revision },

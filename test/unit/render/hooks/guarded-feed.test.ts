@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { LayerStack } from '../../../../src/render/backends/layered/stack.js';
-import type { Change, ChangeBatch, Pair } from '../../../../src/render/backends/source.js';
+import type { ChangeBatch, KeyUpdate, Pair } from '../../../../src/render/backends/source.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.js';
 import { GuardedFeed } from '../../../../src/render/hooks/guarded-feed.js';
@@ -31,9 +31,9 @@ function setup(origin: string, pairs: readonly Pair[], settings: Partial<Hook> =
     onBlockChange: () => {},
   });
   let revision = (start?.guard?.blockage?.received ?? start)?.revision ?? 1;
-  const apply = (changes: readonly Change[], more: Partial<ChangeBatch> = {}) =>
+  const apply = (changes: readonly KeyUpdate[], more: Partial<ChangeBatch> = {}) =>
     feed.changes({ revision, changes, committedAtMs: undefined, ...more });
-  const deletions = (names: readonly string[]): Change[] => {
+  const deletions = (names: readonly string[]): KeyUpdate[] => {
     revision++;
     return names.map((name) => ({ type: 'delete', key: `/a/${name}`, modRevision: revision }));
   };

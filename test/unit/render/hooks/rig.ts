@@ -6,7 +6,7 @@ import { storeOrigin } from '../../../../src/lib/store-history.js';
 import type { RunCommand } from '../../../../src/lib/subprocess/types.js';
 import { Member } from '../../../../src/proto/generated/etcd_rpc.js';
 import type {
-  Change,
+  KeyUpdate,
   Pair,
   Snapshot,
   Source,
@@ -43,7 +43,7 @@ export class HistorySource implements Source {
   maxQueuedEvents: number | undefined;
   #revision = 1;
   #compacted = 0;
-  readonly #log: { readonly revision: number; readonly change: Change }[] = [];
+  readonly #log: { readonly revision: number; readonly change: KeyUpdate }[] = [];
   readonly #listeners = new Set<SourceListener>();
 
   constructor(store?: Store) {
@@ -64,7 +64,7 @@ export class HistorySource implements Source {
   async put(key: string, value: string | null = 'v'): Promise<number> {
     const stored = this.store && (await this.clock.until(this.store.member.put(put(key, value ?? ''))));
     const modRevision = stored?.header?.revision ?? ++this.#revision;
-    const change: Change =
+    const change: KeyUpdate =
       value === null
         ? { type: 'delete', key, modRevision }
         : { type: 'put', pair: { key, value, modRevision } };
@@ -79,7 +79,7 @@ export class HistorySource implements Source {
   async putAll(keys: readonly string[]): Promise<void> {
     const revision = ++this.#revision;
     const changes = keys.map(
-      (key): Change => ({ type: 'put', pair: { key, value: 'v', modRevision: revision } }),
+      (key): KeyUpdate => ({ type: 'put', pair: { key, value: 'v', modRevision: revision } }),
     );
     this.#log.push(...changes.map((change) => ({ revision, change })));
     for (const listener of this.#listeners) listener.changes({ revision, changes, committedAtMs: undefined });

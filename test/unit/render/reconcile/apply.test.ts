@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Activator } from '../../../../src/render/reconcile/commands/activator.js';
 import { Checker } from '../../../../src/render/reconcile/commands/checker.js';
-import { Transaction } from '../../../../src/render/reconcile/transaction.js';
+import { FileTransaction } from '../../../../src/render/reconcile/file-transaction.js';
 import type { Rig } from '../scenarios/support/rig.js';
 import { started } from '../scenarios/support/service-pair.js';
 
@@ -12,9 +12,9 @@ const ERROR = new Error('unexpected');
 /** Each step, how to make it throw once, and what the service has then been told to load. */
 const STEPS: readonly (readonly [string, (rig: Rig) => unknown, readonly string[]])[] = [
   ['prepare', (rig) => vi.spyOn(rig.service, 'prepare').mockRejectedValueOnce(ERROR), []],
-  ['stage', () => vi.spyOn(Transaction.prototype, 'stage').mockRejectedValueOnce(ERROR), []],
-  ['journal', () => vi.spyOn(Transaction.prototype, 'begin').mockRejectedValueOnce(ERROR), []],
-  ['swap', () => vi.spyOn(Transaction.prototype, 'swap').mockRejectedValueOnce(ERROR), []],
+  ['stage', () => vi.spyOn(FileTransaction.prototype, 'stage').mockRejectedValueOnce(ERROR), []],
+  ['journal', () => vi.spyOn(FileTransaction.prototype, 'begin').mockRejectedValueOnce(ERROR), []],
+  ['swap', () => vi.spyOn(FileTransaction.prototype, 'swap').mockRejectedValueOnce(ERROR), []],
   ['verify', () => vi.spyOn(Checker.prototype, 'verify').mockRejectedValueOnce(ERROR), []],
   // Nothing shows whether the service has read the new file, so the restored one is loaded.
   [
@@ -54,7 +54,7 @@ describe.each([
   it('stalls the group, and is repeated with a backoff until it succeeds', async () => {
     const rig = await started();
     await rig.advance(60_000);
-    const failing = vi.spyOn(Transaction.prototype, method).mockRejectedValue(ERROR);
+    const failing = vi.spyOn(FileTransaction.prototype, method).mockRejectedValue(ERROR);
     await rig.put({ '/a': value });
     // The delays are 1, 2, 4, 8 and 16 s.
     for (let second = 0; second < 31; second++) await rig.advance(1_000);

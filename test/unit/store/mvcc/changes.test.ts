@@ -3,11 +3,11 @@ import { expect, it } from 'vitest';
 import { assert } from '../../../../src/lib/assert.js';
 import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
 import {
-  type Change,
   type ChangePosition,
   type ChangesQuery,
   hasVersions,
   readChanges,
+  type StoredChange,
 } from '../../../../src/store/mvcc/changes.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
 import type { Origin, StoreEvent } from '../../../../src/store/mvcc/types.js';
@@ -28,8 +28,8 @@ function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly bef
 }
 
 /** All pages, of this many changes each. */
-function changes(store: Store, key: string, end = '', limit = 0): Change[] {
-  const all: Change[] = [];
+function changes(store: Store, key: string, end = '', limit = 0): StoredChange[] {
+  const all: StoredChange[] = [];
   for (let before: ChangePosition | undefined; ; ) {
     const { changes: some, next } = page(store, { key, end, limit, ...(before && { before }) });
     all.push(...some);
@@ -38,7 +38,7 @@ function changes(store: Store, key: string, end = '', limit = 0): Change[] {
   }
 }
 
-const show = ({ key, revision, value, previous }: Change): string =>
+const show = ({ key, revision, value, previous }: StoredChange): string =>
   `${revision} ${key} ${previous?.toString()} → ${value?.toString()}`;
 
 const showEvent = (event: StoreEvent): string => {

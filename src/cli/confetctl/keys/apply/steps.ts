@@ -3,7 +3,7 @@
 import { plural } from '../../../../lib/text/index.js';
 import type { Strictness } from '../../../../success/index.js';
 import { progressBar } from '../../../progress.js';
-import type { Change } from '../../change.js';
+import type { RequestedChange } from '../../change.js';
 import type { Invocation } from '../../command.js';
 import type { Report } from '../../report.js';
 import { explainPrefixDenial, rangesUnder } from '../bulk.js';
@@ -81,7 +81,7 @@ export function countsText({ changes, unchanged }: Plan): string {
 }
 
 /** What to wait for after a plan has been written in these revisions. */
-export function changeOf({ changes }: Plan, revisions: readonly number[]): Change {
+export function changeOf({ changes }: Plan, revisions: readonly number[]): RequestedChange {
   return {
     revision: revisions.at(-1) ?? 0,
     since: revisions[0] ?? 0,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { EnvSource } from '../../../../../src/render/backends/env/source.js';
 import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
 import { LayerStack, withStoreChanges } from '../../../../../src/render/backends/layered/stack.js';
-import type { Change, Source, SourceListener } from '../../../../../src/render/backends/source.js';
+import type { KeyUpdate, Source, SourceListener } from '../../../../../src/render/backends/source.js';
 import { HookFeed } from '../../../../../src/render/hooks/feed.js';
 import type { HookBatch } from '../../../../../src/render/hooks/input.js';
 import { withKeys } from '../../../../../src/render/preview/proposal.js';
@@ -21,7 +21,7 @@ function connect(...sources: readonly ManualSource[]): void {
   }
 }
 
-const describeChange = (change: Change): string =>
+const describeChange = (change: KeyUpdate): string =>
   change.type === 'put'
     ? `${change.pair.key}=${change.pair.value}@${change.pair.modRevision}`
     : `-${change.key}@${change.modRevision}`;
@@ -141,7 +141,7 @@ describe('a subscription', () => {
 
   it('never has the value of a key that one with a leading slash hides', () => {
     const changes = [6, 7].map(
-      (modRevision): Change => ({ type: 'put', pair: { key: 'a', value: 'other', modRevision } }),
+      (modRevision): KeyUpdate => ({ type: 'put', pair: { key: 'a', value: 'other', modRevision } }),
     );
     const stack = new LayerStack(2, 1, ['']);
     stack.load(1, { origin: 'c1', revision: 5, pairs: [{ key: '/a', value: 'real', modRevision: 5 }] });
@@ -150,7 +150,7 @@ describe('a subscription', () => {
 
   it('passes on leases', () => {
     const [defaults, store] = [local({}), sourceOf({})];
-    const changes: Change[] = [];
+    const changes: KeyUpdate[] = [];
     const listener = { snapshot() {}, connected() {}, disconnected() {} };
     new LayeredSource([defaults, store], store).subscribe([''], {
       ...listener,

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compileGlob } from '../../../../../src/lib/path-match.js';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
-import type { Change } from '../../../../../src/render/backends/source.js';
+import type { KeyUpdate } from '../../../../../src/render/backends/source.js';
 import { instantiate } from '../../../../../src/render/confdir/for-each.js';
 import type { Item, Resource } from '../../../../../src/render/confdir/types.js';
 import {
@@ -36,7 +36,7 @@ class Follower {
   change(keys: readonly (readonly [string, boolean])[]): boolean {
     const revision = this.mirror.revision + 1;
     const changes = keys.map(
-      ([key, exists]): Change =>
+      ([key, exists]): KeyUpdate =>
         exists
           ? { type: 'put', pair: { key, value: '', modRevision: revision } }
           : { type: 'delete', key, modRevision: revision },

@@ -2,8 +2,8 @@ import type { Log } from '../../../../../src/lib/io/log.js';
 import type { Exit } from '../../../../../src/lib/subprocess/index.js';
 import type { CommandOptions, CommandResult, CommandSpec } from '../../../../../src/lib/subprocess/types.js';
 import type {
-  Change,
   ChangeOrigin,
+  KeyUpdate,
   Pair,
   Snapshot,
   Source,
@@ -88,7 +88,7 @@ export class ManualSource implements Source {
   /** One revision: null deletes. */
   put(keys: Readonly<Record<string, string | null>>, committedAtMs?: number): number {
     this.revision++;
-    const changes: Change[] = [];
+    const changes: KeyUpdate[] = [];
     for (const [key, value] of Object.entries(keys)) {
       if (value === null) {
         this.keys.delete(key);

@@ -1,7 +1,7 @@
 import { MAX_DRAIN_ADDRESSES } from '../../../../../fleet/index.js';
 import { messageOf } from '../../../../../lib/index.js';
 import { abbreviateList } from '../../../../progress.js';
-import type { Change } from '../../../change.js';
+import type { RequestedChange } from '../../../change.js';
 import type { Invocation } from '../../../command.js';
 import { compareAddresses } from '../../../drain/addresses.js';
 import { chooseWait } from '../../wait-flags.js';
@@ -17,7 +17,7 @@ export class Waits {
   readonly #invocation: Invocation;
   readonly #settings: FollowSettings;
   readonly #log: FollowLog;
-  readonly #running = new Map<Change, Promise<void>>();
+  readonly #running = new Map<RequestedChange, Promise<void>>();
   /** With --drain, the addresses in the list that was written last. */
   #listed: ReadonlySet<string> = new Set();
 
@@ -28,7 +28,7 @@ export class Waits {
   }
 
   /** Starts to wait for a list that has just been written. */
-  start(list: List, plan: Plan, change: Change): void {
+  start(list: List, plan: Plan, change: RequestedChange): void {
     const { wait, drain } = this.#settings.flags;
     if (!wait && drain === '') return;
     const gone = drain === '' ? [] : this.#removedAddresses(list, plan, change);
@@ -61,7 +61,7 @@ export class Waits {
       this.#warn(change, 'warning: stopped before all hosts had answered');
   }
 
-  #removedAddresses(list: List, { changes }: Plan, change: Change): string[] {
+  #removedAddresses(list: List, { changes }: Plan, change: RequestedChange): string[] {
     const previous = changes.flatMap(({ before }) => before ?? []);
     const { listed, gone, kept } = compareAddresses(previous, list);
     this.#listed = listed;
@@ -70,7 +70,7 @@ export class Waits {
     return gone;
   }
 
-  async #wait(change: Change, addresses: readonly string[]): Promise<void> {
+  async #wait(change: RequestedChange, addresses: readonly string[]): Promise<void> {
     const { flags, origins, strictness } = this.#settings;
     const task = this.#invocation.redirected((text) => this.#warn(change, text));
     const waitFlags = { ...flags, ...strictness, wait: true, drain: addresses.join() };
@@ -93,12 +93,12 @@ export class Waits {
       this.#warn(change, `back in the list, and therefore in use: ${abbreviateList(back)}`);
   }
 
-  #warn(change: Change, text: string): void {
+  #warn(change: RequestedChange, text: string): void {
     this.#log.warn(labeled(change, text));
   }
 }
 
 /** The lines of several waits may alternate, so each names its change. */
-function labeled({ revision }: Change, text: string): string {
+function labeled({ revision }: RequestedChange, text: string): string {
   return text.replace(/^(?=.)/gm, `revision ${revision}: `);
 }

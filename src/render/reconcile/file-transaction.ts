@@ -25,7 +25,7 @@ const MAX_CHECKS = 16;
 
 type OnChecked = (command: CommandRecord | undefined) => void;
 
-export interface TransactionDeps {
+export interface FileTransactionDeps {
   readonly files: RenderFiles;
   readonly locks: Locks;
   readonly writer: FileWriter;
@@ -42,8 +42,8 @@ export interface TransactionDeps {
  * One change of a group's files on disk: stage, begin, swap, perhaps roll back, and end. After `begin`
  * it lasts until `end` succeeds, if necessary in the next process.
  */
-export class Transaction {
-  readonly #deps: TransactionDeps;
+export class FileTransaction {
+  readonly #deps: FileTransactionDeps;
   readonly #group: string;
   readonly #staged = new Map<string, Staged>();
   /** By destination: the copies of the edits that the swap overwrites. */
@@ -56,7 +56,7 @@ export class Transaction {
   #journal: Journal | undefined;
 
   /** `journal`: one that an earlier process has left. */
-  constructor(group: string, journal: Journal | undefined, deps: TransactionDeps) {
+  constructor(group: string, journal: Journal | undefined, deps: FileTransactionDeps) {
     this.#deps = deps;
     this.#group = group;
     this.#journal = journal;
@@ -141,16 +141,16 @@ export class Transaction {
 
   /**
    * Locks the files of the journal that an earlier process has left, and removes what it has staged for them. If the
-   * journal is damaged, restores those `members` that have a copy.
+   * journal is damaged, restores those of `managedFiles` that have a copy.
    */
-  async takeOver(members: Iterable<ManagedFile>): Promise<void> {
+  async takeOver(managedFiles: Iterable<ManagedFile>): Promise<void> {
     const { locks, writer } = this.#deps;
     for (const entry of this.#entries.values()) {
       await locks.lock(entry.dest);
       await writer.removeStale(entry);
     }
     if (this.#entries.size > 0) return;
-    for (const { dest, resource, record, destination } of members) {
+    for (const { dest, resource, record, destination } of managedFiles) {
       await locks.lock(dest);
       await writer.recover(resource, record.value.applied?.sha256);
       destination.invalidate();

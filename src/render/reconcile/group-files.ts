@@ -18,7 +18,7 @@ export function changesetOf({ dest, groupName }: Resource): string {
 }
 
 /** The files of a reload group, indexed so that a reconcile needn't visit those that it doesn't concern. */
-export class Members {
+export class GroupFiles {
   readonly #byDest = new Map<string, ManagedFile>();
   /** By the name in conf.d. The items of a `for_each` have the same settings. */
   readonly #byResource = new Map<string, Set<ManagedFile>>();
