@@ -390,8 +390,8 @@ export class Reporter implements Listener {
     const warning = found && markExpected(found, this.#deps.options);
     const isExpected = warning !== undefined && 'isExpected' in warning;
     for (const other of result.notInEffect?.keys() ?? []) {
-      const member = group.managedFiles.get(other);
-      if (member !== undefined) this.#reportNotInEffect(member);
+      const otherFile = group.managedFiles.get(other);
+      if (otherFile !== undefined) this.#reportNotInEffect(otherFile);
     }
     const isUnused = (one: string): boolean =>
       failure === undefined && group.managedFiles.get(one)?.isUnused === true;
