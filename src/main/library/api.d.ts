@@ -36,7 +36,7 @@ export interface RenderInput {
   readonly helpers?: string;
   /** For the template of a `for_each`: the key of the item, such as `/sites/shop`. */
   readonly item?: string;
-  /** Receives the warnings about keys that a function such as `validGets` has skipped, and about mistakes in a Go template. */
+  /** Receives the warnings about keys that a function such as `validGets` has skipped, and about mistakes in the template. */
   readonly onWarning?: (message: string) => void;
 }
 

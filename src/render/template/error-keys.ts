@@ -55,11 +55,15 @@ export function describeKey(keys: KeyView, key: string): string {
 }
 
 /** Names the variable that sets a missing key. The summary gets it only for a literal key: another may come from a secret. */
-export function variableAdvice(keys: KeyView, key: string, isLiteral: boolean): Phrase {
+export function variableToSet(keys: KeyView, key: string, isLiteral: boolean): Phrase | undefined {
   const variable = keys.variableOf?.(key);
-  if (variable === undefined) return plain('');
+  if (variable === undefined) return undefined;
   const name = printableLine(variable);
-  return phrase`; set the environment variable ${isLiteral ? plain(name) : name}`;
+  return isLiteral ? plain(name) : phrase`${name}`;
+}
+
+export function variableAdvice(variable: Phrase | undefined): Phrase {
+  return variable === undefined ? plain('') : phrase`; set the environment variable ${variable}`;
 }
 
 /** Returns the keys whose value a function such as `json` has rejected, or else the key of the current loop. */

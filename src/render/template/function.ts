@@ -43,12 +43,15 @@ export class FunctionError extends Error {
   override readonly name = 'FunctionError';
   /** The message without values, which is all that a sensitive file shows. */
   readonly summary: string;
+  /** The environment variable that has to be set, if that is the cause. */
+  readonly missingVariable: Phrase | undefined;
 
   /** A message that is no {@link Phrase}, such as one of a library, counts as a value. */
-  constructor(message: Phrase | string, options?: ErrorOptions) {
+  constructor(message: Phrase | string, options?: ErrorOptions & { missingVariable?: Phrase | undefined }) {
     const { text, summary } = phrase`${message}`;
     super(text, options);
     this.summary = summary;
+    this.missingVariable = options?.missingVariable;
   }
 }
 

@@ -3,6 +3,7 @@ import { isStoredPair, withKeys } from './error-keys.js';
 import { type FunctionContext, FunctionError } from './function.js';
 import { describeUnanswered, LookupTracker } from './lookups.js';
 import { MemoryBudget } from './memory-budget.js';
+import { MissingVariables, missingVariableOf } from './missing-variables.js';
 import { plain } from './phrase.js';
 import { describeSkipped, SkippedKeys } from './skipped-keys.js';
 import type { KeyView, RenderContext, RenderResult } from './types.js';
@@ -37,6 +38,9 @@ export abstract class RenderRun implements FunctionContext {
   /** The last list that a function has returned, and the text that it was made from, as by `split`. */
   #list: Value;
   #listInput: string | undefined;
+  #translateError = (error: unknown): unknown => error;
+  /** Set once the render has failed for lack of a variable, and only goes on to find the others. */
+  #missingVariables: MissingVariables | undefined;
 
   constructor(context: RenderContext) {
     this.keys = context.keys;
@@ -61,8 +65,10 @@ export abstract class RenderRun implements FunctionContext {
    */
   complete(produce: () => string, translateError: (error: unknown) => unknown): RenderResult {
     const { lookupCache, onLookup } = this.#context;
+    this.#translateError = translateError;
     try {
       const text = produce();
+      if (this.#missingVariables !== undefined) throw this.#missingVariables.toError();
       // Earlier checks counted UTF-16 code units, each of which can take up to three bytes.
       if (text.length * 3 > this.maxSize && byteLength(text) > this.maxSize)
         this.abort(this.#outputLimitMessage());
@@ -78,13 +84,22 @@ export abstract class RenderRun implements FunctionContext {
     } catch (error) {
       this.#memory?.release();
       // An error caused by placeholder results isn't an error of the template.
-      throw (
-        this.lookups.missing() ??
-        withKeys(translateError(error), this, { input: this.#input(), pair: this.#pair })
-      );
+      throw this.lookups.missing() ?? this.#missingVariables?.toError() ?? this.#explained(error);
     } finally {
       if (onLookup !== undefined) for (const lookup of this.lookups.used) onLookup(lookup);
     }
+  }
+
+  /**
+   * Must be called with the error of a statement. From the first missing environment variable on, it returns, and the
+   * engine skips the statement, so that the render's error can name all such variables. Otherwise it throws the error.
+   */
+  skipOrThrow(error: unknown): void {
+    if (this.#missingVariables !== undefined) this.#missingVariables.add(error);
+    else if (missingVariableOf(error) === undefined) throw error;
+    else this.#missingVariables = new MissingVariables(this.#explained(error));
+    if (this.#missingVariables.isFull) throw error;
+    this.checkLimits();
   }
 
   nowMs(name: string): number {
@@ -155,6 +170,10 @@ export abstract class RenderRun implements FunctionContext {
   countOutput(size: number): void {
     this.#size += size;
     if (this.#size > this.maxSize) this.abort(this.#outputLimitMessage());
+  }
+
+  #explained(error: unknown): unknown {
+    return withKeys(this.#translateError(error), this, { input: this.#input(), pair: this.#pair });
   }
 
   /** The text behind the running function's first argument, if the template spells out all other arguments. */

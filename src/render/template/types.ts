@@ -31,6 +31,10 @@ export interface KeyView {
   entries(directory: string): readonly KeyEntry[];
   /** Returns the names of those entries. It is only for messages, so it isn't recorded. */
   names(directory: string): readonly string[];
+  /** Whether a key or directory exists. It is only for messages, so it isn't recorded. */
+  has(path: string): boolean;
+  /** Whether only environment variables make up a directory, as `APP_DB_URL` does for `/app/db`. */
+  isVariableGroup(directory: string): boolean;
   /** Whether the template would see this key or one below it, if that existed. */
   canExist(key: string): boolean;
   /**
@@ -111,7 +115,7 @@ export interface RenderResult {
   readonly warnings: readonly string[];
   /** All of those keys, by `SkippedKey.key`; absent if there are none. */
   readonly skipped?: ReadonlyMap<string, SkippedKey>;
-  /** The first few mistakes of a Go template, each with its position and without values; absent if there are none. */
+  /** The first few mistakes that didn't stop the render, each with its position and without values; absent if there are none. */
   readonly mistakes?: readonly string[];
 }
 

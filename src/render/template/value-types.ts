@@ -2,6 +2,7 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { unmarshalJson } from './encoding/json.js';
 import { FunctionError } from './function.js';
 import { phrase, plain } from './phrase.js';
+import { parseSwitch, SWITCH_WORDS } from './switches.js';
 import { Float64, isAbsent, isList, isMap, type Value } from './values.js';
 
 /** Returns why a value is invalid, such as `its value must be …`; undefined if it is valid. Never quotes the value. */
@@ -26,9 +27,15 @@ const TYPES: ReadonlyMap<string, StringFormat> = new Map([
   ['ip', { expected: 'an IP address, such as 10.0.0.1 or [fd00::1]', accepts: isIp }],
   ['host', { expected: 'a host name or an IP address, such as db.internal or [fd00::1]', accepts: isHost }],
   ['port', PORT],
+  [
+    'cidr',
+    { expected: 'a range of addresses, such as 10.0.0.0/8, 10.0.0.1/32 or fd00::/8', accepts: isCidr },
+  ],
   ['url', { expected: 'a URL without user, query or escapes, such as http://10.0.0.1:80/a', accepts: isUrl }],
   ['name', NAME],
   ['number', { expected: 'a decimal number without leading zeros', accepts: isNumber }],
+  ['size', { expected: 'a size, such as 512, 64k, 10m or 1g', accepts: isSize }],
+  ['bool', { expected: SWITCH_WORDS, accepts: (text) => parseSwitch(text) !== undefined }],
   ['json', { expected: 'a JSON object', accepts: (text) => isMap(tryParseJson(text)) }],
   ['jsonArray', { expected: 'a JSON array', accepts: (text) => isList(tryParseJson(text)) }],
 ]);
@@ -63,8 +70,9 @@ export function parseDataType(source: string): DataCheck {
   if (source.includes('=')) return mapWith(source.trim().split(/\s+/).map(parseField));
   const { accepts, expected } = stringFormat(source);
   // A number is valid only for numeric types, because the string functions would reject it.
-  const acceptsNumbers = /^(port|number)$|\.\./.test(source);
+  const acceptsNumbers = /^(port|number|size|bool)$|\.\./.test(source);
   return (data, subject) => {
+    if (source === 'bool' && typeof data === 'boolean') return undefined;
     const text = (acceptsNumbers ? numberText(data) : undefined) ?? data;
     return typeof text === 'string' && accepts(text) ? undefined : `${subject} must be ${expected}`;
   };
@@ -130,6 +138,16 @@ function range(min: number, max: number): StringFormat {
 /** Leading zeros are rejected, because some programs read such a number as octal. */
 function isNumber(text: string): boolean {
   return /^-?(0|[1-9]\d{0,14})(\.\d{1,15})?$/.test(text);
+}
+
+/** Has the units that nginx and HAProxy have in common. */
+function isSize(text: string): boolean {
+  return /^(0|[1-9]\d{0,14})[kmg]?$/i.test(text);
+}
+
+function isCidr(text: string): boolean {
+  const [, address = '', bits] = /^([^/]+)\/(0|[1-9]\d{0,2})$/.exec(text) ?? [];
+  return isIPv4(address) ? Number(bits) <= 32 : isIp(`[${address}]`) && Number(bits) <= 128;
 }
 
 function withPort(isValidHost: (text: string) => boolean): (text: string) => boolean {

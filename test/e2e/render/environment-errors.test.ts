@@ -62,3 +62,9 @@ test('a one-shot reports a repeated check once, and ends by saying that the comm
   expect(errors.match(new RegExp(checkFailed(), 'g'))).toHaveLength(1);
   expect(errors).toMatch(/confetd: true was not started, because of the errors above\n$/);
 });
+
+test('among layers, a longer variable sets no key, and all missing variables are named', async () => {
+  const template = '{{#if app}}{{WRONG}}{{/if}}{{guess}}{{DB_HOST}}{{DB_PORT}}';
+  const errors = await errorsOf(template, SENSITIVE, ['file=keys.yaml', 'env']);
+  expect(errors).toMatch(/DB_HOST is absent.*; also missing: DB_PORT /);
+});

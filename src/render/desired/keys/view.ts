@@ -160,6 +160,23 @@ export class MirrorView implements KeyView {
     return this.#contents(this.#prefix + directory).entries.map(({ name }) => name);
   }
 
+  has(path: string): boolean {
+    const name = this.#prefix + path;
+    return (
+      this.#pair(name) !== undefined || (this.#mirror.hasPrefix(`${name}/`) && this.#hasVisibleKeys(name))
+    );
+  }
+
+  isVariableGroup(directory: string): boolean {
+    const { layers } = this.#mirror;
+    const name = this.#prefix + directory;
+    if (!layers.some((layer) => layer.origin === ENVIRONMENT && hasKeysBelow(layer, name))) return false;
+    const others = layers.filter(({ origin }) => origin !== ENVIRONMENT);
+    // The answer depends on whether another layer has any key there.
+    if (others.length > 0) this.#lookups.trees.add(name);
+    return !others.some((layer) => hasKeysBelow(layer, name));
+  }
+
   canExist(key: string): boolean {
     const name = this.#prefix + key;
     const isAbove = this.#subtrees.some((subtree) => subtree.startsWith(`${name}/`));
@@ -299,6 +316,15 @@ export class MirrorView implements KeyView {
 }
 
 const SLASH = 47;
+
+function hasKeysBelow(layer: LayerKeys, directory: string): boolean {
+  let isFound = false;
+  layer.scan(`${directory}/`, () => {
+    isFound = true;
+    return false;
+  });
+  return isFound;
+}
 
 /** Everything that a render looked up, by the names in the mirror. */
 class RecordedLookups implements Dependencies {

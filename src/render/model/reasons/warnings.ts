@@ -120,7 +120,7 @@ export const WARNINGS = {
     steps: (_, situation) => [acceptLoss(situation)],
   }),
 
-  /** A Go template renders as in confd, but that can't be what was meant. `detail` names each position. */
+  /** A template renders, but the result can't be what was meant. `detail` names each position. */
   TemplateMistake: entry<{ detail: string }>({
     summary: 'its template has a mistake',
     quotes: 'ownFile',

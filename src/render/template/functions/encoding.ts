@@ -5,6 +5,7 @@ import { marshalToml } from '../encoding/toml.js';
 import { marshalYaml, unmarshalYaml } from '../encoding/yaml.js';
 import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from '../function.js';
 import { phrase, plain } from '../phrase.js';
+import { parseSwitch, SWITCH_WORDS } from '../switches.js';
 import { Float64, newMap } from '../values.js';
 import { parseInt64 } from './numbers.js';
 
@@ -14,17 +15,19 @@ import { parseInt64 } from './numbers.js';
  */
 export const encodingFunctions = [
   /**
-   * `json TEXT`: Parses a JSON object.
+   * `json TEXT`: Parses a JSON object. For other JSON, see [its aliases](#aliases).
    * @example json "{\"a\":1}"
    */
   define('json', ['string'], 'any', (context, text) => unmarshalJson(text, context, 'object') ?? newMap([])),
   /**
-   * `jsonArray TEXT`: Parses a JSON array.
+   * `jsonArray TEXT`: Like `json`, but for an array.
+   * @section Aliases
    * @example jsonArray "[1,2]"
    */
   define('jsonArray', ['string'], 'list', (context, text) => unmarshalJson(text, context, 'array') ?? []),
   /**
-   * `fromJson TEXT`: Parses any JSON value.
+   * `fromJson TEXT`: Like `json`, but for any JSON value.
+   * @section Aliases
    * @example fromJson "12"
    */
   define('fromJson', ['string'], 'any', (context, text) => unmarshalJson(text, context)),
@@ -76,18 +79,17 @@ export const encodingFunctions = [
    * @example parseBool "0"
    */
   define('parseBool', ['string'], 'boolean', (context, text) => {
-    const value =
-      parseBool(text) ?? (context.language === 'go' ? undefined : SWITCHES.get(text.toLowerCase()));
+    const value = parseBool(text) ?? (context.language === 'go' ? undefined : parseSwitch(text));
     if (value !== undefined) return value;
     throw new FunctionError(
       context.language === 'go'
         ? phrase`strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`
-        : plain('the value must be true or false, on or off, yes or no, or 1 or 0'),
+        : plain(`the value must be ${SWITCH_WORDS}`),
     );
   }),
   /**
-   * `parseInt TEXT`: Like `atoi`, but empty text is 0.
-   * @section Numbers
+   * `parseInt TEXT`: Like `int`, but empty text is 0.
+   * @section Aliases
    * @example parseInt ""
    */
   define('parseInt', ['string'], 'number', (context, text) => {
@@ -119,7 +121,8 @@ export const encodingFunctions = [
     return new Float64(number);
   }),
   /**
-   * `parseJSON TEXT`: Like `fromJson`, but accepts empty text.
+   * `parseJSON TEXT`: Like `json`, but for any JSON value, or empty text.
+   * @section Aliases
    * @example parseJSON ""
    */
   define('parseJSON', ['string'], 'any', (context, text) =>
@@ -155,11 +158,6 @@ export const encodingFunctions = [
     createHmac('sha256', bytesOf(key)).update(bytesOf(message)).digest('hex'),
   ),
 ];
-
-/** What `parseBool` also accepts in Handlebars, where these texts can't be conditions by themselves. */
-const SWITCHES = new Map(
-  Object.entries({ true: true, on: true, yes: true, false: false, off: false, no: false }),
-);
 
 function encodeBase64(context: FunctionContext, text: string): string {
   context.reserve(text.length * 2);

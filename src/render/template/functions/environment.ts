@@ -21,22 +21,27 @@ export const environmentFunctions = [
     ({ env }, name, fallback = '') => readVariable(env, name) || fallback,
   ),
   /**
-   * `env NAME`: The value of an environment variable, or empty text if it is unset.
+   * `env NAME`: Like `getenv` without a default.
+   * @section Aliases
    * @example env "REGION"
    */
   define('env', ['string'], 'string', ({ env }, name) => readVariable(env, name) ?? ''),
   /**
-   * `mustEnv NAME`: The value of an environment variable. Fails if the variable is unset or empty.
+   * `mustEnv NAME`: Like `getenv`, but fails if the variable is unset or empty.
+   * @section Aliases
    * @example mustEnv "REGION"
    */
   define('mustEnv', ['string'], 'string', (context, name) => {
     const value = readVariable(context.env, name);
-    if (!value)
-      throw new FunctionError(phrase`required environment variable ${argument(context, name)} is empty`);
-    return value;
+    if (value) return value;
+    const missingVariable = argument(context, name);
+    throw new FunctionError(phrase`required environment variable ${missingVariable} is empty`, {
+      missingVariable,
+    });
   }),
   /**
    * `envOrDefault NAME DEFAULT`: Like `getenv`, but returns the default only if the variable is unset.
+   * @section Aliases
    * @example envOrDefault "NONE" "x"
    */
   define(

@@ -12,6 +12,7 @@ import { describeValue, isMap, KeyValue, newMap, type Value, type ValueMap } fro
 export const treeFunctions = [
   /**
    * `keyOrDefault KEY DEFAULT`: Like `getv`, but also returns the default if the value is empty.
+   * @section Aliases
    * @example keyOrDefault "/app/motd" "x"
    */
   define(

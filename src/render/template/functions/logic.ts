@@ -1,6 +1,7 @@
 import { compareBytes } from '../../../lib/text/index.js';
 import { argument, define, type FunctionContext, FunctionError } from '../function.js';
 import { phrase } from '../phrase.js';
+import { isTrueOperand } from '../switches.js';
 import { describeValue, Float64, isAbsent, isTruthy, type Value } from '../values.js';
 import { isDecimal } from './numbers.js';
 import { toText } from './print.js';
@@ -15,21 +16,13 @@ export const NUMBERS_AS_TEXT =
  */
 export const logicFunctions = [
   /**
-   * `default FALLBACK VALUE`: The value, or the fallback if the value is empty. The number 0 is empty too, so use
-   * `ifAbsent` for numbers such as a weight from JSON.
+   * `default FALLBACK VALUE`: The value, or the fallback if the value is empty. The texts `off` and `0` are kept. The
+   * number 0 is empty, so use `ifAbsent` for numbers such as a weight from JSON.
    * @example default 1 0
    */
-  define(
-    'default',
-    ['any', 'any'],
-    'any',
-    ({ language }, fallback, value) => {
-      // With another fallback, a text such as `off` is a value like any other.
-      const isCondition = language === 'handlebars' && typeof fallback === 'boolean';
-      return (isCondition ? strictTruthy(value) : isTruthy(value)) ? value : fallback;
-    },
-    { acceptsAbsent: true },
-  ),
+  define('default', ['any', 'any'], 'any', (_, fallback, value) => (isTruthy(value) ? value : fallback), {
+    acceptsAbsent: true,
+  }),
   /**
    * `ifAbsent FALLBACK VALUE`: The value, or the fallback if the value is absent. For a key that `getv` reads, use
    * the default of `getv` instead.
@@ -49,7 +42,8 @@ export const logicFunctions = [
    */
   define('empty', ['any'], 'boolean', (_, value) => !isTruthy(value), { acceptsAbsent: true }),
   /**
-   * `ternary YES NO CONDITION`: `YES` if the condition is true, and otherwise `NO`. Both are always evaluated.
+   * `ternary YES NO CONDITION`: `YES` if the condition is true, and otherwise `NO`. Both are always evaluated. In
+   * Handlebars, the condition can also be a text such as `on` or `off`.
    * @example ternary "on" "off" true
    */
   define('ternary', ['any', 'any', 'bool'], 'any', (_, whenTrue, whenFalse, condition) =>
@@ -72,33 +66,36 @@ export const logicFunctions = [
     ['any', 'any'],
     'any',
     (context, message, value) => {
-      if (isAbsent(value) || value === '')
-        throw new FunctionError(argument(context, toText(context, message)));
-      return value;
+      if (!isAbsent(value) && value !== '') return value;
+      const text = argument(context, toText(context, message));
+      // Only the message says which variable is meant.
+      throw new FunctionError(text, {
+        missingVariable: context.keys.isEnvironment ? phrase`"${text}"` : undefined,
+      });
     },
     { acceptsAbsent: true },
   ),
   // The last operand is the result whatever it is, so it isn't a condition.
   /**
-   * `and VALUE OTHER`: True if all values are true: returns the first empty value, or else the last value.
+   * `and VALUE OTHER`: True if all values are true: returns the first false value, or else the last value.
    * @example and true false
    */
   define('and', ['any', 'any...'], 'operand', (_, ...values) =>
-    values.at(values.slice(0, -1).findIndex((value) => !strictTruthy(value))),
+    values.at(values.slice(0, -1).findIndex((value) => !isTrueOperand(value))),
   ),
   /**
-   * `or VALUE OTHER`: True if any value is true: returns the first nonempty value, or else the last value. In
+   * `or VALUE OTHER`: True if any value is true: returns the first true value, or else the last value. In
    * Handlebars, `and` and `or` always evaluate all their arguments.
    * @example or "" "x"
    */
   define('or', ['any', 'any...'], 'operand', (_, ...values) =>
-    values.at(values.slice(0, -1).findIndex(strictTruthy)),
+    values.at(values.slice(0, -1).findIndex(isTrueOperand)),
   ),
   /**
    * `not VALUE`: Negates a condition.
    * @example not true
    */
-  define('not', ['any'], 'boolean', (_, value) => !strictTruthy(value)),
+  define('not', ['any'], 'boolean', (_, value) => !isTrueOperand(value)),
   /**
    * `eq A B OTHER`: Whether `A` equals `B`, or any further argument.
    * @example eq 1 2 1
@@ -112,9 +109,9 @@ export const logicFunctions = [
    */
   define('ne', ['any', 'any'], 'boolean', (_, a, b) => !equal(a, b)),
   /**
-   * `lt A B`: Whether `A` is less than `B`. Text is compared by bytes, so convert numbers with `atoi` first.
+   * `lt A B`: Whether `A` is less than `B`. Text is compared by bytes, so convert numbers with `int` first.
    * Comparing two numbers as text is an error in Handlebars, and causes a warning in Go if it changes the result.
-   * @example lt (atoi "9") 10
+   * @example lt (int "9") 10
    */
   define('lt', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) < 0),
   /**
@@ -133,21 +130,6 @@ export const logicFunctions = [
    */
   define('ge', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) >= 0),
 ];
-
-/** Whether a value is a text such as `false`, `Off` or `0`, which counts as true although that is hardly ever intended. */
-export function isAmbiguousCondition(value: Value): value is string {
-  return typeof value === 'string' && value.length <= 5 && /^(false|off|no|0)$/i.test(value);
-}
-
-/** Returns whether Handlebars treats a value as true. Throws if it {@link isAmbiguousCondition}. */
-export function strictTruthy(value: Value): boolean {
-  if (isAmbiguousCondition(value)) {
-    throw new FunctionError(
-      phrase`the text "${value}" counts as true: write (parseBool \u2026) for its meaning or (eq \u2026 "${value}") to compare it`,
-    );
-  }
-  return isTruthy(value);
-}
 
 type BasicKind = 'string' | 'number' | 'boolean' | 'absent' | 'other';
 

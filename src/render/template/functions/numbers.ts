@@ -61,14 +61,16 @@ export const numberFunctions = [
   define('seq', ['int', 'int'], 'numbers', (context, first, last) => integerRange(context, first, last + 1)),
   // As in Sprig, a negative count counts down.
   /**
-   * `until END`: Counts from 0 towards `END`, which is excluded.
+   * `until END`: Like `seq`, but counts from 0 towards `END`, which is excluded.
+   * @section Aliases
    * @example until 3
    */
   define('until', ['int'], 'numbers', (context, count) =>
     integerRange(context, 0, Math.abs(count)).map((number) => (count < 0 ? 0 - number : number)),
   ),
   /**
-   * `loop FROM-OR-END END`: Counts up to but excluding `END`, by default from 0.
+   * `loop FROM-OR-END END`: Like `seq`, but excludes `END`, and begins at 0 by default.
+   * @section Aliases
    * @example loop 3
    */
   define('loop', ['any', 'any?'], 'numbers', (context, first, second) => {
@@ -77,7 +79,8 @@ export const numberFunctions = [
     return integerRange(context, from, to);
   }),
   /**
-   * `atoi TEXT`: Parses a whole number.
+   * `atoi TEXT`: Like `int`, but accepts leading zeros, and no fractions.
+   * @section Aliases
    * @example atoi "12"
    */
   define('atoi', ['string'], 'number', (context, text) => {

@@ -1,7 +1,7 @@
 import { compileGlob, messageOf } from '../../../lib/index.js';
 import { sortAsBytes } from '../../../lib/text/index.js';
 import type { Pair } from '../../backends/index.js';
-import { variableAdvice } from '../error-keys.js';
+import { variableAdvice, variableToSet } from '../error-keys.js';
 import { argument, define, type FunctionContext, FunctionError, hint } from '../function.js';
 import { phrase } from '../phrase.js';
 import { KeyValue } from '../values.js';
@@ -97,9 +97,10 @@ export function globPairs(context: FunctionContext, pattern: string): readonly P
 
 export function missingKeyError(context: FunctionContext, key: string): FunctionError {
   context.keys.onMissing?.();
-  const advice = variableAdvice(context.keys, key, context.literals.includes(key));
+  const missingVariable = variableToSet(context.keys, key, context.literals.includes(key));
   const slash = key.startsWith('/') ? '' : hint(context, `a key begins with a slash, as in "/${key}"`);
   return new FunctionError(
-    phrase`key does not exist: ${argument(context, key)}${{ text: slash, summary: '' }}${advice}`,
+    phrase`key does not exist: ${argument(context, key)}${{ text: slash, summary: '' }}${variableAdvice(missingVariable)}`,
+    { missingVariable },
   );
 }

@@ -6,10 +6,10 @@ import type { LookupCache } from '../../../../src/render/template/lookups.js';
 import type { RenderContext, Template } from '../../../../src/render/template/types.js';
 
 /** Creates a mirror with these keys at revision 7. */
-export function createMirror(keys: Readonly<Record<string, string>>): Mirror {
+export function createMirror(keys: Readonly<Record<string, string>>, origin = 'test'): Mirror {
   const pairs = Object.entries(keys).map(([key, value]) => ({ key, value, modRevision: 1 }));
   pairs.sort((a, b) => (a.key < b.key ? -1 : 1));
-  return new Mirror({ origin: 'test', revision: 7, pairs });
+  return new Mirror({ origin, revision: 7, pairs });
 }
 
 /** Creates a read-only disk with these files, given by path. */
@@ -53,6 +53,8 @@ function readOnlyFile(bytes: Buffer, failReadOnly: () => never): DiskFile {
 
 export interface RenderSetup {
   readonly keys?: Readonly<Record<string, string>>;
+  /** `env` makes the keys those of the env backend. */
+  readonly origin?: string;
   readonly env?: Readonly<Record<string, string>>;
   readonly prefix?: string;
   readonly subtrees?: readonly string[];
@@ -70,7 +72,7 @@ export function renderContext(setup: RenderSetup): RenderContext & { readonly ke
   const readings = [...(setup.clock ?? [0])];
   const prefix = setup.prefix ?? '';
   return {
-    keys: new MirrorView(createMirror(setup.keys ?? {}), {
+    keys: new MirrorView(createMirror(setup.keys ?? {}, setup.origin), {
       prefix,
       subtrees: setup.subtrees ?? [prefix],
       missingKey: setup.missingKey ?? 'error',

@@ -42,6 +42,13 @@ describe.each<[string, readonly string[], readonly string[]]>([
     ['10.0.0.1:80', '[::1]:65535'],
     ['10.0.0.1', 'db:80', '::1:80', ':80', '10.0.0.1:', '10.0.0.1:0'],
   ],
+  ['bool', ['true', 'Off', 'YES', '0'], ['of', 'f', '2', 'enabled']],
+  [
+    'cidr',
+    ['10.0.0.0/8', '0.0.0.0/0', '10.0.0.1/32', 'fd00::/128'],
+    ['10.0.0.1', '10.0.0.0/33', '10.0.0.0/08', '10/8', '[fd00::]/8', 'fd00::/129', 'fe80::%eth0/64'],
+  ],
+  ['size', ['0', '512', '64k', '10M', '1g'], ['10MB', '1.5m', '010k', '-1', 'm', '1t']],
   ['host:port', ['db:80', '[::1]:80'], ['db', 'db:99999', 'db:080', 'db:80:80', 'unix:80', 'http://db:80']],
   [
     'url',
@@ -105,6 +112,12 @@ test.each<[string, readonly string[], readonly string[]]>([
 ])('the type %s accepts only JSON of that form', (type, accepted, rejected) => {
   const check = parseValueType(type);
   expect([...accepted, ...rejected].filter((value) => check(value) === undefined)).toEqual(accepted);
+});
+
+test('a field of JSON needs no quotes to be a switch or a size', () => {
+  const check = parseValueType('up=bool max=size');
+  expect(check('{"up":false,"max":1024}')).toBeUndefined();
+  expect(check('{"up":1,"max":true}')).toContain('its field max');
 });
 
 test('an error names the field, and not its value', () => {

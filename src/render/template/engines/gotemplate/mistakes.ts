@@ -1,7 +1,7 @@
 // What Go accepts and confd renders, but nobody means. See `FunctionContext.reportMistake`.
 
 import { didYouMean } from '../../../../lib/text/index.js';
-import { isAmbiguousCondition } from '../../functions/logic.js';
+import { isFalseWord } from '../../switches.js';
 import { isTruthy, type Value } from '../../values.js';
 import type { Node, OperandNode } from './parse/nodes.js';
 import type { GoRun } from './run.js';
@@ -11,7 +11,7 @@ export const NO_DATA =
 
 /** Whether a condition holds. */
 export function isTrue(run: GoRun, value: Value, node?: Node): boolean {
-  if (isAmbiguousCondition(value))
+  if (isFalseWord(value))
     run.reportMistake(
       'a text such as "false", "off" or "0" counts as true: use parseBool, or compare it with eq or ne',
       node,

@@ -46,9 +46,15 @@ class StatementCompiler {
     if (only === undefined) return () => NEXT;
     if (steps.length === 1) return only;
     return (frame) => {
+      const { dot } = frame;
       for (const step of steps) {
-        const flow = step(frame);
-        if (flow !== NEXT) return flow;
+        try {
+          const flow = step(frame);
+          if (flow !== NEXT) return flow;
+        } catch (error) {
+          frame.dot = dot;
+          frame.run.skipOrThrow(error);
+        }
       }
       return NEXT;
     };

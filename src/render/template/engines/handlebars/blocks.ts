@@ -1,47 +1,67 @@
 import { FunctionError } from '../../function.js';
-import { strictTruthy } from '../../functions/logic.js';
 import { phrase, plain } from '../../phrase.js';
-import { describeValue, Float64, isAbsent, isList, isMap, KeyValue, type Value } from '../../values.js';
-import { type Data, toValue, WithArguments } from './data.js';
+import { isFalseWord } from '../../switches.js';
+import { describeValue, isAbsent, isList, isMap, KeyValue, type Value } from '../../values.js';
+import type { Condition } from './conditions.js';
+import { type Data, Scope, singleValue, toValue, WithArguments } from './data.js';
 import { Directory } from './directory.js';
 import { Handlebars } from './parse.js';
-import { type HandlebarsRun, type Options, Scope } from './run.js';
+import type { HandlebarsRun, Options } from './run.js';
+import type { Usage } from './usage.js';
 
 /** A block that sets the context. Handlebars' own can't be used, because they know neither keys nor a {@link Scope}. */
 export type Block = (run: HandlebarsRun, data: Data, options: Options) => string;
 
-/** Returns what Handlebars' `if` is to test. Fails for text such as `off`, which would count as true. */
-export function asCondition(run: HandlebarsRun, data: Data): Data {
-  if (typeof data !== 'string') return data instanceof Float64 ? data.value : data;
-  // This lets an error name the key that has this value.
-  run.beforeCall([data]);
-  const isTrue = strictTruthy(data);
-  run.afterCall(isTrue);
-  return isTrue;
+/** `{{#with}}`. `body` is what the block uses, and `id` is the ID of its argument. */
+export function withBlock(body: Usage, id: string | undefined): Block {
+  return ({ scope }, argument, options) => {
+    const single = singleValue(argument);
+    const isVariable = single !== argument && body.has('single', id) && !usesEntries(body, id);
+    const data = isVariable ? single : argument;
+    // As in Handlebars, false skips the block and 0 doesn't. To a block that uses it, `off` is a value like any other.
+    const isOff = isFalseWord(single) && single !== '0' && !body.has('single', id) && !body.has('whole', id);
+    if (isOff || Handlebars.Utils.isEmpty(data)) return options.inverse(scope);
+    return options.fn(new Scope(data, scope), { blockParams: [data] });
+  };
 }
 
-export const withBlock: Block = ({ scope }, data, options) =>
-  Handlebars.Utils.isEmpty(data)
-    ? options.inverse(scope)
-    : options.fn(new Scope(data, scope), { blockParams: [data] });
-
 /** `{{#name}}`: a loop for a list, a condition for true and false, and otherwise a new context. */
-export const section: Block = (run, data, options) => {
-  if (data === true) return options.fn(run.scope);
-  if (data === false || data === undefined || data === null) return options.inverse(run.scope);
-  if (data instanceof Directory ? data.list().isList : Array.isArray(data))
-    return eachBlock(run, data, options);
-  asCondition(run, data);
-  return options.fn(new Scope(data, run.scope), { blockParams: [data] });
-};
+export function section(condition: Condition, body: Usage, id: string | undefined): Block {
+  return (run, argument, options) => {
+    const single = singleValue(argument);
+    if (isFalseWord(single) && !condition.holds(run, [single])) return options.inverse(run.scope);
+    const list = single ?? argument;
+    if (list instanceof Directory ? list.list().isList : Array.isArray(list)) return loop(run, list, options);
+    const data = single !== argument && usesEntries(body, id) ? argument : single;
+    if (data === true) return options.fn(run.scope);
+    if (data === false || data === undefined || data === null) return options.inverse(run.scope);
+    return options.fn(new Scope(data, run.scope), { blockParams: [data] });
+  };
+}
+
+function usesEntries(body: Usage, id: string | undefined): boolean {
+  return body.has('field', id) || body.has('whole', id);
+}
+
+/** `{{#each}}`. A loop that prints its items gets each variable of a group, so that `DB` doesn't hide `DB_USER`. */
+export function eachBlock(body: Usage, itemId: string | undefined): Block {
+  return (run, data, options) => {
+    const isFlat =
+      data instanceof Directory &&
+      body.has('print', itemId) &&
+      body.has('single', itemId) &&
+      !usesEntries(body, itemId);
+    return loop(run, data, options, isFlat);
+  };
+}
 
 /** The loop's output is flattened as soon as it is complete, because keeping it as a rope would cost more. */
-export const eachBlock: Block = (run, collection, options) => {
+function loop(run: HandlebarsRun, collection: Data, options: Options, isFlat = false): string {
   const { scope } = run;
   const data = Handlebars.createFrame(options.data) as Record<'key' | 'index' | 'first' | 'last', Value>;
   const texts: string[] = [];
   let size = 0;
-  forEachItem(run, collection, (key, item, count, source) => {
+  forEachItem(run, collection, isFlat, (key, item, count, source) => {
     data.key = key;
     data.index = texts.length;
     data.first = texts.length === 0;
@@ -54,14 +74,15 @@ export const eachBlock: Block = (run, collection, options) => {
     texts.push(text);
   });
   return texts.length === 0 ? options.inverse(scope) : texts.join('');
-};
+}
 
 /** `count` is the number of items. If `source` is a pair, an error in this iteration names its key. */
 type Visit = (key: string | number, item: Data, count: number, source: Value) => void;
 
-function forEachItem(run: HandlebarsRun, data: Data, visit: Visit): void {
+function forEachItem(run: HandlebarsRun, data: Data, isFlat: boolean, visit: Visit): void {
   if (data instanceof Directory) {
-    const { entries, isList: isNumbered } = data.list();
+    const { entries: own, isList: isNumbered } = data.list();
+    const entries = isFlat && !isNumbered ? data.flatEntries() : own;
     entries.forEach((entry, index) => {
       const source = new KeyValue(entry.key, entry.value ?? '');
       visit(isNumbered ? index : entry.name, data.dataOf(entry), entries.length, source);

@@ -2,6 +2,7 @@ import { FunctionError, type ParamType, type TemplateFunction } from '../../func
 import { hasParsedType } from '../../functions/conversions.js';
 import { toInteger } from '../../functions/numbers.js';
 import { phrase, plain } from '../../phrase.js';
+import { parseSwitch } from '../../switches.js';
 import { describeValue, isAbsent, isList, isMap, type Value } from '../../values.js';
 import { type Data, fieldOf, holderOf, toValue } from './data.js';
 import { Directory } from './directory.js';
@@ -43,7 +44,7 @@ export function rejectAmbiguousName({ scope }: HandlebarsRun, name: string): voi
   throw new FunctionError(plain(message));
 }
 
-/** Converts an argument to its parameter's type. An integer may be decimal text, because that is what a store contains. */
+/** Converts an argument to its parameter's type. An integer or a boolean may be text, because that is what a store contains. */
 function convertArgument(run: HandlebarsRun, fn: TemplateFunction, index: number, data: Data): Value {
   const type = fn.param(index);
   const value = typeof data === 'string' ? data : toValue(data, () => run.tick(), type);
@@ -51,15 +52,18 @@ function convertArgument(run: HandlebarsRun, fn: TemplateFunction, index: number
     if (fn.acceptsAbsent) return value;
     throw new FunctionError(phrase`argument ${plain(index + 1)} is absent`);
   }
-  const converted = type === 'int' ? toInteger(value) : value;
+  const converted = convert(value, type);
   if (converted !== undefined && hasType(converted, type)) return converted;
   if (hasParsedType(value, fn.parsedTypes)) return value;
-  const hint =
-    (type === 'bool' && typeof value === 'string' && ': write (parseBool …)') ||
-    (type === 'list' && isMap(value) && ': write (values …) or (keys …)');
+  const hint = type === 'list' && isMap(value) ? ': write (values …) or (keys …)' : '';
   throw new FunctionError(
-    phrase`argument ${plain(index + 1)} must be ${plain(PARAM_DESCRIPTIONS[type])}, and is ${describeValue(value)}${plain(hint || '')}`,
+    phrase`argument ${plain(index + 1)} must be ${plain(PARAM_DESCRIPTIONS[type])}, and is ${describeValue(value)}${plain(hint)}`,
   );
+}
+
+function convert(value: Value, type: ParamType): Value {
+  if (type === 'bool' && typeof value === 'string') return value !== '' && parseSwitch(value);
+  return type === 'int' ? toInteger(value) : value;
 }
 
 function hasType(value: Value, type: ParamType): boolean {

@@ -1,9 +1,24 @@
 import type { ParamType } from '../../function.js';
 import { isList, isMap, KeyValue, newMap, SrvRecord, type Value } from '../../values.js';
-import { Directory } from './directory.js';
+import { Directory, VariableGroup } from './directory.js';
 
 /** What an expression evaluates to. Functions only get a {@link Value}: see {@link toValue}. */
 export type Data = Value | Directory | WithArguments;
+
+/**
+ * The context that Handlebars passes around. It wraps the data, because Handlebars compares contexts with `!=` to count
+ * the levels of `../`: it would skip a level if an item equals that of the enclosing loop.
+ */
+export class Scope {
+  readonly data: Data;
+  /** That of the enclosing block, for messages. */
+  readonly outer: Scope | undefined;
+
+  constructor(data: Data, outer?: Scope) {
+    this.data = data;
+    this.outer = outer;
+  }
+}
 
 /** The context of `{{> partial name=value}}`: named arguments in front of other data. */
 export class WithArguments {
@@ -20,6 +35,12 @@ export class WithArguments {
 /** Returns the part of the data in which a field is looked up. */
 export function holderOf(data: Data, name: string): Data {
   return data instanceof WithArguments && !data.named.has(name) ? data.base : data;
+}
+
+/** Replaces a group of variables with the value of the variable that has its name, which may be absent. */
+export function singleValue(data: Data): Data {
+  const base = data instanceof WithArguments ? data.base : data;
+  return base instanceof VariableGroup ? base.value : data;
 }
 
 /** Returns a field, or undefined if there is none. Prototypes are out of reach. */

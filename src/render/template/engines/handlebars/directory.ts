@@ -41,11 +41,15 @@ export class Directory {
     // A name may come from a key's value, and must not lead into another directory.
     if (name === '' || name.includes('/')) return undefined;
     const data = this.dataOf(this.keys.entry(this.path, name));
-    return data instanceof Directory ? this.child(name) : data;
+    if (!(data instanceof Directory)) return data;
+    if (data instanceof VariableGroup && !(this.child(name) instanceof VariableGroup))
+      this.#children?.set(name, data);
+    return this.child(name);
   }
 
   dataOf({ key, value, isDirectory }: KeyEntry): string | Directory | undefined {
     if (!isDirectory) return value;
+    if (this.keys.isVariableGroup(key)) return new VariableGroup(this.keys, key, value);
     // Consul stores a folder as a key without a value.
     if (value === undefined || value === '') return new Directory(this.keys, key);
     throw new FunctionError(
@@ -56,6 +60,18 @@ export class Directory {
   list(): Listing {
     this.#listing ??= this.#readListing();
     return this.#listing;
+  }
+
+  /** Returns the entries, with each group of variables replaced by its variables, under names such as `db_user`. */
+  flatEntries(): readonly KeyEntry[] {
+    const { entries } = this.list();
+    if (!entries.some(({ isDirectory }) => isDirectory)) return entries;
+    return entries.flatMap((entry) => {
+      const data = this.dataOf(entry);
+      if (!(data instanceof VariableGroup)) return entry;
+      const longer = data.flatEntries().map((inner) => ({ ...inner, name: `${entry.name}_${inner.name}` }));
+      return data.value === undefined ? longer : [entry, ...longer];
+    });
   }
 
   #readListing(): Listing {
@@ -89,13 +105,39 @@ export class Directory {
 
   #readValue(tick: () => void, wanted: ParamType): Value {
     const { entries, isList } = this.list();
-    const values = entries.map((entry) => {
-      tick();
-      const data = this.dataOf(entry);
-      return data instanceof Directory ? data.#readValue(tick, 'any') : data;
-    });
     if (wanted === 'list' ? entries.every(({ name }) => INDEX.test(name)) : isList && wanted !== 'map')
-      return values;
-    return newMap(entries.map(({ name }, index) => [name, values[index]]));
+      return entries.map((entry) => this.#valueOf(this.dataOf(entry), tick));
+    const fields: [string, Value][] = [];
+    for (const entry of entries) {
+      const data = this.dataOf(entry);
+      fields.push([entry.name, this.#valueOf(data, tick)]);
+      // A field can't be both a value and a map, so the variables `DB` and `DB_USER` become `db` and `db_user`.
+      if (data instanceof VariableGroup && data.value !== undefined)
+        for (const { name, value } of data.flatEntries()) fields.push([`${entry.name}_${name}`, value]);
+    }
+    return newMap(fields);
+  }
+
+  #valueOf(data: string | Directory | undefined, tick: () => void): Value {
+    tick();
+    return data instanceof Directory ? data.toValue(tick) : data;
+  }
+}
+
+/**
+ * The environment variables whose names begin alike, such as `APP_DB_URL` and `APP_DB_USER` for `app.db`. The
+ * environment is flat, so the group says nothing about `APP_DB`, which is meant wherever a single value is expected.
+ */
+export class VariableGroup extends Directory {
+  /** That of the variable with the group's own name, if it is set. */
+  readonly value: string | undefined;
+
+  constructor(keys: KeyView, path: string, value: string | undefined) {
+    super(keys, path);
+    this.value = value;
+  }
+
+  override toValue(tick: () => void, wanted: ParamType = 'any'): Value {
+    return (wanted === 'list' || wanted === 'map' ? undefined : this.value) ?? super.toValue(tick, wanted);
   }
 }

@@ -124,7 +124,8 @@ class Compilation {
     );
     this.#files.add(path);
     const sites = new Sites(path, this.#analysis);
-    const program = addChecks(parseHandlebars(source, path), sites, this.#functions, isPartial);
+    const usage = this.#analysis.usageOf(path.replace(`${this.#directory}/`, ''));
+    const program = addChecks(parseHandlebars(source, path), sites, this.#functions, { isPartial, usage });
     return Handlebars.compile(program, {
       noEscape: true,
       knownHelpersOnly: true,

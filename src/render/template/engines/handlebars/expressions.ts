@@ -1,19 +1,24 @@
 import type { PlainCall, TemplateFunction } from '../../function.js';
 import { bracesInKey, keyArgument } from '../../functions/key-arguments.js';
 import { suggestFunction } from '../../functions/suggestions.js';
+import {
+  argumentsInResult,
+  idOfCall,
+  literalOf,
+  needOfArgument,
+  READS_VARIABLE,
+  wrongOrder,
+} from './arguments.js';
 import { callFunction, PARAM_DESCRIPTIONS, rejectAmbiguousName } from './calls.js';
-import type { Data } from './data.js';
+import { checkPrintedChoice } from './conditions.js';
+import { type Data, Scope } from './data.js';
 import { callHelper } from './own-helpers.js';
-import { follow, isRequired, type Need, type Path } from './paths.js';
+import { elseAdvice } from './parse.js';
+import { acceptsGroup, follow, isRequired, type Need, type Path } from './paths.js';
 import { textOf } from './print.js';
-import { type Evaluate, type Program, Scope } from './run.js';
-import { type Call, pathNode, type Sites } from './sites.js';
-import { type Frame, type Known, knownField, ROOT, TRAITS, UNKNOWN } from './static-types.js';
-
-/** A checked expression. `Sites.node` turns it into a call with the arguments `params`, which `evaluate` then gets. */
-export interface Expression extends Call<Data> {
-  readonly known: Known;
-}
+import type { Evaluate, Program } from './run.js';
+import { type Expression, pathNode, type Sites } from './sites.js';
+import { type Frame, knownField, ROOT, TRAITS, UNKNOWN } from './static-types.js';
 
 /** A name with its arguments: a mustache, the opening of a block, or a subexpression. */
 export interface CallNode {
@@ -36,6 +41,8 @@ const TAKES_SEPARATORS = /^(join|split|splitList|print|printf|println)$/;
 export class Expressions {
   readonly #sites: Sites;
   readonly #functions: ReadonlyMap<string, TemplateFunction>;
+  /** The names that were read from outside their block, each after the ID of that block's context. */
+  readonly #outerNames = new Set<string>();
   #depth = 0;
 
   constructor(sites: Sites, functions: ReadonlyMap<string, TemplateFunction>) {
@@ -88,40 +95,64 @@ export class Expressions {
     const { min, max } = fn.arity;
     if (node.params.length < min || node.params.length > max)
       this.#sites.fail(name, `${fn.name} takes ${describeArity(fn)}, not ${node.params.length}`);
-    const args = node.params.map((param, index) => this.#argumentOf(fn, index, param, frame));
-    if (fn.name === 'include') this.#sites.addInclude(node.params[0] ?? name);
+    const args = node.params.map((param, index) =>
+      this.#argumentOf(fn, index, param, frame, needOfArgument(fn, index, node.params, need)),
+    );
+    const mistake = wrongOrder(fn.name, args);
+    if (mistake !== undefined) this.#sites.fail(name, mistake);
+    if (fn.name === 'include') {
+      this.#sites.addInclude(node.params[0] ?? name);
+      const partial = this.#sites.analysis.usageOf(String(literalOf(node.params[0])));
+      frame.usage.addCall({ partial, context: (args[1]?.known ?? ROOT).id, named: new Map() });
+    }
+    const id = idOfCall(fn.name, args);
     const literals = node.params.flatMap((param) =>
       param.type === 'StringLiteral' ? (param as hbs.AST.StringLiteral).value : [],
     );
     return {
       node: name,
       text: callText(fn.name, args),
-      known: { type: fn.resultType },
+      known: { type: fn.resultType, id },
+      sources: [id, ...argumentsInResult(fn, args).flatMap(({ sources = [] }) => sources)],
+      ...(/^(and|or|not)$/.test(fn.name) && { operator: { fn, args } }),
       params: args.map((arg) => this.#sites.node(arg)),
-      evaluate: (run, values) => callFunction(run, fn, values, literals),
+      evaluate: (run, values) => {
+        if ((fn.name === 'or' || fn.name === 'ternary') && frame.usage.has('print', id))
+          checkPrintedChoice(run, fn.name, args, values);
+        return callFunction(run, fn, values, literals);
+      },
     };
   }
 
   #helper(name: string, call: PlainCall, node: CallNode, frame: Frame): Expression {
-    const args = node.params.map((param) => this.argument(param, frame, 'value'));
+    const args = node.params.map((param) => this.argument(param, frame, 'data'));
     const pairs = node.hash?.pairs.map((pair) => ({
       ...pair,
-      value: this.#sites.node(this.argument(pair.value, frame, 'value')),
+      value: this.#sites.node(this.argument(pair.value, frame, 'data')),
     }));
+    const id = idOfCall(name, args);
     const isBlock = node.type === 'BlockStatement';
     return {
       node: node.path,
       text: callText(name, args),
-      known: UNKNOWN,
+      known: { type: 'any', id },
+      sources: [id, ...args.flatMap(({ sources = [] }) => sources)],
       params: args.map((arg) => this.#sites.node(arg)),
       hash: node.hash && pairs && { ...node.hash, pairs },
       evaluate: (run, values, options) => callHelper(run, { name, call }, values, options, isBlock),
     };
   }
 
-  #argumentOf(fn: TemplateFunction, index: number, node: hbs.AST.Expression, frame: Frame): Expression {
-    const arg = this.argument(node, frame, fn.acceptsAbsent ? 'optional value' : 'value');
+  #argumentOf(
+    fn: TemplateFunction,
+    index: number,
+    node: hbs.AST.Expression,
+    frame: Frame,
+    need: Need,
+  ): Expression {
+    const arg = this.argument(node, frame, need);
     const type = fn.param(index);
+    if (type === 'list' || type === 'map') frame.usage.add('list', arg.known.id);
     const traits = TRAITS[arg.known.type];
     const accepted = [type, ...(fn.parsedTypes ?? [])];
     if (type !== 'any' && traits !== undefined && !accepted.some((one) => traits.fits.includes(one))) {
@@ -165,6 +196,12 @@ export class Expressions {
       this.#sites.fail(name, `put the key in quotes, as in {{${first} "${text.slice(first.length)}"}}`);
     if (name.data && !VARIABLES.includes(first))
       this.#sites.fail(name, `unknown @${first}: there are @${VARIABLES.join(' @')}`);
+    if (
+      name.data &&
+      /^(index|key|first|last)$/.test(first) &&
+      frame.contexts.every(({ key }) => key !== undefined)
+    )
+      this.#sites.fail(name, `${text} is absent here: it exists only inside {{#each}}`);
     const param = isImplicit ? frame.params.get(first) : undefined;
     const isNamed = name.data || param !== undefined;
     const fields = isNamed ? rest : parts;
@@ -172,13 +209,17 @@ export class Expressions {
       this.#sites.fail(name, `${text} leaves the template: only {{#each}} and {{#with}} add a level`);
 
     let known = name.data ? (first === 'root' ? ROOT : UNKNOWN) : (param ?? frame.contexts[depth] ?? UNKNOWN);
-    let { key } = known;
+    let { key, id } = known;
     for (const field of fields) {
+      frame.usage.add('field', id);
+      if (id !== undefined) id += `/${field}`;
       const next = knownField(known, field);
       known = typeof next === 'string' ? this.#sites.fail(name, next + outerHint(name, frame)) : next;
       key = known.key ?? key;
     }
     if (key && fields.length > 0) this.#sites.addKey(name, key);
+    frame.usage.add(acceptsGroup(need) ? 'whole' : 'single', id);
+    const overridesOuter = this.#watchPlacement(name, fields, isNamed, frame);
 
     const alternatives = (): string[] => [
       ...frame.params.keys(),
@@ -186,8 +227,16 @@ export class Expressions {
       ...VARIABLES.map((variable) => `@${variable}`),
     ];
     const start = isNamed ? 'named' : isImplicit ? 'implicit' : 'this';
-    const path: Path = { text, fields, start, need, alternatives, isLiteralKey: known.key !== undefined };
-    const expression = { node: name, text, known };
+    const path: Path = {
+      text,
+      fields,
+      start,
+      need,
+      alternatives,
+      isLiteralKey: known.key !== undefined,
+      ...(!isRequired(need) && { overridesOuter }),
+    };
+    const expression = { node: name, text, known: { ...known, id }, sources: id === undefined ? [] : [id] };
     if (!isNamed && depth === 0)
       return { ...expression, params: [], evaluate: (run) => follow(run, run.scope.data, path) };
     // Handlebars resolves the start. It would take `@item` for a block parameter `item`, unless it begins with a dot.
@@ -196,16 +245,34 @@ export class Expressions {
     return { ...expression, params: [head], evaluate };
   }
 
+  /** Returns `Path.overridesOuter`, or undefined if the name leaves no doubt about where it is looked up. */
+  #watchPlacement(
+    name: hbs.AST.PathExpression,
+    fields: readonly string[],
+    isNamed: boolean,
+    { contexts }: Frame,
+  ): Path['overridesOuter'] {
+    const entry = `${contexts[0]?.id} ${fields.join('/')}`;
+    if (isNamed || name.depth > 0) this.#outerNames.add(entry);
+    if (isNamed || fields.length === 0 || contexts[name.depth] === ROOT) return undefined;
+    if (name.depth > 0) return () => false;
+    return isScoped(name) ? undefined : () => this.#outerNames.has(entry);
+  }
+
   #lookup(node: CallNode, frame: Frame, need: Need): Expression {
     if (node.params.length !== 2 || node.hash) this.#sites.fail(node.path, 'lookup takes a value and a name');
+    const holderNeed = isRequired(need) ? 'data' : 'optional data';
     const args = node.params.map((param, index) =>
-      this.argument(param, frame, index === 0 && !isRequired(need) ? 'optional value' : 'value'),
+      this.argument(param, frame, index === 0 ? holderNeed : 'value'),
     );
     const text = callText('lookup', args);
+    const id = idOfCall('lookup', args);
+    frame.usage.add(acceptsGroup(need) ? 'whole' : 'single', id);
     return {
       node: node.path,
       text,
-      known: UNKNOWN,
+      known: { type: 'any', id },
+      sources: [id],
       params: args.map((arg) => this.#sites.node(arg)),
       evaluate: (run, [data, name]) =>
         follow(run, data, { text, fields: [textOf(name, 'the name')], start: 'lookup', need }),
@@ -219,7 +286,7 @@ export class Expressions {
     if (GO_WORD.test(name))
       return `unknown function ${name}: this looks like a Go template: give it the extension .tmpl`;
     const known = [...this.#functions.keys(), 'each', 'if', 'unless', 'with', 'lookup'];
-    return `unknown function ${name}${suggestFunction(name, known)}`;
+    return elseAdvice(name) ?? `unknown function ${name}${suggestFunction(name, known)}`;
   }
 }
 
@@ -262,6 +329,8 @@ function mistakeIn(literal: string, { name }: TemplateFunction, index: number): 
   if (name === 'executeTemplate')
     return 'executeTemplate runs what a Go template defines: for another file write {{> name}}, or include "name.hbs"';
   if (index === 0 && keyArgument(name) !== undefined) return bracesInKey(literal);
+  if (index === 0 && READS_VARIABLE.test(name) && /^[$/]/.test(literal))
+    return `${name} takes the name of a variable, such as "APP_PORT", without $ or /`;
   if (!TAKES_SEPARATORS.test(name) || !/(?<!\\)\\[nt]/.test(literal)) return undefined;
   return 'quotes have no escapes, so \\n and \\t would stay as they are: write @nl or @tab, as in {{{join list @nl}}}; for the two characters write (replace … @nl "\\n" -1)';
 }

@@ -2,10 +2,10 @@ import { types } from 'node:util';
 import type { PlainCall } from '../../function.js';
 import { fromPlain, toPlain } from '../../helpers/plain-data.js';
 import { isMap, type Value } from '../../values.js';
-import { type Data, fieldOf, toValue, WithArguments } from './data.js';
+import { type Data, fieldOf, Scope, toValue, WithArguments } from './data.js';
 import { Directory } from './directory.js';
 import { Handlebars } from './parse.js';
-import { type HandlebarsRun, type Options, type Program, Scope } from './run.js';
+import type { HandlebarsRun, Options, Program } from './run.js';
 
 /** What a helper may pass to `options.fn` and `options.inverse` after the context. */
 interface PartOptions {

@@ -43,7 +43,7 @@ function toSyntaxError(error: unknown, source: string, file: string): ConfetdErr
   const mismatch = /^(.+) doesn't match (.+) - (\d+):(\d+)$/.exec(message);
   if (mismatch !== null) {
     const [, open = '', close = '', line = '1', column = '0'] = mismatch;
-    const description = `{{#${open}}} is closed by {{/${close}}}: write {{/${open}}}`;
+    const description = elseAdvice(open) ?? `{{#${open}}} is closed by {{/${close}}}: write {{/${open}}}`;
     return errorAt(Number(line), Number(column) + 1, description);
   }
   const path = /^(Invalid path: .+) - (\d+):(\d+)$/.exec(message);
@@ -77,12 +77,47 @@ function describeSyntaxError(message: string, source: string, line: number, colu
   if (token === 'INVERSE' || token === 'OPEN_INVERSE_CHAIN')
     return '{{else}} without a block that could have one';
   if (/\w\.$/.test(before) && /^\d/.test(rest)) return 'put a number in brackets, as in list.[0]';
+  const advice = operatorAdvice(before, rest);
+  if (advice !== undefined) return advice;
   if (/^(\.|\$?\w+\s*:?=)/.test(rest) || /\{\{-?\s*(range|end|define|template)\b/.test(before)) {
     return 'this looks like a Go template: give it the extension .tmpl';
   }
   if (message.startsWith('Lexical error')) return 'a {{ or a comment is not closed';
   if (rest === '') return 'the line ends inside {{ }}';
   return `unexpected ${JSON.stringify(rest.slice(0, 20))}`;
+}
+
+/** Returns the error for another language's spelling of `else` or `else if`; undefined for any other name. */
+export function elseAdvice(name: string): string | undefined {
+  if (name === 'else') return 'else is no block: write {{else}} or {{else if …}}, without #';
+  return /^el(se?)?[_-]?if$/i.test(name) ? `Handlebars has no ${name}: write {{else if …}}` : undefined;
+}
+
+const OPERATORS: Readonly<Record<string, string>> = {
+  '==': 'eq a b',
+  '!=': 'ne a b',
+  '<': 'lt a b',
+  '<=': 'le a b',
+  '>': 'gt a b',
+  '>=': 'ge a b',
+  '&&': 'and a b',
+  '||': 'or a b',
+  '!': 'not a',
+  '+': 'add a b',
+  '*': 'mul a b',
+};
+
+/** Returns the error for an operator or a pipe in the tag around a syntax error, unless the tag is written in Go. */
+function operatorAdvice(before: string, rest: string): string | undefined {
+  if (!before.includes('{{')) return undefined;
+  const [tag = ''] = (before.slice(before.lastIndexOf('{{')) + rest).split('}}');
+  const code = tag.replace(/^[{~#>*!]+|"[^"]*"?|'[^']*'?|\sas\s*\|.*/g, '');
+  if (/^-\s|(^|[\s(])[.$]\w/.test(code)) return undefined;
+  const [operator] = /[=!<>]=|&&|\|\||[<>!|]|(?<=\s)[+*](?=\s)/.exec(code) ?? [];
+  if (operator === undefined) return undefined;
+  return operator === '|'
+    ? 'Handlebars has no pipes: put the function first, as in {{toUpper a}} or {{toUpper (default "x" a)}}'
+    : `Handlebars has no operator ${operator}: call a function, as in (${OPERATORS[operator]})`;
 }
 
 /** Returns the innermost block that is still open at the end. */

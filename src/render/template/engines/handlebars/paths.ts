@@ -1,25 +1,32 @@
 import { closestMatch, printableLine, truncated, truncatedList } from '../../../../lib/text/index.js';
-import { variableAdvice } from '../../error-keys.js';
+import { variableAdvice, variableToSet } from '../../error-keys.js';
 import { FunctionError } from '../../function.js';
 import { type Phrase, phrase, plain } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
 import { describeValue, isAbsent, isList } from '../../values.js';
-import { type Data, fieldNames, fieldOf, holderOf, WithArguments } from './data.js';
+import { type Data, fieldNames, fieldOf, holderOf, type Scope, singleValue, WithArguments } from './data.js';
 import { Directory } from './directory.js';
-import type { HandlebarsRun, Scope } from './run.js';
+import type { Name } from './misplaced-names.js';
+import type { HandlebarsRun } from './run.js';
 
-/** Whether a value may be absent, and whether a loop takes it. A list is optional if the loop has an else part. */
-export type Need = 'value' | 'optional value' | 'list' | 'optional list';
+/**
+ * Whether a value may be absent, and what it is for. `value` is a single value, `data` may also have entries, and a
+ * `list` is for a loop. A list is optional if the loop has an else part. For a `condition`, its block decides between
+ * an optional value and optional data.
+ */
+export type Need = `${'' | 'optional '}${'value' | 'data' | 'list'}` | 'condition';
 
 export function isRequired(need: Need): boolean {
-  return need === 'value' || need === 'list';
+  return need === 'value' || need === 'data' || need === 'list';
+}
+
+/** Whether a group of environment variables is wanted as such. */
+export function acceptsGroup(need: Need): boolean {
+  return need !== 'value' && need !== 'optional value' && need !== 'condition';
 }
 
 /** The part of a name such as `../a.b` that follows its start, which Handlebars resolves. */
-export interface Path {
-  /** The whole name as it was written. */
-  readonly text: string;
-  readonly fields: readonly string[];
+export interface Path extends Name {
   /** `implicit`: the context, without `this` or `..`. `named`: a block parameter or a variable. */
   readonly start: 'implicit' | 'this' | 'named' | 'lookup';
   readonly need: Need;
@@ -37,6 +44,7 @@ const MAX_NAME_LENGTH = 40;
 /** Follows a path from its start. Of the directories on the way, none is read unless the result is absent. */
 export function follow(run: HandlebarsRun, start: Data, path: Path): Data {
   const { fields } = path;
+  if (path.overridesOuter !== undefined) run.observeOptionalName(path, start);
   let data = start;
   for (let index = 0; index < fields.length; index++) {
     const name = fields[index] ?? '';
@@ -48,6 +56,11 @@ export function follow(run: HandlebarsRun, start: Data, path: Path): Data {
     else data = holder.get(name);
     if (data === undefined && holder instanceof Directory)
       return missingKey(run, start, path, holder.child(name), index);
+  }
+  if (typeof data === 'object' && !acceptsGroup(path.need) && path.need !== 'condition') {
+    const single = singleValue(data);
+    if (single === undefined && data instanceof Directory) return missingKey(run, start, path, data, 0);
+    data = single;
   }
   if ((data === undefined || data === null) && isRequired(path.need)) throw absentError(run, start, path);
   return data;
@@ -103,7 +116,7 @@ function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directo
     start,
     path,
     phrase`: key does not exist: ${key}`,
-    variableAdvice(keys, absent.path, isLiteral),
+    variableToSet(keys, absent.path, isLiteral),
   );
 }
 
@@ -112,14 +125,17 @@ function absentError(
   start: Data,
   path: Path,
   reason = plain(''),
-  advice = plain(''),
+  missingVariable?: Phrase,
 ): FunctionError {
+  const advice = variableAdvice(missingVariable);
   const meant = suggestion(run.scope, start, path);
   const joint = advice.text === '' ? ':' : ', or';
   const forValue = meant === '' ? `${joint} give it a default, as in (ifAbsent "…" ${path.text})` : '';
   const remedy = path.need === 'list' ? `${joint} add an {{else}} part if the list may be empty` : forValue;
   const names = aboutNames(meant || existingFields(start, path), start, path);
-  return new FunctionError(phrase`${plain(path.text)} is absent${reason}${names}${advice}${plain(remedy)}`);
+  return new FunctionError(phrase`${plain(path.text)} is absent${reason}${names}${advice}${plain(remedy)}`, {
+    missingVariable,
+  });
 }
 
 /** Whether the template spells out the key of a path. Otherwise a value may have chosen the key, as with `lookup`. */

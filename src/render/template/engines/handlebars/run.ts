@@ -6,9 +6,10 @@ import { phrase, plain } from '../../phrase.js';
 import { RenderRun } from '../../render-run.js';
 import type { RenderContext, RenderResult } from '../../types.js';
 import type { Value } from '../../values.js';
-import type { Data } from './data.js';
+import { type Data, Scope } from './data.js';
 import { Directory } from './directory.js';
 import { describeLocation, type SourceLocation, templateError } from './locations.js';
+import { MisplacedNames, type Name } from './misplaced-names.js';
 import { Handlebars } from './parse.js';
 
 /** Maximum nesting of partials, which may be recursive if their data allows it. */
@@ -20,19 +21,10 @@ const MAX_NAMED_CALLS = 3;
 export const SITE_HELPER = '#';
 
 /**
- * The context that Handlebars passes around. It wraps the data, because Handlebars compares contexts with `!=` to count
- * the levels of `../`: it would skip a level if an item equals that of the enclosing loop.
+ * The result of a site that was skipped because a variable is missing. Any site that gets it is skipped too. It is an
+ * object so that it can be recognized, and Handlebars prints it as empty text.
  */
-export class Scope {
-  readonly data: Data;
-  /** That of the enclosing block, for messages. */
-  readonly outer: Scope | undefined;
-
-  constructor(data: Data, outer?: Scope) {
-    this.data = data;
-    this.outer = outer;
-  }
-}
+const SKIPPED: Scope = Object('');
 
 /** A compiled file, or a part of a block. */
 export type Program = (scope: Scope, options?: RuntimeOptions) => string;
@@ -74,12 +66,15 @@ export class HandlebarsRun extends RenderRun {
   readonly #calls: SourceLocation[] = [];
   readonly #root: Scope;
   readonly #main: Program;
+  readonly #misplacedNames: MisplacedNames;
   readonly #partials: Record<string, Program> = Object.create(null);
   readonly #options: RuntimeOptions;
 
   constructor(context: RenderContext, { start, main, partials, sites }: CompiledTemplate) {
     super(context);
-    this.#root = new Scope(new Directory(context.keys, ''));
+    const root = new Directory(context.keys, '');
+    this.#root = new Scope(root);
+    this.#misplacedNames = new MisplacedNames(root);
     this.scope = this.#root;
     this.#location = start;
     this.#main = main;
@@ -93,13 +88,19 @@ export class HandlebarsRun extends RenderRun {
         this.callee = '';
         this.#location = site.location;
         const options = args.pop() as Options;
-        return site.evaluate(this, args as Data[], options);
+        if (scope === SKIPPED || args.includes(SKIPPED)) return SKIPPED;
+        try {
+          return site.evaluate(this, args as Data[], options);
+        } catch (error) {
+          this.skipOrThrow(error);
+          return SKIPPED;
+        }
       },
     };
     const { keys, src, dest, item } = context;
     const variables = { revision: keys.revision, src, dest, item: item?.key, name: item?.name };
     this.#options = {
-      data: { ...variables, root: this.#root.data, nl: '\n', tab: '\t' },
+      data: { ...variables, root, nl: '\n', tab: '\t' },
       partials: this.#partials,
       helpers: { [SITE_HELPER]: helper as unknown as () => unknown },
       decorators: {
@@ -117,10 +118,17 @@ export class HandlebarsRun extends RenderRun {
   }
 
   render(): RenderResult {
-    return this.complete(
+    const result = this.complete(
       () => this.#main(this.#root, this.#options),
       (error) => this.withPosition(error),
     );
+    const mistakes = this.#misplacedNames.mistakes();
+    return mistakes.length === 0 ? result : { ...result, mistakes };
+  }
+
+  /** See {@link MisplacedNames}. */
+  observeOptionalName(name: Name, start: Data): void {
+    this.#misplacedNames.observe(name, start, this.scope, this.#location);
   }
 
   include(name: string, data: Value): string {

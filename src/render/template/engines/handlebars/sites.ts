@@ -1,6 +1,10 @@
+import type { TemplateFunction } from '../../function.js';
 import type { KeyPath } from '../../types.js';
+import type { Data } from './data.js';
 import { locate, type SourceLocation, templateError } from './locations.js';
 import { type Evaluate, SITE_HELPER, type Site } from './run.js';
+import type { Known } from './static-types.js';
+import { Usage } from './usage.js';
 
 /** What replaces a node of the syntax tree. */
 export interface Call<Result> {
@@ -13,6 +17,15 @@ export interface Call<Result> {
   readonly evaluate: Evaluate<Result>;
   /** Set for a literal, which needs no site as an argument. */
   readonly literal?: hbs.AST.Expression;
+}
+
+/** A checked expression. `Sites.node` turns it into a call with the arguments `params`, which `evaluate` then gets. */
+export interface Expression extends Call<Data> {
+  readonly known: Known;
+  /** The IDs of the values that appear in the output if the expression is printed: its own, and those it is made of. */
+  readonly sources?: readonly string[];
+  /** Set for a call of `and`, `or` or `not`. */
+  readonly operator?: { readonly fn: TemplateFunction; readonly args: readonly Expression[] };
 }
 
 export interface PartialReference {
@@ -30,6 +43,15 @@ export class TemplateAnalysis {
   readonly keyPaths: KeyPath[] = [];
   /** A place that computes the name of a partial. */
   dynamicPartial: SourceLocation | undefined;
+  readonly #usages = new Map<string, Usage>();
+
+  /** Returns what a partial uses, which is empty until the partial has been compiled. */
+  usageOf(partial: string): Usage {
+    const name = partial.replace(/\.hbs$/, '');
+    const usage = this.#usages.get(name) ?? new Usage();
+    this.#usages.set(name, usage);
+    return usage;
+  }
 }
 
 /** Registers the sites of one file, and creates the nodes that call them. */

@@ -1,17 +1,21 @@
 import { FunctionError, type TemplateFunction } from '../../function.js';
 import { phrase, plain } from '../../phrase.js';
-import { asCondition, type Block, eachBlock, section, withBlock } from './blocks.js';
-import { WithArguments } from './data.js';
-import { asPath, type Expression, Expressions, hasArguments } from './expressions.js';
+import { literalOf } from './arguments.js';
+import { type Block, eachBlock, section, withBlock } from './blocks.js';
+import { type Branches, Condition } from './conditions.js';
+import { Scope, WithArguments } from './data.js';
+import { asPath, Expressions, hasArguments } from './expressions.js';
 import { locate } from './locations.js';
+import type { Need } from './paths.js';
 import { print, textOf } from './print.js';
-import { type Evaluate, Scope } from './run.js';
-import { pathNode, type Sites } from './sites.js';
+import type { Evaluate } from './run.js';
+import { type Expression, pathNode, type Sites } from './sites.js';
 import { type Frame, type Known, ROOT, TRAITS, UNKNOWN } from './static-types.js';
+import { PARTIAL_CONTEXT, Usage } from './usage.js';
 
 /**
  * Adds strict checks to a syntax tree: every name and call becomes a call of a site, which fails instead of returning
- * nothing. The statements stay what they are, so white space, conditions, partials, block parameters, variables and
+ * nothing. The statements stay what they are, so white space, partials, block parameters, variables and
  * `../` are Handlebars' own work.
  *
  * @throws {ConfetdError} `template`, for a mistake that can be found without keys.
@@ -20,14 +24,16 @@ export function addChecks(
   program: hbs.AST.Program,
   sites: Sites,
   functions: ReadonlyMap<string, TemplateFunction>,
-  isPartial: boolean,
+  { isPartial, usage }: { readonly isPartial: boolean; readonly usage: Usage },
 ): hbs.AST.Program {
-  const frame = { contexts: [isPartial ? UNKNOWN : ROOT], params: new Map(), depth: 0 };
+  const frame = { contexts: [isPartial ? IN_PARTIAL : ROOT], params: new Map(), usage, depth: 0 };
   return new Statements(sites, new Expressions(sites, functions)).program(program, frame);
 }
 
 /** Maximum nesting of blocks, which is safe for the call stack. */
 const MAX_DEPTH = 100;
+
+const IN_PARTIAL: Known = { type: 'any', id: PARTIAL_CONTEXT };
 
 /** The block that `{{#function …}}` stands for, by the function's result type. */
 const FUNCTION_BLOCKS: Partial<Record<Known['type'], 'each' | 'if'>> = {
@@ -45,6 +51,12 @@ interface Opening {
   readonly contexts: Frame['contexts'];
   /** The block parameters that it provides. */
   readonly params: readonly Known[];
+}
+
+/** What a block uses before and after its `{{else}}`. */
+interface Parts {
+  readonly body: Usage;
+  readonly inverse: Usage;
 }
 
 class Statements {
@@ -87,6 +99,7 @@ class Statements {
     const { text } = value;
     const unprintable = TRAITS[value.known.type]?.unprintable;
     if (unprintable !== undefined) this.#sites.fail(name, `${text} is ${unprintable}`);
+    for (const id of value.sources ?? []) frame.usage.add('print', id);
     const isRaw = !node.escaped || text === '@nl';
     const evaluate: Evaluate = (run, args, options) =>
       print(run, value.evaluate(run, args, options), text, isRaw);
@@ -94,7 +107,8 @@ class Statements {
   }
 
   #block(node: hbs.AST.BlockStatement, frame: Frame): object {
-    const { call, contexts, params } = this.#opening(node, frame);
+    const parts = { body: new Usage(frame.usage), inverse: new Usage(frame.usage) };
+    const { call, contexts, params } = this.#opening(node, frame, parts);
     const names = node.program?.blockParams ?? [];
     if (names.length > params.length)
       this.#sites.fail(node.path, `this block gives ${params.length} block parameters, not ${names.length}`);
@@ -103,21 +117,21 @@ class Statements {
     if (node.inverse?.blockParams) this.#sites.fail(node.path, 'an else part has no block parameters');
     const named = names.map((name, index) => [name, params[index] ?? UNKNOWN] as const);
     const depth = frame.depth + 1;
-    const inner = { contexts, params: new Map([...frame.params, ...named]), depth };
+    const inner = { contexts, params: new Map([...frame.params, ...named]), usage: parts.body, depth };
     return {
       ...call,
       program: node.program && this.program(node.program, inner),
-      inverse: node.inverse && this.program(node.inverse, { ...frame, depth }),
+      inverse: node.inverse && this.program(node.inverse, { ...frame, usage: parts.inverse, depth }),
     };
   }
 
-  #opening(node: hbs.AST.BlockStatement, frame: Frame): Opening {
+  #opening(node: hbs.AST.BlockStatement, frame: Frame, parts: Parts): Opening {
     const name = asPath(node.path);
     const block = name.original;
     if (block === 'each' || block === 'with' || block === 'if' || block === 'unless') {
       const [param] = node.params;
       if (param === undefined || node.params.length > 1) {
-        const advice = `put a call in parentheses, as in {{#${block} (gets "/x/*")}}`;
+        const advice = `put a call in parentheses, as in {{#${block} ${exampleCall(node.params)}}}`;
         this.#sites.fail(name, `${block} takes 1 argument, not ${node.params.length}: ${advice}`);
       }
       const isCondition = block === 'if' || block === 'unless';
@@ -127,15 +141,19 @@ class Statements {
             node.hash,
             `${block} takes no name=value arguments${isCondition ? ' but includeZero=true' : ''}`,
           );
-      const need = block !== 'each' ? 'optional value' : node.inverse ? 'optional list' : 'list';
-      return this.#builtIn(block, this.#expressions.argument(param, frame, need), node, frame);
+      const need = needOfBlock(block, node);
+      return this.#builtIn(block, this.#expressions.argument(param, frame, need), node, frame, parts);
     }
     if (block === 'helperMissing') this.#sites.fail(name, "helperMissing can't be called");
     const isParam = frame.params.has(block) && !hasArguments(node);
     if (!isParam && this.#expressions.functionOf(name)?.callPlain !== undefined) {
       const helper = this.#expressions.statement(node, frame, 'value');
       const call = this.#withBlock((_, result) => textOf(result ?? '', helper.text), helper);
-      return { call, contexts: [UNKNOWN], params: (node.program?.blockParams ?? []).map(() => UNKNOWN) };
+      return {
+        call,
+        contexts: [givenBy(node)],
+        params: (node.program?.blockParams ?? []).map((param) => givenBy(node, param)),
+      };
     }
     // Only a raw block, `{{{{name}}}}`, has no white space control. It prints its content.
     if (node.openStrip.open === undefined && !hasArguments(node))
@@ -144,12 +162,17 @@ class Statements {
         { node, text: block, known: UNKNOWN, params: [], evaluate: () => true },
         node,
         frame,
+        parts,
       );
-    const value = this.#expressions.statement(node, frame, 'optional value');
-    if (!hasArguments(node))
-      return { call: this.#withBlock(section, value), contexts: [UNKNOWN], params: [UNKNOWN, UNKNOWN] };
+    const value = this.#expressions.statement(node, frame, 'condition');
+    if (!hasArguments(node)) {
+      const context = { ...UNKNOWN, id: value.known.id };
+      const condition = new Condition(value, branchesOf('if', parts));
+      const call = this.#withBlock(section(condition, parts.body, context.id), value);
+      return { call, contexts: [context], params: [context, UNKNOWN] };
+    }
     const meant = FUNCTION_BLOCKS[value.known.type];
-    if (meant !== undefined) return this.#builtIn(meant, value, node, frame);
+    if (meant !== undefined) return this.#builtIn(meant, value, node, frame, parts);
     const advice = `write {{#if (${block} …)}} or {{#with (${block} …)}}`;
     return this.#sites.fail(
       name,
@@ -160,13 +183,14 @@ class Statements {
   #builtIn(
     block: 'each' | 'with' | 'if' | 'unless',
     value: Expression,
-    { hash, inverse }: hbs.AST.BlockStatement,
+    node: hbs.AST.BlockStatement,
     frame: Frame,
+    parts: Parts,
   ): Opening {
-    const { known } = value;
+    const known = { ...value.known, id: value.known.id ?? givenBy(node).id };
     if (block === 'with')
       return {
-        call: this.#withBlock(withBlock, value),
+        call: this.#withBlock(withBlock(parts.body, known.id), value),
         contexts: [known, ...frame.contexts],
         params: [known],
       };
@@ -177,12 +201,17 @@ class Statements {
           value.node,
           `each needs a list or a map, and ${value.text} is ${traits.description}`,
         );
-      const item = { type: traits?.item ?? 'any' };
-      const call = this.#withBlock(eachBlock, inverse ? value : present(value));
+      const item = { ...givenBy(node), type: traits?.item ?? 'any' };
+      frame.usage.add('list', known.id);
+      const call = this.#withBlock(eachBlock(parts.body, item.id), node.inverse ? value : present(value));
       return { call, contexts: [item, ...frame.contexts], params: [item, UNKNOWN] };
     }
-    const evaluate: Evaluate = (run, args, options) => asCondition(run, value.evaluate(run, args, options));
-    const call = { path: pathNode([block], block), params: [this.#sites.call({ ...value, evaluate })], hash };
+    const includeZero = literalOf(node.hash?.pairs.at(-1)?.value) === true;
+    const condition = new Condition(value, branchesOf(block, parts), includeZero);
+    const params = condition.operands.map((operand) => this.#sites.node(operand));
+    const evaluate: Evaluate = (run, args, { fn, inverse }) =>
+      (condition.holds(run, args) === (block === 'if') ? fn : inverse)(run.scope);
+    const call = this.#sites.call({ node: value.node, text: value.text, params, evaluate });
     return { call, contexts: frame.contexts, params: [] };
   }
 
@@ -198,7 +227,24 @@ class Statements {
       this.#sites.fail(node.name, `a partial takes 1 value at most, not ${node.params.length}`);
     const pairs = node.hash?.pairs ?? [];
     const values = [...(param ? [param] : []), ...pairs.map(({ value }) => value)];
-    const params = values.map((value) => this.#sites.node(this.#expressions.argument(value, frame, 'value')));
+    // Passing a value on is no use of it: what counts is what the partial does with it.
+    const passed = values.map((value) =>
+      this.#expressions.argument(
+        value,
+        value.type === 'PathExpression' ? { ...frame, usage: new Usage() } : frame,
+        'data',
+      ),
+    );
+    const params = passed.map((value) => this.#sites.node(value));
+    const ids = passed.map(({ known }) => known.id);
+    const context = param ? ids.shift() : frame.contexts[0]?.id;
+    if (node.name.type === 'SubExpression') for (const id of [context, ...ids]) frame.usage.add('whole', id);
+    else
+      frame.usage.addCall({
+        partial: this.#sites.analysis.usageOf(asPath(node.name).original),
+        context,
+        named: new Map(pairs.map(({ key }, index) => [key, ids[index]])),
+      });
     const evaluate: Evaluate<Scope> = ({ scope }, args) => {
       if (args.length === 0) return scope;
       const data = param ? args.shift() : scope.data;
@@ -209,7 +255,7 @@ class Statements {
       name: this.#partialName(node, frame),
       params: [this.#sites.call({ node: node.name, text: '', params, evaluate })],
       hash: undefined,
-      program: node.program && this.program(node.program, inOtherContext(frame)),
+      program: node.program && this.program(node.program, inOtherContext(frame, { ...UNKNOWN, id: context })),
     };
   }
 
@@ -230,9 +276,13 @@ class Statements {
     const isInline = asPath(node.path).original === 'inline' && node.program !== undefined && !node.hash;
     if (!isInline || name?.type !== 'StringLiteral' || others.length > 0)
       this.#sites.fail(node, 'the only decorator is {{#*inline "name"}}…{{/inline}}');
-    this.#sites.analysis.inlinePartials.add((name as hbs.AST.StringLiteral).value);
+    const { value } = name as hbs.AST.StringLiteral;
+    this.#sites.analysis.inlinePartials.add(value);
+    const usage = this.#sites.analysis.usageOf(value);
     // Handlebars would look up the wrong block parameters here, so their names mean fields, as in a file.
-    return { program: this.program(node.program, { ...inOtherContext(frame), params: new Map() }) };
+    return {
+      program: this.program(node.program, { ...inOtherContext(frame, IN_PARTIAL), params: new Map(), usage }),
+    };
   }
 }
 
@@ -249,8 +299,30 @@ function present(list: Expression): Expression {
 }
 
 /** The frame of a program whose context is chosen elsewhere. */
-function inOtherContext({ params, depth }: Frame): Frame {
-  return { contexts: [UNKNOWN], params, depth: depth + 1 };
+function inOtherContext(frame: Frame, context: Known): Frame {
+  return { ...frame, contexts: [context], depth: frame.depth + 1 };
+}
+
+/** A value that only this block provides, such as the item of a loop. */
+function givenBy({ loc: { start } }: hbs.AST.BlockStatement, name = ''): Known {
+  return { type: 'any', id: `${start.line}:${start.column}:${name}` };
+}
+
+function needOfBlock(block: string, { inverse }: hbs.AST.BlockStatement): Need {
+  if (block === 'each') return inverse ? 'optional list' : 'list';
+  return block === 'with' ? 'optional data' : 'condition';
+}
+
+function branchesOf(block: 'if' | 'unless', { body, inverse }: Parts): Branches {
+  return block === 'if' ? { whenTrue: body, whenFalse: inverse } : { whenTrue: inverse, whenFalse: body };
+}
+
+/** Shows the form of the call that was probably meant by several arguments, such as `a and b`. */
+function exampleCall(params: readonly hbs.AST.Expression[]): string {
+  const names = params.map((param) => asPath(param).original);
+  const operator = names.find((name) => /^(and|or|eq|ne|lt|le|gt|ge)$/.test(name));
+  if (operator !== undefined) return `(${operator} a b)`;
+  return names.includes('not') ? '(not a)' : '(gets "/x/*")';
 }
 
 /** Returns a statement of the same type, with the same white space control, but other parts. */

@@ -3,15 +3,21 @@ import { didYouMean } from '../../../../lib/text/index.js';
 import { URL_FIELDS } from '../../encoding/url.js';
 import type { ParamType, ResultType } from '../../function.js';
 import { UNPRINTABLE } from './print.js';
+import type { Usage } from './usage.js';
 
 export interface Known {
   readonly type: ResultType;
   /** Set if the value is that of a fixed key or directory; '' is the root. */
   readonly key?: string;
+  /**
+   * The same for all expressions that surely have the same value, such as `app.port` and, inside `{{#with app}}`, `port`.
+   * That of a field is the ID of its holder, a slash and its name.
+   */
+  readonly id?: string | undefined;
 }
 
 export const UNKNOWN: Known = { type: 'any' };
-export const ROOT: Known = { type: 'any', key: '' };
+export const ROOT: Known = { type: 'any', key: '', id: '' };
 
 interface Traits {
   readonly description: string;
@@ -29,7 +35,7 @@ const LIST = { description: 'a list', fits: ['list'], unprintable: UNPRINTABLE.l
 
 /** A type without an entry may be anything. */
 export const TRAITS: Partial<Record<ResultType, Traits>> = {
-  string: { description: 'text', fits: ['string', 'int'], fields: ['length'] },
+  string: { description: 'text', fits: ['string', 'int', 'bool'], fields: ['length'] },
   number: { description: 'a number', fits: ['int'], fields: [] },
   boolean: { description: 'true or false', fits: ['bool'], fields: [] },
   pair: { description: 'a pair', fits: [], fields: ['key', 'value'], unprintable: UNPRINTABLE.pair },
@@ -46,7 +52,8 @@ export function knownField({ type, key }: Known, name: string): Known | string {
       return `${JSON.stringify(name)} can't match any key: write the key /a/b as a.b`;
     return name === 'length' ? UNKNOWN : { type: 'any', key: `${key}/${name}` };
   }
-  const { description, fields } = TRAITS[type] ?? {};
+  const { description, fields, item } = TRAITS[type] ?? {};
+  if (item !== undefined && !/^(length|\d+)$/.test(name)) return `a list has no field ${name}`;
   if (fields === undefined) return UNKNOWN;
   if (fields.includes(name)) return { type: name === 'length' ? 'number' : 'string' };
   const missing = `${description} has no field ${name}`;
@@ -59,6 +66,8 @@ export interface Frame {
   /** `this`, `..` and so on, as far as they are known. */
   readonly contexts: readonly Known[];
   readonly params: ReadonlyMap<string, Known>;
+  /** Collects what the enclosing part of a block does with values. */
+  readonly usage: Usage;
   /** Number of enclosing blocks. */
   readonly depth: number;
 }

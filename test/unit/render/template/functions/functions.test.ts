@@ -272,9 +272,9 @@ describe('logic', () => {
     expect(() => callWith(strict, 'lt', true, false)).toThrow('invalid type for comparison');
     expect(() => callWith(strict, 'eq', [1], [1])).toThrow("a list can't be compared");
   });
-  test('the texts false and 0 are true in Go templates, and rejected in Handlebars', () => {
+  test('the texts false and 0 are true in Go templates, and false in Handlebars', () => {
     expect(goFunctions.get('not')?.run(contextFor('go') as GoRun, ['false'])).toBe(false);
-    expect(() => callWith(contextFor('handlebars'), 'not', 'false')).toThrow('parseBool');
+    expect(callWith(contextFor('handlebars'), 'not', 'false')).toBe(true);
   });
 });
 

@@ -26,8 +26,6 @@ describe('what can’t have been meant is an error in Handlebars, and a warning 
     ['len (getvs "/**/name")', '1', 'use tree'],
     ['len (validGets "/app/n**" "name")', '1', 'use tree'],
     ['lt (getv "/app/low") (getv "/app/high")', 'false', 'atoi'],
-    ['not (getv "/app/tls")', 'false', 'parseBool'],
-    ['and (getv "/app/tls") 1', '1', 'parseBool'],
   ])('%s', async (call, text, fix) => {
     await expect(render({ text: `\n{{${call}}}`, keys })).rejects.toMatchObject({
       line: 2,
@@ -55,12 +53,14 @@ describe('what can’t have been meant is an error in Handlebars, and a warning 
 
 test('Handlebars reads a switch with parseBool', async () => {
   expect(await render({ text: '{{parseBool (getv "/app/tls")}}', keys })).toBe('false');
-  await expect(render({ text: '{{default true (getv "/app/tls")}}', keys })).rejects.toThrow('parseBool');
+  expect(await render({ text: '{{default true (getv "/app/tls")}}', keys })).toBe('Off');
 });
 
 describe('a Go template', () => {
   test.each([
     ['{{if getv "/app/tls"}}on{{end}}', 'on', 'counts as true'],
+    ['{{not (getv "/app/tls")}}', 'false', 'parseBool'],
+    ['{{and (getv "/app/tls") 1}}', '1', 'parseBool'],
     ['{{if .Debug}}on{{end}}', '', 'no field but .Env'],
     ['{{range 9}}{{if $.env}}on{{end}}{{end}}', '', '(did you mean Env?)'],
     ['{{.Name}}', '<no value>', 'at <.Name>: the top-level value'],

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { selectorOf } from '../../../../../../src/render/desired/keys/selector.js';
-import { NEVER_MATCHES, TRUTHY_TEXT } from '../../../../../support/messages.js';
+import { LOST_VALUE, NEVER_MATCHES } from '../../../../../support/messages.js';
 import {
   compile,
   compileError,
@@ -87,8 +87,8 @@ describe('no wrong file', () => {
     ['{{#each services.zzz}}{{/each}}', 'add an {{else}} part if the list may be empty'],
     ['{{#each services.web}}{{app.name}}{{/each}}', 'for that of the top level write @root.app.name'],
     ['{{app}}', 'app is the directory "/app/"'],
-    ['{{#if app.debug}}{{/if}}', TRUTHY_TEXT],
-    ['{{#app.debug}}{{/app.debug}}', '(while processing "/app/debug")'],
+    ['{{#if app.debug}}{{app.debug}}{{/if}}', LOST_VALUE],
+    ['{{#app.debug}}{{.}}{{/app.debug}}', '(while processing "/app/debug")'],
     ['{{#if app.db.host}}{{/if}}', 'text has no field host: parse it first'],
     [
       '{{#each hosts}}{{hostname}}{{/each}}',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { COMPARED_WITH_NUMBER, TRUTHY_TEXT } from '../../../../../support/messages.js';
+import { COMPARED_WITH_NUMBER } from '../../../../../support/messages.js';
 import { compileError, render, renderError } from '../../support.js';
 
 const keys = {
@@ -241,15 +241,15 @@ describe('blocks', () => {
     expect(await render('{{{{raw}}}}{{x}}{{{{/raw}}}}{{log "x"}}')).toBe('{{x}}');
   });
 
-  test('if rejects the texts false and 0', async () => {
+  test('if takes the texts false and 0 for false', async () => {
     for (const key of ['/flag/off', '/flag/zero']) {
       for (const block of [
-        `{{#if (getv "${key}")}}{{/if}}`,
-        `{{#unless (getv "${key}")}}{{/unless}}`,
-        `{{#if (not (getv "${key}"))}}{{/if}}`,
-        `{{#if (and (getv "${key}") true)}}{{/if}}`,
+        `{{#if (getv "${key}")}}1{{else}}2{{/if}}`,
+        `{{#unless (getv "${key}")}}2{{/unless}}`,
+        `{{#if (not (getv "${key}"))}}2{{/if}}`,
+        `{{#if (and (getv "${key}") true)}}1{{else}}2{{/if}}`,
       ]) {
-        expect(await renderError(block, { keys })).toContain(TRUTHY_TEXT);
+        expect(await render(block, { keys })).toBe('2');
       }
     }
     expect(await render('{{#if (parseBool (getv "/flag/off"))}}1{{else}}2{{/if}}', { keys })).toBe('2');
@@ -330,7 +330,7 @@ describe('syntax errors', () => {
     ['{{#if true}}{{/each}}', 't.hbs:1:4: {{#if}} is closed by {{/each}}: write {{/if}}'],
     ['{{/if}}', 't.hbs:1:1: this closes a block that was not opened'],
     ['{{else}}', '{{else}} without a block'],
-    ['\n\n  {{getv "/x" | base}}', 't.hbs:3:15: unexpected "| base}}"'],
+    ['\n\n  {{getv "/x" | base}}', 't.hbs:3:15: Handlebars has no pipes'],
     ['{{{getv "/x"}}', '{{{ must be closed by }}}'],
     ['{{getv "/x"', 't.hbs:1:'],
     ['{{!-- never closed', 'not closed'],

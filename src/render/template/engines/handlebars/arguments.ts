@@ -1,0 +1,69 @@
+// What the compiler knows about the arguments of the built-in functions, beyond their types.
+
+import type { TemplateFunction } from '../../function.js';
+import { keyArgument } from '../../functions/key-arguments.js';
+import { isTrueOperand } from '../../switches.js';
+import { acceptsGroup, type Need } from './paths.js';
+import type { Expression } from './sites.js';
+
+/** Functions whose untyped parameters are meant for lists and maps too. */
+const TAKES_DATA = /^(to(Pretty)?Json|toYaml|len|index|slice|dig|sortBy|dict|map|list|append)$/i;
+/** Functions that return one of their arguments. */
+const CHOOSES = /^(default|ifAbsent|coalesce|ternary)$/;
+export const READS_VARIABLE = /^(getenv|env|mustEnv|envOrDefault)$/;
+
+/** Returns undefined if the node is no literal. */
+export function literalOf(node: hbs.AST.Expression | undefined): string | number | boolean | undefined {
+  return (node as Partial<hbs.AST.StringLiteral> | undefined)?.value ?? undefined;
+}
+
+/** Returns what a function needs as an argument. `need` is what is needed of its result. */
+export function needOfArgument(
+  fn: TemplateFunction,
+  index: number,
+  params: readonly hbs.AST.Expression[],
+  need: Need,
+): Need {
+  const type = fn.param(index);
+  const isData = type === 'list' || type === 'map' || (type === 'any' && takesData(fn.name, params, need));
+  if (fn.acceptsAbsent) return isData ? 'optional data' : 'optional value';
+  return isData ? 'data' : 'value';
+}
+
+function takesData(name: string, params: readonly hbs.AST.Expression[], need: Need): boolean {
+  if (name === 'valid') return /[[=]/.test(String(literalOf(params[1])));
+  if (name === 'required') return acceptsGroup(need);
+  // A literal fallback shows that a single value is expected.
+  if (CHOOSES.test(name)) return acceptsGroup(need) && params.every((node) => literalOf(node) === undefined);
+  return TAKES_DATA.test(name);
+}
+
+/** Returns the `Known.id` of a call's result. `getv "/a/b"` has that of `a.b`, and `getenv "A"` that of `A`. */
+export function idOfCall(name: string, args: readonly Expression[]): string {
+  const readsKey = /^(getv|validGetv|keyOrDefault)$/.test(name) || READS_VARIABLE.test(name);
+  const ids = args.map(({ known, text }) => known.id ?? text);
+  if (!readsKey) return `(${name} ${ids.join(' ')})`;
+  const key = literalOf(args[0]?.literal);
+  return typeof key === 'string' ? key.replace(/^\/?/, '/') : `(getv ${ids[0]})`;
+}
+
+/** Returns the arguments whose values can appear in a function's result. */
+export function argumentsInResult(fn: TemplateFunction, args: readonly Expression[]): readonly Expression[] {
+  if (fn.resultType === 'boolean') return [];
+  return keyArgument(fn.name) ? args.slice(1) : args.filter((_, index) => fn.param(index) !== 'bool');
+}
+
+/** Returns the error for a call whose arguments are in such an order that it ignores the one that varies. */
+export function wrongOrder(name: string, args: readonly Expression[]): string | undefined {
+  const literals = args.map(({ literal }) => literalOf(literal));
+  const [first, second, third] = literals;
+  const isWrong =
+    (/^(default|required)$/.test(name) && first === undefined && Boolean(second)) ||
+    (name === 'ifAbsent' && first === undefined && second !== undefined) ||
+    (name === 'ternary' && typeof third === 'string') ||
+    (name === 'coalesce' && Boolean(first) && literals.includes(undefined)) ||
+    (name === 'or' && isTrueOperand(first) && literals.includes(undefined));
+  if (!isWrong) return undefined;
+  const [head, ...rest] = args.map(({ text }) => text);
+  return `the arguments of ${name} are in the wrong order, so it always makes the same choice: write (${name} ${rest.join(' ')} ${head})`;
+}

@@ -1,0 +1,100 @@
+// Every key is text, so `false`, `off`, `no` and `0` have to be false. But in `{{#if weight}}weight {{weight}}{{/if}}`,
+// the author has only asked whether the value is set, and taking 0 for false would lose a setting. That is an error.
+
+import { FunctionError } from '../../function.js';
+import { phrase } from '../../phrase.js';
+import { isFalseWord, isTrueOperand } from '../../switches.js';
+import { Float64 } from '../../values.js';
+import { type Data, singleValue, toValue } from './data.js';
+import { Handlebars } from './parse.js';
+import type { HandlebarsRun } from './run.js';
+import type { Expression } from './sites.js';
+import type { Usage } from './usage.js';
+
+/** What the two parts of a block use. */
+export interface Branches {
+  readonly whenTrue: Usage;
+  readonly whenFalse: Usage;
+}
+
+/** The argument of `{{#if}}` or `{{#unless}}`. */
+export class Condition {
+  /** The expressions that `and`, `or` and `not` combine, or else the argument itself. */
+  readonly operands: readonly Expression[];
+  readonly #expression: Expression;
+  readonly #branches: Branches;
+  readonly #includeZero: boolean;
+
+  constructor(expression: Expression, branches: Branches, includeZero = false) {
+    this.operands = operandsOf(expression);
+    this.#expression = expression;
+    this.#branches = branches;
+    this.#includeZero = includeZero;
+  }
+
+  /** `args` are the values of the operands. Throws if a false word skips the only part that prints it. */
+  holds(run: HandlebarsRun, args: readonly Data[]): boolean {
+    const { whenTrue, whenFalse } = this.#branches;
+    const values = args.map((arg, index) => {
+      const single = singleValue(arg);
+      // In `{{#if hosts}}{{#each hosts}}`, the condition is about the group of variables that the loop gets.
+      const isGroup = single === undefined && whenTrue.has('list', this.operands[index]?.known.id);
+      return isGroup ? arg : single;
+    });
+    const result = this.#test(run, values);
+    if (!values.some(isFalseWord)) return result;
+
+    const [taken, skipped] = result ? [whenTrue, whenFalse] : [whenFalse, whenTrue];
+    const isLost = (value: Data, index: number): boolean =>
+      isFalseWord(value) &&
+      (this.operands[index]?.sources ?? []).some((id) => skipped.has('print', id) && !taken.has('print', id));
+    const ifTheyWereTrue = values.map((value, index) => isLost(value, index) || value);
+    if (this.#test(run, ifTheyWereTrue) !== result) rejectFalseWord(run, values.find(isLost));
+    return result;
+  }
+
+  #test(run: HandlebarsRun, values: readonly Data[]): boolean {
+    let next = 0;
+    const evaluate = ({ operator }: Expression): Data => {
+      if (operator === undefined) return values[next++];
+      const args = operator.args.map((arg) => toValue(evaluate(arg), () => run.tick()));
+      return operator.fn.run(run, args);
+    };
+    const data = evaluate(this.#expression);
+    const value = data instanceof Float64 ? data.value : data;
+    if (value === 0 || value === '0') return this.#includeZero;
+    return !isFalseWord(value) && !Handlebars.Utils.isEmpty(value);
+  }
+}
+
+function operandsOf(expression: Expression): readonly Expression[] {
+  return expression.operator?.args.flatMap(operandsOf) ?? [expression];
+}
+
+/** For a call whose result is printed: fails if it drops a false word, as `or weight 1` would. */
+export function checkPrintedChoice(
+  run: HandlebarsRun,
+  name: 'or' | 'ternary',
+  args: readonly Expression[],
+  values: readonly Data[],
+): void {
+  if (name === 'ternary') {
+    const [whenTrue, whenFalse, condition] = args.map(({ sources }) => sources);
+    if (condition?.some((id) => whenTrue?.includes(id) && !whenFalse?.includes(id)))
+      rejectFalseWord(run, values[2]);
+    return;
+  }
+  for (const value of values.slice(0, -1)) {
+    rejectFalseWord(run, value);
+    if (isTrueOperand(toValue(value, () => run.tick()))) return;
+  }
+}
+
+function rejectFalseWord(run: HandlebarsRun, value: Data): void {
+  if (typeof value !== 'string' || !isFalseWord(value)) return;
+  // This lets the error name the key that has this value.
+  run.beforeCall([value]);
+  throw new FunctionError(
+    phrase`the text "${value}" counts as false, so it would be left out: to print it whenever it is set, write {{#unless (empty \u2026)}} or (default \u2026); to leave it out, test (ne \u2026 "${value}")`,
+  );
+}
