@@ -96,6 +96,8 @@ export interface PreviewCommandLine<Flags extends FlagSet> {
   readonly args: readonly string[];
   /** With --template: the words after `--`, if it is there. */
   readonly command?: readonly string[] | undefined;
+  /** Whether no flag, variable or file says where the keys come from. */
+  readonly isBackendImplied?: boolean;
   /** Messages to show to the user. */
   readonly warnings: readonly string[];
 }
@@ -121,9 +123,13 @@ export function parsePreviewCommandLine<Flags extends FlagSet>(
     backendName === undefined
       ? given
       : { ...given, given: new Map([...given.given, ['backend', [backendName]]]) };
-  const { values, implied, warnings } = readSettings(withBackend, env, backendName !== undefined);
+  const { values, origins, implied, warnings } = readSettings(withBackend, env, backendName !== undefined);
+  const flags = withEtcdctlEndpoints({ ...values, ...implied }, env);
   return {
-    flags: withEtcdctlEndpoints({ ...values, ...implied }, env),
+    flags,
+    isBackendImplied:
+      origins.backend === 'default' &&
+      flags.layers.every((layer) => layer.backend === 'embedded' && layer.node.length === 0),
     commandFlags: resolveSettings(flagSet, given).values,
     args: backendName === undefined ? rest : rest.slice(1),
     command: dashes === undefined ? undefined : given.rest.slice(dashes),

@@ -21,16 +21,16 @@ const TEMPLATE_WITHOUT_CONFD = section(
     '`confetd render --template IN:OUT` renders the template IN to the file OUT, without a resource. For example, `confetd render env --template app.hbs:app.conf` writes app.conf from environment variables. Without `:OUT`, the result is printed. If a command follows `--`, it runs in place of confetd once all templates have been rendered.',
   ),
   paragraph(
-    'The template sees all keys, and finds its partials and includes next to IN. If no template reads a key, confetd contacts no backend. If you give several templates and one fails, nothing is printed or written.',
+    'The template sees all keys, and finds its partials and includes next to IN. If no template reads a key, confetd contacts no backend. If you name no backend, it reads this host’s store, and fails at once if that isn’t running. If you give several templates and one fails, nothing is printed or written.',
   ),
   paragraph(
-    'An existing OUT is replaced atomically, and keeps its mode and owner. A new OUT gets the mode that the umask allows, and is executable if IN is. With --diff or --exit-code, confetd only compares OUT with the result, and doesn’t write it.',
+    'An existing OUT is replaced atomically, and keeps its mode and owner. A new OUT gets the mode that the umask allows, and is executable if IN is. If keys come from Vault, it gets no permissions for other accounts. With --diff or --exit-code, confetd only compares OUT with the result, and doesn’t write it.',
   ),
   paragraph(
     'If IN is `-`, the template comes from standard input, and its partials from the working directory. The template’s language is Handlebars, unless you add `--language go`.',
   ),
   paragraph(
-    'If IN is a directory, each file below it is rendered to the same path below OUT, without the extension `.hbs` or `.tmpl`. Partials and includes are looked for in IN, and a file that another one includes by name is not rendered by itself. Hidden directories are skipped. If OUT is IN, or inside it, only files with those extensions are rendered.',
+    'If IN is a directory, each file below it is rendered to the same path below OUT, without the extension `.hbs`, `.tmpl` or `.template`. A `.template` that has only envsubst’s placeholders, such as `$PORT`, is refused. Partials and includes are looked for in IN, and a file that another one includes by name is not rendered by itself. Hidden directories are skipped. If OUT is IN, or inside it, only files with those extensions are rendered.',
   ),
 );
 

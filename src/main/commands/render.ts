@@ -9,7 +9,8 @@ import {
   parseRevisionRange,
   RENDER_FLAGS,
 } from '../../config/index.js';
-import { ConfetdError } from '../../lib/index.js';
+import { ConfetdError, codeOf, messageOf } from '../../lib/index.js';
+import { writeStderr } from '../../lib/log/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import {
   formatProblem,
@@ -49,6 +50,7 @@ Usage:
   confetd render --between N M        print how each file changed between revisions N and M
   confetd render --mock FILE          render the keys in FILE; no store is used
   confetd render --template IN[:OUT]  render a template or a directory without conf.d; print it, or write OUT
+  confetd render env --template -     render standard input with environment variables
   confetd render --template … -- CMD  render, and then run CMD in place of confetd
 
 DEST is the path of a rendered file, or a resource in conf.d; without it, all files are shown. Revisions need the etcdv3 or embedded backend. To control a running daemon, use confetctl render.
@@ -64,7 +66,7 @@ export const renderSubcommand: Subcommand = { usage: USAGE, flags: RENDER_FLAGS,
 /** Runs `confetd render`. Returns the exit code. */
 function renderCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   const run = async (commandLine: RenderCommandLine): Promise<number> => {
-    const { exitCode } = await runRender(commandLine, env);
+    const { exitCode } = await runRender(commandLine, env, { needsResources: true });
     if (commandLine.command !== undefined) execAtExit(commandLine.command, exitCode);
     return exitCode;
   };
@@ -98,12 +100,13 @@ function rejectConflictingFlags({ commandFlags, args, command }: RenderCommandLi
 
 /**
  * Prints the files or their differences. `changed` lists the destinations that would be written or removed, if
- * differences were requested.
+ * differences were requested. With `needsResources`, an empty conf.d is an error, which it isn't for confd's `-noop`.
  * @throws `source` if the keys can't be loaded.
  */
 export async function runRender(
   commandLine: RenderCommandLine,
   env: NodeJS.ProcessEnv,
+  { needsResources = false } = {},
 ): Promise<{ readonly exitCode: number; readonly changed: readonly string[] }> {
   const { flags, commandFlags, args } = commandLine;
   const { mock, 'at-revision': revision } = commandFlags;
@@ -116,8 +119,10 @@ export async function runRender(
   const hostDeps = { ...renderDeps(clock, log), env };
   const loadConfdir = async () => {
     const configuration = await load(flags.confdir, confdirOptions(flags));
-    if (!commandFlags['exit-code']) return configuration;
-    return { ...configuration, problems: requireDefinitions(flags.confdir, configuration) };
+    if (!needsResources || args.length > 0) return configuration;
+    const alternative =
+      '; to render standard input with environment variables, run: confetd render env --template -';
+    return { ...configuration, problems: requireDefinitions(flags.confdir, configuration, alternative) };
   };
   const isFromArguments = commandFlags.template.length > 0;
   const { resources, problems, deps } = isFromArguments
@@ -183,9 +188,11 @@ export async function runRender(
     return report(await writeOutputs(result, withDeps, { strict, signal }));
   };
 
-  const renderFromBackend = async () => {
+  const renderFromBackend = async (sourceFlags = flags) => {
     const spec =
-      mock.length === 0 ? onetimeSourceSpec(await waitForSrvNodes(flags, log), env) : mockSourceSpec(mock);
+      mock.length === 0
+        ? onetimeSourceSpec(await waitForSrvNodes(sourceFlags, log), env)
+        : mockSourceSpec(mock);
     const source = await openCommandSource(spec, env);
     const removeSignalListeners = abortOnSignals(abort);
     const timeout = abortOnTimeout(abort, clock, flags.timeout);
@@ -215,7 +222,20 @@ export async function runRender(
     }
   };
 
+  /** The user has probably forgotten `env`, so this doesn't wait for a store that isn't running. */
+  const renderFromImpliedStore = async () => {
+    const templates = commandFlags.template.map((template) => `--template ${template}`).join(' ');
+    const advice = `To use environment variables instead of this host's store, run: confetd render env ${templates}`;
+    const result = await renderFromBackend({ ...flags, 'retry-max-attempts': 1 }).catch((error: unknown) => {
+      throw codeOf(error) === 'source' ? new ConfetdError('source', `${messageOf(error)}\n${advice}`) : error;
+    });
+    if (result.exitCode === 1 && !json) writeStderr(`${advice}\n`);
+    return result;
+  };
+
   // The environment is always there, so nothing would be gained.
   const mayNeedNoStore = isFromArguments && readsLatest && backendNames(flags) !== 'env';
-  return (mayNeedNoStore ? await renderWithoutKeys() : undefined) ?? (await renderFromBackend());
+  if (!mayNeedNoStore) return await renderFromBackend();
+  const renderWithKeys = commandLine.isBackendImplied === true ? renderFromImpliedStore : renderFromBackend;
+  return (await renderWithoutKeys()) ?? (await renderWithKeys());
 }

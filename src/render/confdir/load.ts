@@ -203,12 +203,19 @@ function unreadableDirectory(directory: string, error: unknown): Problem {
  * The problems of a configuration, with an error if it defines nothing. For commands whose success is a gate, which a
  * wrong --confdir must not open.
  */
-export function requireDefinitions(confdir: string, configuration: Configuration): readonly Problem[] {
+export function requireDefinitions(
+  confdir: string,
+  configuration: Configuration,
+  furtherAdvice = '',
+): readonly Problem[] {
   const { resources, hooks, problems } = configuration;
   const isEmpty = resources.length + hooks.length === 0;
   if (!isEmpty || problems.some(({ severity }) => severity === 'error')) return problems;
   const directory = join(resolve(confdir), 'conf.d');
   const message =
     'there is no resource to check: set --confdir to the directory that contains conf.d and templates';
-  return [...problems.filter(({ file }) => file !== directory), fileProblem(directory, message)];
+  return [
+    ...problems.filter(({ file }) => file !== directory),
+    fileProblem(directory, message + furtherAdvice),
+  ];
 }

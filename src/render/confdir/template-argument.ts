@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { realPath, realPaths } from '../../lib/fs/index.js';
 import { ConfetdError, isWithin, messageOf } from '../../lib/index.js';
@@ -13,7 +14,7 @@ import type { Resource } from './types.js';
 
 const STANDARD_INPUT = ['-', '/dev/stdin'];
 const STANDARD_OUTPUT = ['-', '/dev/stdout'];
-const EXTENSION = /(?<=[^/])\.(?:hbs|tmpl)$/;
+const EXTENSION = /(?<=[^/])\.(?:hbs|tmpl|template)$/;
 
 export interface ArgumentOptions extends LoadOptions {
   /** The path that stands for standard input. */
@@ -39,6 +40,7 @@ export async function resourcesFromArguments(
 ): Promise<readonly Resource[]> {
   const resources: Resource[] = [];
   for (const arg of args) resources.push(...(await resourcesFromArgument(arg, options)));
+  for (const { srcPath } of resources) await rejectEnvsubst(srcPath);
   await rejectOverlaps(resources);
   if (options.helpersDirectory !== undefined)
     await rejectHelpersAsOutput(resources, options.helpersDirectory);
@@ -119,8 +121,23 @@ function resourceFor(
   // Who may read a template says nothing about its output.
   if (dest === undefined) return { ...resource, dest: srcPath, sensitive: defaults.sensitive ?? false };
   const isScript = ((inspect(srcPath)?.mode ?? 0) & 0o100) !== 0;
-  const mode = inspect(dest) === undefined ? (isScript ? 0o777 : 0o666) & ~options.umask : undefined;
+  const umask = options.umask | (defaults.sensitive === true ? 0o007 : 0);
+  const mode = inspect(dest) === undefined ? (isScript ? 0o777 : 0o666) & ~umask : undefined;
   return { ...resource, dest, mode, groupName: '--template' };
+}
+
+/** Images such as nginx's pass `*.template` to envsubst. confetd would copy such a file with its variables unreplaced. */
+async function rejectEnvsubst(path: string): Promise<void> {
+  if (!path.endsWith('.template') || inspect(path)?.isFile() !== true) return;
+  // Loading the template reports why it can't be read.
+  const text = await readFile(path, 'latin1').catch(() => '');
+  const [placeholder, name] = /\$\{?([A-Z][A-Z\d_]*)\b\}?/.exec(text) ?? [];
+  if (name === undefined || text.includes('{{')) return;
+  const renamed = basename(path).replace(EXTENSION, '.hbs');
+  throw invalid(
+    path,
+    `confetd doesn't replace ${placeholder}: rename the file to ${renamed}, and write {{${name}}}`,
+  );
 }
 
 async function rejectOverlaps(resources: readonly Resource[]): Promise<void> {

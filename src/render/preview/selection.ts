@@ -22,9 +22,12 @@ export function selectResources(
   };
   for (const selector of selectors) {
     if (resources.some((resource) => matches(selector, resource))) continue;
+    const advice = selector.endsWith('.toml')
+      ? ''
+      : `\nIf it is a template, render it with environment variables like this: confetd render env --template ${selector}`;
     throw new ConfetdError(
       'usage',
-      `${selector} is neither a destination nor a file of conf.d: ${describeCandidates(resources)}`,
+      `${selector} is neither a destination nor a file of conf.d: ${describeCandidates(resources)}${advice}`,
     );
   }
   return (resource) => selectors.some((selector) => matches(selector, resource));

@@ -87,11 +87,11 @@ describe('confetd render --mock', () => {
     expect([code, stderr]).toEqual([1, expect.stringContaining('the file backend needs --file PATH')]);
   });
 
-  test('a directory without resources succeeds without contacting the store', async () => {
+  test('a directory without resources fails without contacting the store', async () => {
     const directory = scratch();
     const empty = await render(directory, '--node', '127.0.0.1:1');
-    expect([empty.code, empty.stdout]).toEqual([0, '']);
-    expect(empty.stderr).toContain('Found no templates');
+    expect([empty.code, empty.stdout]).toEqual([1, '']);
+    expect(empty.stderr).toContain('there is no resource');
     const named = await render(directory, '--node', '127.0.0.1:1', 'x');
     expect([named.code, named.stderr]).toEqual([1, expect.stringContaining(NO_RESOURCES)]);
   });
