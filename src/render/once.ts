@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { isFailure } from '../success/index.js';
-import { combinedSubtrees, Mirror, type Source } from './backends/index.js';
+import { Mirror, type Source, subtreesToRequest } from './backends/index.js';
 import { type Resource, reservedDirectories } from './confdir/index.js';
 import { type ManagedFile, Templates } from './desired/index.js';
 import {
@@ -85,7 +85,7 @@ export interface OnceResult {
  */
 export async function renderOnce(
   resources: readonly Resource[],
-  source: Pick<Source, 'load' | 'history'>,
+  source: Pick<Source, 'load' | 'mayDeny' | 'history'>,
   deps: RenderDeps,
   settings: OnceSettings,
 ): Promise<OnceResult> {
@@ -114,7 +114,7 @@ export async function renderOnce(
 
 async function run(
   resources: readonly Resource[],
-  source: Pick<Source, 'load'>,
+  source: Pick<Source, 'load' | 'mayDeny'>,
   mirror: Mirror,
   parts: Assembly,
   { clock, log }: Pick<RenderDeps, 'clock' | 'log'>,
@@ -125,7 +125,7 @@ async function run(
   const deadlineMs = (): number => clock.monotonicMs() + lockTimeoutMs;
 
   const [snapshot] = await Promise.all([
-    source.load(combinedSubtrees(resources), signal),
+    source.load(subtreesToRequest(source, resources), signal),
     // Templates are compiled while the keys are being loaded.
     ...resources.map((resource) => definitions.template(resource)),
     ...(settings.declared ?? []).map((resource) => sensitivity.assess(resource)),

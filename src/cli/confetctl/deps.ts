@@ -85,7 +85,7 @@ export interface CliDeps {
   readFile(path: string): Promise<Buffer>;
   /** Reads a file of any size in chunks. */
   streamFile(path: string): AsyncIterable<Buffer>;
-  /** The file itself, or the files of a directory that the file backend would read, in its order. */
+  /** The file itself, or the files of keys in a directory, in the order of their names. */
   listKeyFiles(path: string): Promise<readonly string[]>;
   /** The sockets of the daemons on this host. */
   localSockets(): Promise<readonly LocalSocket[]>;

@@ -9,7 +9,7 @@ import {
 } from '../../config/index.js';
 import { givenEnvironment } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
-import { combinedSubtrees, type Source, storeOf } from '../../render/backends/index.js';
+import { type Source, storeOf, subtreesToRequest } from '../../render/backends/index.js';
 import { type Configuration, load, logProblems, type Resource } from '../../render/confdir/index.js';
 import { type OnceFile, type OnceResult, type OnceSettings, usesColor } from '../../render/index.js';
 import { execAtExit } from './exec.js';
@@ -111,7 +111,7 @@ function prefetch(
   signal: AbortSignal,
   onLoaded: () => void,
 ): Pick<Source, 'load' | 'history'> {
-  const snapshot = source.load(combinedSubtrees(resources), signal);
+  const snapshot = source.load(subtreesToRequest(source, resources), signal);
   // The caller of `load` gets the error. Until then, it must not count as an unhandled rejection.
   snapshot.then(onLoaded, () => undefined);
   return { load: () => snapshot, history: source.history };

@@ -21,14 +21,16 @@ export class LocalRevisions {
   }
 
   /** Replaces the current keys, which creates a new revision if they differ, and returns the differences. */
-  update(keys: ReadonlyMap<string, string>): readonly KeyUpdate[] {
+  update(keys: ReadonlyMap<string, string>, converted?: ReadonlySet<string>): readonly KeyUpdate[] {
     const revision = this.#revision + 1;
     const pairs = new Map<string, Pair>();
     const changes: KeyUpdate[] = [];
     // Sorted by key, so that a `Mirror` can bulk-load them into its B-tree.
     for (const [key, value] of [...keys].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const before = this.#pairs.get(key);
-      const pair = before?.value === value ? before : this.#createPair(key, value);
+      const isConverted = converted?.has(key) || undefined;
+      const isSame = before?.value === value && before.isConverted === isConverted;
+      const pair = isSame ? before : this.#createPair(key, value, isConverted);
       pairs.set(pair.key, pair);
       if (pair !== before) changes.push({ type: 'put', pair });
     }
@@ -53,8 +55,8 @@ export class LocalRevisions {
    * A substring keeps its whole string in memory, so each changed key would keep another version of the file that it was
    * parsed from. The keys of the first revision share one version, and aren't worth the time of a copy.
    */
-  #createPair(key: string, value: string): Pair {
-    const pair = { key, value, modRevision: this.#revision + 1 };
+  #createPair(key: string, value: string, isConverted: Pair['isConverted']): Pair {
+    const pair = { key, value, modRevision: this.#revision + 1, ...(isConverted && { isConverted }) };
     return this.#revision === 0 ? pair : structuredClone(pair);
   }
 }

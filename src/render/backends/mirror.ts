@@ -35,6 +35,7 @@ export class Mirror {
   #since = 0;
   #epoch = 0;
   #layers: readonly LayerKeys[] | undefined;
+  #denials: Snapshot['denials'];
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
   /** Whether the source has reported that its keys can't be trusted. */
@@ -76,6 +77,10 @@ export class Mirror {
     return this.#layers ?? [this];
   }
 
+  get denials(): Snapshot['denials'] {
+    return this.#denials;
+  }
+
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
     this.#build(snapshot.pairs);
@@ -85,6 +90,7 @@ export class Mirror {
     this.#revision = snapshot.revision;
     this.#since = snapshot.revision;
     this.#layers = snapshot.layers;
+    this.#denials = snapshot.denials;
     this.#epoch++;
     this.newest = undefined;
   }
@@ -209,6 +215,7 @@ export class Mirror {
     copy.#revision = this.#revision;
     copy.#since = this.#since;
     copy.#layers = this.#layers;
+    copy.#denials = this.#denials;
     copy.#epoch = this.#epoch;
     copy.newest = this.newest;
     copy.isCorrupt = this.isCorrupt;

@@ -65,7 +65,11 @@ export interface SourceDeps {
 export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<Source> {
   if (spec.type === 'layered') {
     const { LayeredSource } = await import('./layered/source.js');
-    const layers = await Promise.all(spec.layers.map((layer) => openSource(layer, deps)));
+    const layers = await Promise.all(
+      spec.layers.map((layer) =>
+        openSource(layer.type === 'vault' ? { ...layer, isLayer: true } : layer, deps),
+      ),
+    );
     return new LayeredSource(layers, layers[spec.layers.findIndex(isStore)]);
   }
   const { timing } = spec;

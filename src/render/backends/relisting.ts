@@ -1,10 +1,13 @@
 import { setMaxListeners } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, sleep, withDeadline } from '../../lib/io/index.js';
+import { subtreesToRequest } from './denials.js';
 import { deletionsOf, LocalRevisions } from './local-revisions.js';
 import { READ_TIMEOUT_MS, type Reader, ReadLoops, type RetryDeps, retryDelayMs } from './read-loops.js';
 import {
   type DeletionCause,
+  type Denial,
   type Snapshot,
   type Source,
   type SourceListener,
@@ -13,10 +16,12 @@ import {
   Subscriptions,
   type Subtree,
 } from './source.js';
-import { inSubtree, outermostSubtrees } from './subtree.js';
+import { inSubtree } from './subtree.js';
 
 /** Changes often come in bursts, and each listing fetches all keys from the store. */
 const DEBOUNCE_MS = 20;
+/** While a subtree is denied, the store is listed at least this often. */
+const DENIAL_RETRY_MS = 10_000;
 
 /** When a store without revisions is listed again. */
 export interface RelistOptions {
@@ -30,6 +35,10 @@ export interface RelistOptions {
 export interface Listing {
   /** The values, by clean key name. */
   readonly keys: ReadonlyMap<string, string>;
+  /** The keys to mark with `Pair.isConverted`. */
+  readonly converted?: ReadonlySet<string> | undefined;
+  /** Undefined if all subtrees were read. */
+  readonly denials?: readonly Denial[] | undefined;
   /** For messages: the node that responded, and how changes are detected. */
   readonly description: string;
   /**
@@ -52,7 +61,7 @@ export interface StoreVersion {
 }
 
 /** A store without revisions, which can only be listed as a whole. */
-export interface KeyStore {
+export interface KeyStore extends Pick<Source, 'mayDeny'> {
   readonly name: string;
   /** The nodes, for messages. */
   readonly nodes: string;
@@ -87,6 +96,7 @@ interface ListResult {
  */
 export class RelistingSource implements Source {
   readonly name: string;
+  readonly mayDeny: boolean | undefined;
   readonly #store: KeyStore;
   readonly #options: RelistingSourceOptions;
   readonly #subscriptions = new Subscriptions();
@@ -95,6 +105,7 @@ export class RelistingSource implements Source {
 
   constructor(store: KeyStore, options: RelistingSourceOptions) {
     this.name = store.name;
+    this.mayDeny = store.mayDeny;
     this.#store = store;
     this.#options = options;
     this.#loops = new ReadLoops(options.clock);
@@ -102,9 +113,9 @@ export class RelistingSource implements Source {
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     const revisions = new LocalRevisions(localOrigin(this.#store));
-    const { keys } = await this.#list(subtrees, false, signal);
-    revisions.update(keys);
-    return revisions.snapshot();
+    const { keys, converted, denials } = await this.#list(subtrees, false, signal);
+    revisions.update(keys, converted);
+    return { ...revisions.snapshot(), denials };
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
@@ -134,11 +145,15 @@ export class RelistingSource implements Source {
     return {
       read: async () => {
         const { disconnects } = this.#store;
-        return { listing: await this.#list(subtrees, watch, signal), disconnects };
+        const listing = await this.#list(subtrees, watch, signal);
+        const denial = listing.denials?.[0];
+        if (denial !== undefined && listener.acceptsDenials !== true)
+          throw new ConfetdError('source', denial.message);
+        return { listing, disconnects };
       },
       describe: ({ listing }) => listing.description,
       deliver: (result, followsOutage) => {
-        this.#deliver(result.listing, followsOutage ? undefined : last, revisions, listener);
+        this.#deliver(result.listing, last, followsOutage, revisions, listener);
         last = result;
       },
       untilDue: ({ listing }, idle) =>
@@ -150,21 +165,25 @@ export class RelistingSource implements Source {
     };
   }
 
-  /** Delivers the differences as changes, or a snapshot if keys are missing that the store may have lost since `last`. */
+  /** Delivers the differences as changes, or a snapshot if the denials have changed, or the store may have lost keys. */
   #deliver(
     listing: Listing,
-    last: ListResult | undefined,
+    previous: ListResult | undefined,
+    followsOutage: boolean,
     revisions: LocalRevisions,
     listener: SourceListener,
   ): void {
-    const isFirst = revisions.revision === 0;
-    const changes = revisions.update(listing.keys);
+    const { denials } = listing;
+    const startsOver = previous === undefined || !isDeepStrictEqual(previous.listing.denials, denials);
+    const last = followsOutage ? undefined : previous;
+    const changes = revisions.update(listing.keys, listing.converted);
     const deleted = changes.flatMap((change) => (change.type === 'delete' ? [change.key] : []));
     const isContinuous =
       last?.disconnects === this.#store.disconnects &&
       hasAdvanced(last.listing.versions, listing.versions, deleted);
     const deletions = deletionsOf(changes, (key) => last?.listing.causeOfDeletion?.(key, listing));
-    if (isFirst || (deleted.length > 0 && !isContinuous)) listener.snapshot(revisions.snapshot());
+    if (startsOver || (deleted.length > 0 && !isContinuous))
+      listener.snapshot({ ...revisions.snapshot(), denials });
     else if (changes.length > 0)
       listener.changes({ revision: revisions.revision, changes, deletions, committedAtMs: undefined });
   }
@@ -173,7 +192,7 @@ export class RelistingSource implements Source {
     const { clock, timing } = this.#options;
     try {
       return await withDeadline(clock, timing?.readTimeoutMs ?? READ_TIMEOUT_MS, signal, (deadline) =>
-        this.#store.list(outermostSubtrees(subtrees), watch, deadline),
+        this.#store.list(subtreesToRequest(this, [{ subtrees }]), watch, deadline),
       );
     } catch (error) {
       throw this.#sourceError(error);
@@ -201,11 +220,12 @@ function hasAdvanced(
 
 /** Resolves when something may have changed, or when the polling interval has passed. The caller then aborts the signal. */
 async function untilChanged(
-  { changed }: Listing,
+  { changed, denials }: Listing,
   clock: Clock,
   intervalMs: number,
   signal: AbortSignal,
 ): Promise<void> {
+  if (denials !== undefined) return sleep(clock, Math.min(intervalMs, DENIAL_RETRY_MS), signal);
   if (changed === undefined) return sleep(clock, intervalMs, signal);
   // A store may wait with one request per subtree.
   setMaxListeners(0, signal);

@@ -40,6 +40,7 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
         retried(() => history.loadAt(subtrees, revision, signal), signal),
       deletedAt: (...args) => history.deletedAt(...args),
     },
+    mayDeny: source.mayDeny,
     canResume: source.canResume,
     load: (subtrees, signal) => retried(() => source.load(subtrees, signal), signal),
     subscribe: (subtrees, listener) => source.subscribe(subtrees, listener),

@@ -13,6 +13,8 @@ export interface Pair {
   readonly modRevision: number;
   /** Set if the key is deleted when a lease ends. */
   readonly lease?: PairLease;
+  /** Set if the value differs from its unquoted text in YAML, as `511` does from `0777`. */
+  readonly isConverted?: true;
 }
 
 export interface PairLease {
@@ -55,9 +57,19 @@ export interface RestoreDeps {
   readonly log: Log;
 }
 
+/** A subtree that couldn't be read, although others could. Its keys are unknown, which doesn't mean that there are none. */
+export interface Denial {
+  readonly subtree: Subtree;
+  /** The subtrees inside it that were read. */
+  readonly except: readonly Subtree[];
+  readonly message: string;
+}
+
 /** All pairs of the subtrees at one revision. */
 export interface Snapshot extends SourcePosition {
   readonly pairs: readonly Pair[];
+  /** Outer subtrees first. With several backends, each layer has its own. */
+  readonly denials?: readonly Denial[] | undefined;
   /** If the subscription was resumed at an earlier revision: the revision that it would otherwise have started at. */
   readonly currentRevision?: number | undefined;
   /** The origin of {@link SourceListener.resumeFrom}, if that is another store whose history this one continues. */
@@ -67,7 +79,7 @@ export interface Snapshot extends SourcePosition {
 }
 
 /** The keys of one of several backends, including those that a higher layer overrides. They never change. */
-export interface LayerKeys extends Pick<SourcePosition, 'origin'> {
+export interface LayerKeys extends Pick<Snapshot, 'origin' | 'denials'> {
   get(name: string): Pair | undefined;
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
   scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void;
@@ -114,6 +126,8 @@ export interface ChangeBatch {
  * instead, for example because the store has restarted, the source delivers a snapshot without it.
  */
 export interface SourceListener {
+  /** Whether the listener heeds {@link Snapshot.denials}. Otherwise, a denial is reported as an outage. */
+  readonly acceptsDenials?: boolean | undefined;
   snapshot(snapshot: Snapshot): void;
   changes(batch: ChangeBatch): void;
   /**
@@ -178,6 +192,8 @@ export interface Source {
   readonly history?: History | undefined;
   /** Whether revisions outlive this process, and {@link SourceListener.resumeFrom} is honored. */
   readonly canResume?: boolean | undefined;
+  /** Whether snapshots can have {@link Snapshot.denials}. */
+  readonly mayDeny?: boolean | undefined;
   /**
    * Loads one snapshot.
    * @throws `source`, with a message that says what was tried; at the latest when the signal aborts.

@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../lib/index.js';
 import { type Clock, isLogged, type Log } from '../../lib/io/index.js';
-import type { Mirror } from '../backends/index.js';
+import { denialOf, type Mirror } from '../backends/index.js';
 import {
   differences,
   isPem,
@@ -13,6 +13,7 @@ import {
 import { countKeys } from '../guards/index.js';
 import {
   type Activity,
+  describeReason,
   type FileRecord,
   type FileVersion,
   type Policy,
@@ -39,6 +40,9 @@ import { isSkipped, skippedWarning } from './skipped.js';
 import { type KeySnapshot, keysOf, retainedKeys } from './snapshot.js';
 import { validate } from './validate.js';
 import { keyCountOf } from './visible-keys.js';
+
+/** The number of keys that a warning about converted values names. */
+const MAX_CONVERTED_KEYS = 10;
 
 /** What a file should be. */
 export interface Desired {
@@ -164,9 +168,17 @@ export class Evaluator {
       .set('certificate', undefined)
       .set('lost names', undefined)
       .set('mistakes', undefined)
+      .set('converted keys', undefined)
       .set('lookups', undefined);
     onActivity({ type: 'rendering', dest, revision });
     await sensitivity.assess(resource);
+    const denial = denialOf(keys, subtrees);
+    if (denial !== undefined) {
+      // As during an outage of the backend, a service may start with the file that confetd has written before.
+      found.isUsable =
+        record.applied !== undefined && (await tryReadDestination(dest, this.#deps.files)) !== undefined;
+      throw new ConfetdError('config', denial);
+    }
     if (absent) {
       enforce(guard.checkSource(record, keys));
       const version = versionOf(file, keys, { revision, nowMs: clock.wallMs(), sha256: '' });
@@ -201,6 +213,9 @@ export class Evaluator {
       if (options.strict) throw new ConfetdError('template', `--strict: ${detail}`);
       found.warnings.set('mistakes', { code: 'TemplateMistake', detail });
     }
+    const converted = [...(renderer.dependencies?.converted ?? [])].slice(0, MAX_CONVERTED_KEYS);
+    if (converted.length > 0)
+      found.warnings.set('converted keys', { code: 'ValuesConverted', keys: converted });
     const validity = isPem(content) ? validityOf(await file.certificates.parse(content)) : undefined;
     const version = { ...rendered, ...(validity && { expiresAtMs: validity.validToMs }) };
     found.desired = { content, version, revision };
@@ -273,6 +288,11 @@ export class Evaluator {
       'start confetd with --state-dir',
       `without --state-dir no backups of ${dest} are kept`,
     );
+    const isExposed = observed.file === undefined && (await this.#deps.sensitivity.wouldBeExposed(resource));
+    const exposure = isExposed ? ({ code: 'SecretReadable' } as const) : undefined;
+    if (exposure && options.strict)
+      throw new ConfetdError('config', `--strict: ${describeReason(exposure, dest)}`);
+    found.warnings.set('mode', exposure);
     return observed;
   }
 

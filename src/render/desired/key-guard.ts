@@ -148,6 +148,7 @@ export class KeyGuard {
     { resource, keys, dependencies }: KeyLookups,
     exists: boolean,
   ): Warning | undefined {
+    if (this.#upToDateAt === undefined && isEnvironmentWithFiles(keys)) return undefined;
     const warning = { code: 'KeysDeleted', backend: backendOf(keys.origin) } as const;
     if (foundNone(dependencies))
       return exists && applied?.foundKeys !== false ? { ...warning, keys: [] } : undefined;
@@ -311,6 +312,15 @@ function emptyLists(
 
 function populatedEntries(keys: Mirror, { subtrees }: Resource): readonly string[] {
   return subtrees.filter((subtree) => hasKeys(keys, subtree));
+}
+
+/** Whether the keys are variables, with at most local files beside them. It is then normal that none is set. */
+function isEnvironmentWithFiles({ layers }: Mirror): boolean {
+  const backends = layers.map(({ origin }) => backendOf(origin));
+  return (
+    backends.includes(ENVIRONMENT) &&
+    backends.every((name) => name === ENVIRONMENT || name === 'file' || name === 'directory')
+  );
 }
 
 /** Whether the template reads keys, and has found none of them. */

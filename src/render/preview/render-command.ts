@@ -5,7 +5,7 @@ import { compareRevisions, compareWithDisk, type Difference, explainProblem } fr
 
 import { writeStderr, writeStdout } from '../../lib/log/index.js';
 import { isFailure } from '../../success/index.js';
-import { combinedSubtrees, type Snapshot, type Source } from '../backends/index.js';
+import { type Snapshot, type Source, subtreesToRequest } from '../backends/index.js';
 import { isFatal, isPrinted, type Problem, type Resource } from '../confdir/index.js';
 import { documentProblems, fileDocument } from './document.js';
 import { formatContents, formatDifference } from './format.js';
@@ -14,7 +14,7 @@ import { printDocument, withoutPosition } from './output.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
 
 export interface RenderRequest {
-  readonly source: Pick<Source, 'name' | 'load' | 'history'>;
+  readonly source: Pick<Source, 'name' | 'load' | 'mayDeny' | 'history'>;
   readonly previewer: Previewer;
   readonly resources: readonly Resource[];
   /** Given all resources, with the items of `for_each`, returns a filter for the requested ones. */
@@ -49,7 +49,7 @@ export async function renderAtRevision(
   { source, previewer, resources, select, context, signal, onKeysLoaded }: RenderRequest,
   { revision, disk }: { readonly revision: number; readonly disk: boolean },
 ): Promise<RenderCommandOutput & { readonly snapshot: Snapshot }> {
-  const subtrees = combinedSubtrees(resources);
+  const subtrees = subtreesToRequest(source, resources);
   const history = revision === 0 ? undefined : requireHistory(source, '--at-revision');
   const snapshot = await (history?.loadAt(subtrees, revision, signal) ?? source.load(subtrees, signal));
   onKeysLoaded();
@@ -71,7 +71,7 @@ export async function renderBetweenRevisions(
   { from, to }: RevisionRange,
 ): Promise<RenderCommandOutput> {
   const history = requireHistory(source, '--between');
-  const subtrees = combinedSubtrees(resources);
+  const subtrees = subtreesToRequest(source, resources);
   const [oldKeys, newKeys] = await Promise.all([
     history.loadAt(subtrees, from, signal),
     history.loadAt(subtrees, to, signal),

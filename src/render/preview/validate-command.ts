@@ -6,7 +6,7 @@ import { ConfetdError, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/log/index.js';
 import { goQuote, plural, truncatedList } from '../../lib/text/index.js';
 import { type Finding, isFailure } from '../../success/index.js';
-import { cleanKey, type Snapshot, type Source } from '../backends/index.js';
+import { cleanKey, denialOf, type Snapshot, type Source } from '../backends/index.js';
 import {
   fileProblem,
   formatProblem,
@@ -140,7 +140,7 @@ function unrenderedFile(
 }
 
 /**
- * Returns a warning for each resource that has no keys in the backend.
+ * Returns a warning for each resource that has no keys in the backend, and an error if they are denied.
  * @throws `source` if the keys can't be loaded.
  */
 export async function checkBackendKeys(
@@ -150,9 +150,11 @@ export async function checkBackendKeys(
 ): Promise<readonly Problem[]> {
   const problems: Problem[] = [];
   for (const { position, prefix, subtrees } of resources) {
-    const { pairs } = await source.load(subtrees, signal);
+    const keys = await source.load(subtrees, signal);
+    const denial = denialOf(keys, subtrees);
     const message = `no keys found under ${subtrees.join(', ') || prefix || '/'}`;
-    if (pairs.length === 0) problems.push({ severity: 'warning', ...position, message });
+    if (denial !== undefined) problems.push({ severity: 'error', ...position, message: denial });
+    else if (keys.pairs.length === 0) problems.push({ severity: 'warning', ...position, message });
   }
   return problems;
 }

@@ -66,6 +66,8 @@ export interface Dependencies {
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;
   readonly patterns: Iterable<string>;
+  /** The keys, with the prefix, that were read and whose values differ from their text in a YAML file. */
+  readonly converted?: ReadonlySet<string> | undefined;
   /** Names, with the prefix, of which the render has asked whether they are directories. Any key below them counts. */
   readonly trees: ReadonlySet<string>;
   /** The directories, with the prefix, in which single entries were looked up. */

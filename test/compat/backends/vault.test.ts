@@ -1,6 +1,8 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
-import { eventually } from '../../support/daemon.js';
+import { eventually, writeFiles } from '../../support/daemon.js';
 import { type DevServer, startVault } from '../../support/hashicorp.js';
 import { hashicorp } from '../../support/peers.js';
 
@@ -57,6 +59,64 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
     });
     expect(rendered(directory)).toBe('before');
   });
+
+  test('as a layer, it leaves the paths outside of its mounts to the others, unless the token is invalid', async () => {
+    const directory = confdir('', {
+      'conf.d/app.toml': '[template]\nsrc = "app.tmpl"\ndest = "app.out"\nkeys = ["/app", "/secret/app"]\n',
+      'templates/app.tmpl': '{{getv "/app/port"}} {{getv "/APP_PORT"}} {{getv "/secret/app/a" "default"}}',
+    });
+    const env = {
+      ...(await createReadToken('secret/data/app', { no_default_policy: true })),
+      APP_PORT: '80',
+    };
+    const args = ['-onetime', '-backend=env', '-backend=vault'];
+    const warning = expect.stringContaining('every account can read');
+    expect(await confetd(directory, [...args, '-strict'], env)).toMatchObject({ code: 1, stderr: warning });
+    expect(existsSync(join(directory, 'app.out'))).toBe(false);
+    expect(await confetd(directory, args, env)).toMatchObject({ code: 0, stderr: warning });
+    expect((await confetd(directory, args, { ...env, VAULT_TOKEN: 'wrong' })).code).toBe(1);
+    expect(rendered(directory)).toBe('80 80 2');
+  });
+
+  test.each([[['vault']], [['-backend=env', '-backend=vault']]])(
+    'a forbidden path fails only the files and hooks that read it, with %j',
+    async (backends) => {
+      const directory = confdir('', {
+        // The forbidden path is above the one that app.out reads.
+        'conf.d/all.toml': '[template]\nsrc = "all.tmpl"\ndest = "all.out"\nkeys = ["/"]\n',
+        'templates/all.tmpl': '{{getv "/tree/app/a" "default"}}',
+        'all.out': 'before',
+      });
+      const all = () => readFileSync(join(directory, 'all.out'), 'utf8');
+      const env = await createReadToken('one/app');
+      const setPolicy = (path: string) =>
+        vault.call('PUT', `sys/policy/policy-${policies}`, {
+          policy: `path "${path}" { capabilities = ["read", "list"] }`,
+        });
+      const args = [...backends, '-prefix=/one'];
+      const denial = expect.stringContaining('allow "list" on one/');
+      expect(await confetd(directory, [...args, '-onetime'], env)).toMatchObject({ code: 1, stderr: denial });
+      expect([rendered(directory), all()]).toEqual(['a=1 \n', 'before']);
+
+      writeFiles(directory, {
+        'app.out': 'before',
+        'conf.d/hook.toml': '[[hook]]\nkeys = ["/app", "/tree"]\ncommand = "touch ran"\n',
+        'conf.d/items.toml':
+          '[template]\nsrc = "item.tmpl"\ndest = "{{name}}.item"\nfor_each = "/tree/*"\nprune = true\nmin_entries = 0\n',
+        'templates/item.tmpl': 'item',
+      });
+      const daemon = daemonIn(directory, [...args, '-interval=1'], env);
+      await daemon.renders('a=1 \n');
+      await setPolicy('one/*');
+      const exists = (name: string) => existsSync(join(directory, name));
+      await eventually(() => expect([all(), exists('app.item')]).toEqual(['1', true]));
+      const { length } = daemon.output;
+      await setPolicy('one/app');
+      await eventually(() => expect(daemon.output.slice(length)).toContain('its files stay as they are'));
+      await daemon.end('SIGTERM');
+      expect([all(), exists('app.item'), exists('ran')]).toEqual(['1', true, false]);
+    },
+  );
 
   test('a periodic token is renewed between two reads, and a revoked one is named as the cause', async () => {
     const env = await createReadToken('one/*', { period: '6s' });

@@ -157,3 +157,49 @@ test('--template without render names that command', async () => {
   const { stderr } = await runConfetd(['env', '--onetime', '--template', 'a:b']);
   expect(stderr).toContain('confetd render env --template');
 });
+
+test.each([
+  ['render env --confdir . < b.tmpl', 'confetd render env --template -'],
+  ['render --confdir . b.tmpl', 'confetd render env --template b.tmpl'],
+  ['render --template b.tmpl --timeout 1h', 'confetd render env --template b.tmpl'],
+])('%s says at once what to type', async (line, advice) => {
+  expect(await workspace().sh(line)).toMatchObject({ code: 1, stderr: expect.stringContaining(advice) });
+});
+
+test('the extension .template is removed, and a template for envsubst is refused', async () => {
+  const { cwd, sh } = workspace();
+  writeFiles(cwd, {
+    'go/a.conf.template': '{{getenv "OTHER"}} $host',
+    'sh/a.conf.template': `listen \${PORT};`,
+  });
+  expect(await sh('render env --template go:new -- cat new/a.conf')).toMatchObject({ stdout: 'x $host' });
+  expect(await sh('render env --template sh:new')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('rename the file to a.conf.hbs, and write {{PORT}}'),
+  });
+});
+
+test('--strict accepts a file that is replaced with nothing but defaults', async () => {
+  const { cwd, out } = workspace();
+  writeFiles(cwd, {
+    'conf.d/a.toml': '[template]\nsrc = "a.hbs"\ndest = "out"\n',
+    'templates/a.hbs': '{{default "4" APP_WORKERS}}',
+  });
+  const { code } = await runConfetd(['env', '--onetime', '--strict', '--confdir=.'], { cwd });
+  expect([code, out()]).toEqual([0, '4']);
+});
+
+test('a backend warns of a value that YAML converts, whereas --mock keeps its text and skips a README', async () => {
+  const { cwd, sh } = workspace();
+  const prose = 'These are our keys.\n';
+  writeFiles(cwd, { 'keys/a.yaml': 'other: 012345\nunread: on\n', 'keys/README': prose, 'keys/b.md': prose });
+  for (const backend of ['file=keys/a.yaml', 'command=cat keys/a.yaml'])
+    expect(await sh(`render --backend '${backend}' --template b.tmpl`)).toMatchObject({
+      stdout: 'b=5349\n',
+      stderr: expect.stringContaining('the unquoted YAML value of "/other" was converted'),
+    });
+  expect(await sh('render --mock keys --template b.tmpl')).toMatchObject({
+    stdout: 'b=012345\n',
+    stderr: '',
+  });
+});

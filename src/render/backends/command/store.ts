@@ -48,10 +48,15 @@ export class CommandStore implements KeyStore {
     const text = await this.#output(signal);
     // JSON that was cut off may still be valid YAML, so it isn't left to the YAML parser.
     const isJson = /^\s*[{[]/.test(text);
-    const { keys, error } = await parseKeysFile(text, { name: 'its output', isJson, isList: true });
+    const { keys, converted, error } = await parseKeysFile(text, {
+      name: 'its output',
+      isJson,
+      isList: true,
+    });
     if (error !== undefined) throw new Error(error);
     return {
       keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
+      converted,
       description: this.nodes,
       changed: undefined,
       causeOfDeletion: () => 'deleted',

@@ -14,9 +14,21 @@ export function variableOfKey(key: string): string {
   return key.slice(1).replace(/[/.-]/g, '_').toUpperCase();
 }
 
-/** If the layer is the environment: returns the variable that sets a key, under the name of that key. */
-export function variableFor(layer: LayerKeys, key: string): Pair | undefined {
+/** Matches where a word of a name in camel case begins, as in `logLevel` and `baseURLPath`. */
+const WORD_BOUNDARY = /(?<=[a-z\d])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})/g;
+
+/**
+ * If the layer is the environment: returns the variable that sets a key, under the name that the env backend lists. For
+ * `/app/logLevel`, that is `APP_LOGLEVEL` or else `APP_LOG_LEVEL`.
+ */
+export function listedVariable(layer: LayerKeys, key: string): Pair | undefined {
   if (layer.origin !== ENVIRONMENT || cleanKey(key) !== key) return undefined;
-  const pair = layer.get(keyOfVariable(variableOfKey(key)));
+  const find = (name: string) => layer.get(keyOfVariable(variableOfKey(name)));
+  return find(key) ?? (/[A-Z]/.test(key) ? find(key.replace(WORD_BOUNDARY, '_')) : undefined);
+}
+
+/** Like {@link listedVariable}, but under the name of the key. */
+export function variableFor(layer: LayerKeys, key: string): Pair | undefined {
+  const pair = listedVariable(layer, key);
   return pair && { ...pair, key };
 }

@@ -36,39 +36,59 @@ export type KeysFile =
   | {
       /** Keys and values that aren't UTF-8 are represented as by `byteText`. */
       readonly keys: ReadonlyMap<string, string>;
+      /** The keys whose values differ from their unquoted text in YAML; undefined if there are none. */
+      readonly converted?: ReadonlySet<string>;
       /** False if the text is empty or has only comments, as after a failed download. */
       readonly hasDocument: boolean;
       readonly error?: never;
     }
-  | { readonly keys?: never; readonly hasDocument?: never; readonly error: string };
+  | {
+      readonly keys?: never;
+      readonly converted?: never;
+      readonly hasDocument?: never;
+      readonly error: string;
+    };
 
 /** Never throws. An error has the form `name:line:column: message` or `name: message`, and never quotes a value. */
 export async function parseKeysFile(
   text: string,
   { name, isJson, strict = false, isList = false, checkName }: KeysFileOptions,
 ): Promise<KeysFile> {
-  const { value: root, error } = await parseText(text, isJson, strict);
+  const { value: root, literal, error } = await parseText(text, isJson, strict);
   if (error !== undefined)
     return { error: `${name}${error.line === 0 ? '' : `:${error.line}:${error.column}`}: ${error.message}` };
+  try {
+    const keys = keysOf(root, strict, checkName);
+    if (isList && keys.size === 0 && !isEmptyCollection(root))
+      return { error: `${name} has no values: if you mean no keys, write {}` };
+    const hasDocument = root !== null && root !== undefined;
+    if (literal === undefined) return { keys, hasDocument };
+    const written = keysOf(literal, strict);
+    const converted = new Set([...keys.keys()].filter((key) => written.get(key) !== keys.get(key)));
+    return { keys, converted, hasDocument };
+  } catch (error) {
+    return { error: `${name}: ${messageOf(error)}` };
+  }
+}
+
+function keysOf(
+  root: unknown,
+  strict: boolean,
+  checkName?: KeysFileOptions['checkName'],
+): ReadonlyMap<string, string> {
   const keys = new Map<string, string>();
   const set = (key: string, value: string): void => {
     if (strict && keys.has(key)) throw new Error(`the key ${goQuote(key)} occurs twice: remove one`);
     keys.set(key, value);
   };
-  try {
-    if (Array.isArray(root)) {
-      for (const [index, item] of root.entries()) set(...flatEntry(item, `item ${index + 1} of the list`));
-      for (const key of keys.keys()) checkName?.(key);
-    } else {
-      flatten(root, { set, checkName });
-      if (strict) rejectValueBesideChildren(keys);
-    }
-    if (isList && keys.size === 0 && !isEmptyCollection(root))
-      return { error: `${name} has no values: if you mean no keys, write {}` };
-    return { keys, hasDocument: root !== null && root !== undefined };
-  } catch (error) {
-    return { error: `${name}: ${messageOf(error)}` };
+  if (Array.isArray(root)) {
+    for (const [index, item] of root.entries()) set(...flatEntry(item, `item ${index + 1} of the list`));
+    for (const key of keys.keys()) checkName?.(key);
+  } else {
+    flatten(root, { set, checkName });
+    if (strict) rejectValueBesideChildren(keys);
   }
+  return keys;
 }
 
 function isEmptyCollection(value: unknown): boolean {

@@ -1,12 +1,17 @@
-import type { YAMLMap } from 'yaml';
+import type { Scalar, YAMLMap } from 'yaml';
 import { loadPackage, messageOf } from '../../../lib/index.js';
 import { goQuote, locateJsonSyntaxError, positionAt, type TextPosition } from '../../../lib/text/index.js';
 import { formatNumber } from '../flatten.js';
 
 /** The contents of a YAML or JSON text, or the position of a syntax error (line 0 means unknown). */
 export type ParsedText =
-  | { readonly value: unknown; readonly error?: never }
-  | { readonly value?: never; readonly error: TextPosition & { readonly message: string } };
+  /** `literal` is set if unquoted values were converted. It is like `value`, but has their text. */
+  | { readonly value: unknown; readonly literal?: unknown; readonly error?: never }
+  | {
+      readonly value?: never;
+      readonly literal?: never;
+      readonly error: TextPosition & { readonly message: string };
+    };
 
 /**
  * Parses JSON or YAML as confd's file backend does. With `strict`, a name that occurs twice in a map and a second document
@@ -68,6 +73,7 @@ async function parseYaml(text: string, strict: boolean): Promise<ParsedText> {
       }
       return undefined;
     };
+    const converted = new Map<Scalar, string>();
     visit(document, {
       Map(_role, map) {
         if (strict) duplicate ??= findDuplicate(map);
@@ -78,12 +84,18 @@ async function parseYaml(text: string, strict: boolean): Promise<ParsedText> {
           node.type === 'PLAIN' &&
           node.tag === undefined &&
           typeof node.value === 'string'
-        )
-          node.value = strict && !NULL.has(node.value) ? node.value : plainScalar(node.value);
+        ) {
+          const written = node.value;
+          node.value = strict && !NULL.has(written) ? written : plainScalar(written);
+          if (node.value !== null && node.value !== written) converted.set(node, written);
+        }
       },
     });
     if (duplicate !== undefined) return { error: duplicate };
-    return { value: document.toJS({ mapAsMap: true }) };
+    const value: unknown = document.toJS({ mapAsMap: true });
+    if (converted.size === 0) return { value };
+    for (const [node, written] of converted) node.value = written;
+    return { value, literal: document.toJS({ mapAsMap: true }) };
   } catch (error) {
     return { error: { line: 0, column: 0, message: redactInput(messageOf(error)) } };
   }

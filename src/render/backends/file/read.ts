@@ -1,5 +1,5 @@
 import { constants, open, readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { completeFiles } from '../../../lib/fs/index.js';
 import { compileGlob, type Glob, messageOf, systemCode } from '../../../lib/index.js';
 import { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './keys-file.js';
@@ -10,19 +10,22 @@ const MAX_JSON_BYTES = 256 << 20;
 const MAX_DEPTH = 32;
 const MAX_FILES = 10_000;
 const ANY_NAME = compileGlob('*');
+const DOCUMENTATION = /^README|\.md$/;
 
 export type ReadKeysResult =
   | {
       readonly keys: ReadonlyMap<string, string>;
+      readonly converted: ReadonlySet<string>;
       /** The files that contain a document. A file that was truncated has none. */
       readonly documents: ReadonlySet<string>;
       readonly error?: never;
     }
-  | { readonly keys?: never; readonly documents?: never; readonly error: string };
+  | { readonly keys?: never; readonly converted?: never; readonly documents?: never; readonly error: string };
 
 /**
  * Reads the keys of all files, where later files override earlier ones; in directories only files with matching names
- * count. Returns the first error as `file:line:column: message`. `strict` is that of {@link parseKeysFile}.
+ * count. Returns the first error as `file:line:column: message`. With `strict`, the files are selected and
+ * parsed as by `confetctl apply`.
  */
 export async function readKeys(
   paths: readonly string[],
@@ -30,6 +33,7 @@ export async function readKeys(
   strict = false,
 ): Promise<ReadKeysResult> {
   const keys = new Map<string, string>();
+  const converted = new Set<string>();
   const documents = new Set<string>();
   /** The path that is being read, and the one of `paths` that it belongs to. */
   let current = '';
@@ -37,27 +41,37 @@ export async function readKeys(
   try {
     for (const path of paths) {
       current = root = path;
-      for (const file of await listKeyFiles(path, names)) {
+      for (const file of await (strict ? listKeyFiles(path) : listFiles(path, names))) {
         current = file;
         const options = { name: file, isJson: file.endsWith('.json'), strict };
         const text = await completeFiles.read(file, () => readText(file, strict));
         const parsed = await parseKeysFile(text, options);
-        if (parsed.error !== undefined) return { error: `${parsed.error}${formatHint(file, root)}` };
-        for (const [key, value] of parsed.keys) keys.set(key, value);
+        if (parsed.error !== undefined) return { error: `${parsed.error}${formatHint(file, root, strict)}` };
+        for (const [key, value] of parsed.keys) {
+          keys.set(key, value);
+          if (parsed.converted?.has(key)) converted.add(key);
+          else converted.delete(key);
+        }
         if (parsed.hasDocument) documents.add(file);
       }
     }
-    return { keys, documents };
+    return { keys, converted, documents };
   } catch (error) {
-    return { error: `${current}: ${describeError(error)}${formatHint(current, root)}` };
+    return { error: `${current}: ${describeError(error)}${formatHint(current, root, strict)}` };
   }
+}
+
+/** The files that `confetctl apply` and `--mock` read. Unlike confd's backend, they skip a directory's documentation. */
+export async function listKeyFiles(path: string): Promise<string[]> {
+  const files = await listFiles(path, ANY_NAME);
+  return files.filter((file) => file === path || !DOCUMENTATION.test(basename(file)));
 }
 
 /**
  * Returns the file itself, or the files of a directory whose names match, sorted by name. Hidden files need a pattern
  * that begins with a dot. Hidden directories and the backups of editors are skipped.
  */
-export async function listKeyFiles(path: string, names: Glob = ANY_NAME): Promise<string[]> {
+async function listFiles(path: string, names: Glob): Promise<string[]> {
   if (!(await stat(path)).isDirectory()) return [path];
   const files: string[] = [];
   const walk = async (directory: string, depth: number): Promise<void> => {
@@ -96,10 +110,11 @@ async function readText(path: string, strict: boolean): Promise<string> {
 }
 
 /** Advice for a file whose name suggests that it is neither YAML nor JSON. `root` is the path that the user gave. */
-function formatHint(file: string, root: string): string {
+function formatHint(file: string, root: string, strict: boolean): string {
   if (/\.(?:ya?ml|json)$/.test(file)) return '';
   // A directory may contain other files, such as a README.
-  if (file !== root) return '; if it contains no keys, leave it out with --filter "*.yaml"';
+  if (file !== root)
+    return `; if it contains no keys, ${strict ? 'move it out of the directory' : 'leave it out with --filter "*.yaml"'}`;
   return file.endsWith('.env')
     ? '; a .env file is not read: export its variables, and use --backend env'
     : '';

@@ -129,13 +129,13 @@ export class FileSource implements Source {
   }
 
   async #read(): Promise<string | undefined> {
-    const { keys, documents, error } = await readKeys(this.#paths, this.#filter, this.#strict);
+    const { keys, converted, documents, error } = await readKeys(this.#paths, this.#filter, this.#strict);
     if (this.#closed) return 'the source is closed';
     if (keys === undefined) {
       for (const subscriber of this.#subscribers) reportOutage(subscriber, error);
       return error;
     }
-    const changes = this.#revisions.update(keys);
+    const changes = this.#revisions.update(keys, converted);
     const isFileLost = [...this.#documents].some((file) => !documents.has(file));
     this.#documents = documents;
     for (const subscriber of this.#subscribers) this.#notify(subscriber, changes, isFileLost);

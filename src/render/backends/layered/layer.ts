@@ -1,9 +1,10 @@
+import { subtreesToRequest } from '../denials.js';
 import { ENVIRONMENT } from '../env/names.js';
 import type { Source, Subtree } from '../source.js';
 
 /** What to read from a layer. The variable for a key such as `/my_app/port` lies outside the key's subtree. */
-export function subtreesOf({ name }: Source, subtrees: readonly Subtree[]): readonly Subtree[] {
-  return name === ENVIRONMENT ? [''] : subtrees;
+export function subtreesOf(source: Source, subtrees: readonly Subtree[]): readonly Subtree[] {
+  return source.name === ENVIRONMENT ? [''] : subtreesToRequest(source, [{ subtrees }]);
 }
 
 /** Names the layer in a message about it. Layers are counted from 1, in the order of the flags. */

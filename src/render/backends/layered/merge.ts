@@ -1,6 +1,6 @@
 // What several layers, lowest first, amount to: each key has the value of the highest layer that has it.
 
-import { variableFor } from '../env/names.js';
+import { ENVIRONMENT, listedVariable, variableFor } from '../env/names.js';
 import { isHiddenKey } from '../mirror.js';
 import type { KeyUpdate, LayerKeys, Pair, Subtree } from '../source.js';
 import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../subtree.js';
@@ -9,17 +9,11 @@ import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../subtree.
 export function mergeLayers(layers: readonly LayerKeys[], subtrees: readonly Subtree[]): readonly Pair[] {
   const names = new Set<string>();
   for (const layer of layers) layer.scan('', ({ key }) => void names.add(key));
+  for (const name of renamedVariables(layers)) names.delete(name);
   return [...names]
     .filter((name) => inSubtrees(subtrees, name))
     .sort()
-    .flatMap(
-      (name) =>
-        highest(
-          layers,
-          name,
-          layers.map((layer) => layer.get(name)),
-        ) ?? [],
-    );
+    .flatMap((name) => highest(layers, name) ?? []);
 }
 
 /**
@@ -32,6 +26,7 @@ export function mergeChanges(
   index: number,
   before: LayerKeys,
   changes: readonly KeyUpdate[],
+  subtrees: readonly Subtree[],
 ): KeyUpdate[] {
   // Hooks get the clean name, so a change of `a/b` must not pass for one of the `/a/b` that hides it.
   const isShadowed = (change: KeyUpdate, name: string): boolean => {
@@ -43,7 +38,7 @@ export function mergeChanges(
     .map((change) => ({ change, key: cleanKey(keyOfChange(change)) }))
     .filter(({ change, key }) => !isHiddenKey(key) && !isShadowed(change, key));
   const lastChanges = new Map(named.map(({ key, change }) => [key, change]));
-  return named.flatMap(({ change, key }): KeyUpdate | [] => {
+  const merged = named.flatMap(({ change, key }): KeyUpdate | [] => {
     const modRevision = revisionOfChange(change);
     const pairs = layers.map((layer) => layer.get(key));
     // Hooks also get the values that a key had in between.
@@ -53,13 +48,53 @@ export function mergeChanges(
     if (pairs.some((pair, other) => other > index && pair !== undefined)) return [];
     return { type: 'put', pair: { ...found, key, modRevision } };
   });
+  const last = named.at(-1);
+  const mayRename = ({ key }: { readonly key: string }): boolean =>
+    (before.get(key) === undefined) !== (layers[index]?.get(key) === undefined) &&
+    layers.some((layer) => listedVariable(layer, key) !== undefined);
+  if (last === undefined || !named.some(mayRename)) return merged;
+  const renames = renamesBetween(layers.with(index, before), layers, revisionOfChange(last.change));
+  return [...merged, ...renames.filter((change) => inSubtrees(subtrees, keyOfChange(change)))];
+}
+
+/**
+ * Returns the listed names of the variables that stand for a differently named key of another layer. If a layer has
+ * `/app/max_conns`, then `APP_MAX_CONNS` is only that key, and not also `/app/max/conns`.
+ */
+function renamedVariables(layers: readonly LayerKeys[]): ReadonlySet<string> {
+  const names = new Set<string>();
+  const environment = layers.find(({ origin }) => origin === ENVIRONMENT);
+  if (environment === undefined) return names;
+  const others = layers.filter((layer) => layer !== environment);
+  for (const layer of others)
+    layer.scan('', ({ key }) => {
+      const name = listedVariable(environment, key)?.key;
+      if (name !== undefined && others.every((other) => other.get(name) === undefined)) names.add(name);
+      return true;
+    });
+  return names;
+}
+
+/** Deletes the names that have become {@link renamedVariables}, and puts those that no longer are. */
+function renamesBetween(
+  before: readonly LayerKeys[],
+  after: readonly LayerKeys[],
+  modRevision: number,
+): KeyUpdate[] {
+  const [old, current] = [renamedVariables(before), renamedVariables(after)];
+  return [...old, ...current]
+    .filter((key) => old.has(key) !== current.has(key))
+    .map((key) => {
+      const pair = current.has(key) ? undefined : highest(after, key);
+      return pair ? { type: 'put', pair: { ...pair, modRevision } } : { type: 'delete', key, modRevision };
+    });
 }
 
 /** `pairs` has the key's pair in each layer. `APP_MAX_CONNS` overrides `/app/max_conns`, but doesn't create it. */
 function highest(
   layers: readonly LayerKeys[],
   key: string,
-  pairs: readonly (Pair | undefined)[],
+  pairs: readonly (Pair | undefined)[] = layers.map((layer) => layer.get(key)),
 ): Pair | undefined {
   if (pairs.every((pair) => pair === undefined)) return undefined;
   return layers

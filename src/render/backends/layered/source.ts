@@ -34,6 +34,10 @@ export class LayeredSource implements Source {
     return this.#store?.canResume;
   }
 
+  get mayDeny(): boolean {
+    return this.#sources.some(({ mayDeny }) => mayDeny === true);
+  }
+
   /** The other layers keep no history, so they contribute their present keys to each revision. */
   get history(): History | undefined {
     const history = this.#store?.history;

@@ -55,7 +55,7 @@ export class LayerStack {
     return {
       ...batch,
       revision: this.position.revision,
-      changes: mergeChanges(layers, index, before, changes),
+      changes: mergeChanges(layers, index, before, changes, this.#subtrees),
       layers,
     };
   }

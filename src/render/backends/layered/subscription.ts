@@ -78,6 +78,7 @@ export class LayeredSubscription implements SourceSubscription {
         this.#update();
       };
     return {
+      acceptsDenials: this.#listener.acceptsDenials,
       snapshot: unlessMuted((snapshot) => this.#onSnapshot(index, snapshot)),
       changes: unlessMuted((batch) => this.#onChanges(index, batch)),
       newest: unlessMuted((newest) => {
@@ -148,7 +149,7 @@ export class LayeredSubscription implements SourceSubscription {
     let suspendedAt = this.#stack.isLoaded(index) ? this.#stack.position : undefined;
     // The source may call the listener before `subscribe` returns.
     this.#store = { abort, subscription: { close: () => Promise.resolve() } };
-    const subscription = source.subscribe(this.#subtrees, {
+    const subscription = source.subscribe(subtreesOf(source, this.#subtrees), {
       ...listener,
       resumeFrom: () => this.#listener.resumeFrom?.() ?? suspendedAt,
       snapshot: (snapshot) => {

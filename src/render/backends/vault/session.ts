@@ -23,6 +23,8 @@ export interface VaultSpec extends RelistOptions {
   readonly nodes: readonly string[];
   readonly srv?: SrvSpec;
   readonly login: VaultAuth;
+  /** Whether there are other backends, to which the paths outside of Vault's KV engines are left. */
+  readonly isLayer?: boolean;
   /** Sent with every request. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly tls?: TlsFiles;

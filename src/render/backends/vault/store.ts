@@ -1,17 +1,20 @@
 import * as v from 'valibot';
 import { isRecord, withoutUserinfo } from '../../../lib/text/index.js';
+import { isWithin } from '../denials.js';
 import { flatten } from '../flatten.js';
 import { encodePath, HttpNodes, lenient, type NodeResponse, parseBody } from '../http-nodes.js';
 import type { KeyStore, Listing, StoreVersion } from '../relisting.js';
-import type { Subtree } from '../source.js';
+import type { Denial, Subtree } from '../source.js';
 import { nodeFinder } from '../srv.js';
-import { inSubtree } from '../subtree.js';
+import { cleanKey, inSubtree } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
 import { describeError, responseError, type VaultDeps, VaultSession, type VaultSpec } from './session.js';
 
 /** Limits for nested directories and for the total number of secrets. */
 const MAX_DEPTH = 64;
 const MAX_SECRETS = 100_000;
+/** The number of subtrees whose errors are shown if none can be read. */
+const MAX_ERRORS = 3;
 
 const MOUNT_RESPONSE = v.object({
   data: v.object({
@@ -22,6 +25,10 @@ const MOUNT_RESPONSE = v.object({
     accessor: lenient(v.string()),
   }),
 });
+const MOUNTS_RESPONSE = v.object({
+  data: v.object({ secret: v.record(v.string(), v.object({ type: v.string() })) }),
+});
+const KV_TYPES: readonly unknown[] = ['kv', 'generic'];
 const LIST_RESPONSE = v.object({ data: v.object({ keys: v.array(lenient(v.string())) }) });
 /** Not `v.record`, which drops fields with names such as `constructor`. */
 const SECRET = v.custom<Readonly<Record<string, unknown>>>(isRecord);
@@ -48,8 +55,13 @@ interface SubtreeResult {
   readonly keys: ReadonlyMap<string, string>;
 }
 
+type SubtreeResults = ReadonlyMap<Subtree, SubtreeResult | SubtreeError>;
+
+/** One subtree can't be read, but others may be. */
+class SubtreeError extends Error {}
+
 /** Vault has responded with 403. */
-class ForbiddenError extends Error {}
+class ForbiddenError extends SubtreeError {}
 
 /**
  * Secrets in Vault's KV engines, versions 1 and 2, over its HTTP API. A secret `/secret/app` is a key whose value is
@@ -58,7 +70,9 @@ class ForbiddenError extends Error {}
  */
 export class VaultStore implements KeyStore {
   readonly name = 'vault';
+  readonly mayDeny = true;
   readonly nodes: string;
+  readonly #isLayer: boolean;
   readonly #http: HttpNodes;
   readonly #session: VaultSession;
   /** Where each subtree was found the last time that it had keys. */
@@ -68,6 +82,7 @@ export class VaultStore implements KeyStore {
     const { nodes, timing } = spec;
     const { clock } = deps;
     this.nodes = nodes.map(withoutUserinfo).join(', ');
+    this.#isLayer = spec.isLayer === true;
     this.#http = new HttpNodes(nodes, {
       scheme: 'https',
       clock,
@@ -84,22 +99,26 @@ export class VaultStore implements KeyStore {
 
   async list(subtrees: readonly Subtree[], _watch: boolean, signal: AbortSignal): Promise<Listing> {
     const mayLogIn = this.#session.canLogInAgain;
-    try {
-      return await this.#readAll(subtrees, signal);
-    } catch (error) {
-      if (!(error instanceof ForbiddenError)) throw error;
-      const { status } = await this.#session.lookUp(signal);
-      if (status === 200) throw error;
-      if (mayLogIn) {
-        await this.#session.logIn(signal);
-        return await this.#readAll(subtrees, signal);
-      }
-      if (status !== 403) throw error;
-      throw new Error(
-        `the token has expired, was revoked, or has no policy for ${subtrees.join(', ')}: set another with --auth-token or VAULT_TOKEN, or log in with --auth-type`,
-        { cause: error },
-      );
+    let results = await this.#readAll(subtrees, signal);
+    const isForbidden = errorsOf(results).some((error) => error instanceof ForbiddenError);
+    const tokenStatus = isForbidden ? (await this.#session.lookUp(signal)).status : 200;
+    if (tokenStatus !== 200 && mayLogIn) {
+      await this.#session.logIn(signal);
+      results = await this.#readAll(subtrees, signal);
     }
+    const errors = errorsOf(results);
+    if (errors.length === 0 || errors.length < subtrees.length) return this.#listingOf(subtrees, results);
+    if (tokenStatus !== 403 || mayLogIn)
+      throw new Error(
+        errors
+          .slice(0, MAX_ERRORS)
+          .map(({ message }) => message)
+          .join('; '),
+      );
+    throw new Error(
+      `the token has expired, was revoked, or has no policy for ${subtrees.join(', ')}: set another with --auth-token or VAULT_TOKEN, or log in with --auth-type`,
+      { cause: errors[0] },
+    );
   }
 
   keepAlive(signal: AbortSignal): Promise<void> {
@@ -111,23 +130,70 @@ export class VaultStore implements KeyStore {
     return Promise.resolve();
   }
 
-  async #readAll(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Listing> {
+  /** Leaves out the subtrees of other layers, and those inside an earlier one that was read. */
+  async #readAll(subtrees: readonly Subtree[], signal: AbortSignal): Promise<SubtreeResults> {
+    const results = new Map<Subtree, SubtreeResult | SubtreeError>();
+    const read: Subtree[] = [];
+    for (const subtree of this.#isLayer ? await this.#ownSubtrees(subtrees, signal) : subtrees) {
+      if (isWithin(read, subtree)) continue;
+      try {
+        const found = await this.#readSubtree(subtree, signal);
+        const { mount, kinds } = found;
+        if (kinds.length > 0) this.#known.set(subtree, { mount, kinds });
+        results.set(subtree, found);
+        read.push(subtree);
+      } catch (error) {
+        if (!(error instanceof SubtreeError)) throw error;
+        results.set(subtree, error);
+      }
+    }
+    return results;
+  }
+
+  /**
+   * Returns the subtrees that overlap a KV engine, or a subtree that has had secrets. Vault shows only the engines that
+   * the token has a policy for. If it shows none, all subtrees are returned, so that a bad token is an error.
+   */
+  async #ownSubtrees(subtrees: readonly Subtree[], signal: AbortSignal): Promise<readonly Subtree[]> {
+    const response = await this.#session.get('/v1/sys/internal/ui/mounts', signal);
+    const mounts = Object.entries(parseBody(MOUNTS_RESPONSE, response)?.data.secret ?? {})
+      .filter(([, { type }]) => KV_TYPES.includes(type))
+      .map(([path]) => cleanKey(path));
+    if (mounts.length === 0) return subtrees;
+    const own = [...mounts, ...this.#known.keys()];
+    return subtrees.filter(
+      (subtree) => isWithin(own, subtree) || own.some((path) => inSubtree(subtree, path)),
+    );
+  }
+
+  #listingOf(subtrees: readonly Subtree[], results: SubtreeResults): Listing {
     const keys = new Map<string, string>();
     const versions = new Map<Subtree, StoreVersion>();
-    for (const subtree of subtrees) {
-      if (subtree === '') {
-        throw new Error('vault lists no mounts: write keys, or a prefix, that begin with one (/secret/app)');
+    const denials: Denial[] = [];
+    const allowed = subtrees.filter((subtree) => !(results.get(subtree) instanceof SubtreeError));
+    for (const [subtree, result] of results) {
+      if (result instanceof SubtreeError) {
+        const except = allowed.filter((inner) => isWithin([subtree], inner));
+        denials.push({ subtree, except, message: `${this.name}: ${result.message}` });
+        continue;
       }
-      const found = await this.#readSubtree(subtree, signal);
-      const { mount, kinds } = found;
-      if (kinds.length > 0) this.#known.set(subtree, { mount, kinds });
-      versions.set(subtree, { id: mount.id });
-      for (const [key, value] of found.keys) keys.set(key, value);
+      versions.set(subtree, { id: result.mount.id });
+      for (const [key, value] of result.keys) keys.set(key, value);
     }
-    return { keys, versions, description: this.nodes, changed: undefined };
+    return {
+      keys,
+      versions,
+      description: this.nodes,
+      changed: undefined,
+      ...(denials.length > 0 && { denials }),
+    };
   }
 
   async #readSubtree(subtree: Subtree, signal: AbortSignal): Promise<SubtreeResult> {
+    if (subtree === '')
+      throw new SubtreeError(
+        "can't read all of Vault: write keys, or a prefix, that begin with a mount (/secret/app)",
+      );
     const response = await this.#session.get(`/v1/sys/internal/ui/mounts${encodePath(subtree)}`, signal);
     if (response.status === 200)
       return await this.#readFromMount(parseMount(subtree, response), subtree, signal);
@@ -248,10 +314,14 @@ export class VaultStore implements KeyStore {
   }
 }
 
+function errorsOf(results: SubtreeResults): readonly SubtreeError[] {
+  return [...results.values()].filter((result) => result instanceof SubtreeError);
+}
+
 function parseMount(subtree: Subtree, response: NodeResponse): Mount {
   const { type, path, options, uuid, accessor } = parseBody(MOUNT_RESPONSE, response)?.data ?? {};
-  if (type !== 'kv' && type !== 'generic') {
-    throw new Error(`the secrets engine at ${subtree} is ${String(type)}: only kv is read`);
+  if (!KV_TYPES.includes(type)) {
+    throw new SubtreeError(`the secrets engine at ${subtree} is ${String(type)}: only kv is read`);
   }
   return {
     path: path ?? `${subtree.split('/')[1]}/`,

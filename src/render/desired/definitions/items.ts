@@ -1,6 +1,6 @@
 import { compileGlob, messageOf } from '../../../lib/index.js';
 import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.js';
-import type { Mirror } from '../../backends/index.js';
+import { denialOf, type Mirror } from '../../backends/index.js';
 import { itemNameError, type Resource } from '../../confdir/index.js';
 import type { ConfigError } from './config-errors.js';
 
@@ -13,7 +13,7 @@ const MAX_SHOWN_CHARACTERS = 120;
  * then follows the changed keys.
  */
 export class ItemSet {
-  /** What is wrong with the glob. If it is set, there are no items. */
+  /** What is wrong with the glob, or why its keys can't be read. If it is set, there are no items. */
   readonly error: string | undefined;
   readonly #parent: Resource;
   readonly #mirror: Mirror;
@@ -79,9 +79,11 @@ export class ItemSet {
   }
 }
 
-/** Fails if the glob is malformed. */
+/** Fails if the glob is malformed, or its keys couldn't be read. */
 function matchesOf({ prefix, forEach }: Resource, mirror: Mirror): string[] {
   if (forEach === undefined) return [];
+  const denial = denialOf(mirror, [forEach.root]);
+  if (denial !== undefined) throw new Error(denial);
   // `*` never matches a slash, so this descends level by level, and the keys below an item cost nothing.
   let matches = [''];
   for (const level of forEach.glob.slice(1).split('/')) {

@@ -34,6 +34,7 @@ import { FileHistory } from './history.js';
 /** A file has at most one warning on each topic. */
 export type WarningTopic =
   | 'owner'
+  | 'mode'
   | 'backup'
   | 'drift'
   | 'edit'
@@ -44,6 +45,7 @@ export type WarningTopic =
   | 'inclusion'
   | 'script'
   | 'nondeterminism'
+  | 'converted keys'
   | 'mistakes'
   | 'lookups'
   | `${'deleted' | 'skipped' | 'unused' | 'absent' | 'retained'} keys`;

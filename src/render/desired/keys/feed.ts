@@ -4,12 +4,12 @@ import type { ChangedKey } from '../../../proto/generated/render.js';
 import {
   type ChangeBatch,
   type Mirror,
-  outermostSubtrees,
   type Snapshot,
   type Source,
   type SourceSubscription,
   type Subtree,
   SubtreeSet,
+  subtreesToRequest,
 } from '../../backends/index.js';
 import { changedKey, type KeysChanged, namesByRevision, UNKNOWN_ORIGIN } from './changes.js';
 import { SourceState } from './source-state.js';
@@ -86,7 +86,7 @@ export class KeyFeed {
 
   /** Follows these subtrees from now on. The source may respond before this returns. */
   follow(subtrees: readonly Subtree[]): void {
-    const wanted = outermostSubtrees(subtrees);
+    const wanted = subtreesToRequest(this.#source, [{ subtrees }]);
     if (wanted.length > 0) this.state.onFollow();
     const latest = this.#next ?? this.#current;
     if (this.#closed || wanted.length === 0) return;
@@ -94,6 +94,7 @@ export class KeyFeed {
     void this.#next?.following.close();
     const next = { subtrees: wanted, following: IDLE };
     const following = this.#source.subscribe(wanted, {
+      acceptsDenials: true,
       snapshot: (snapshot) => this.#snapshot(next, snapshot),
       changes: (batch) => this.#changes(next, batch),
       newest: (revision) => {

@@ -6,6 +6,7 @@ import {
   inSubtrees,
   keyOfVariable,
   type LayerKeys,
+  listedVariable,
   type Mirror,
   type Pair,
   textPrefix,
@@ -89,7 +90,8 @@ export class MirrorView implements KeyView {
     const name = this.#full(key);
     if (name === undefined || this.#environmentFor(name) === undefined) return undefined;
     const source = this.#mirror.layers.findLast((layer) => layer.get(name) ?? variableFor(layer, name));
-    return source === undefined || source.origin === ENVIRONMENT ? variableOfKey(name) : undefined;
+    const listed = source === undefined ? name : listedVariable(source, name)?.key;
+    return listed && variableOfKey(listed);
   }
 
   glob(pattern: string): readonly Pair[] {
@@ -238,9 +240,10 @@ export class MirrorView implements KeyView {
   /** The env backend, if it is in use and the resource may read the key's variable. */
   #environmentFor(name: string): LayerKeys | undefined {
     const environment = this.#mirror.layers.find(({ origin }) => origin === ENVIRONMENT);
+    if (environment === undefined) return undefined;
     // If that is the only backend, the subtrees are normalized like the names of variables.
-    const listedAs = environment === this.#mirror ? keyOfVariable(variableOfKey(name)) : name;
-    return environment !== undefined && this.#isVisible(listedAs) ? environment : undefined;
+    const isVisibleAsKey = environment !== this.#mirror && this.#isVisible(name);
+    return isVisibleAsKey || this.#isVisible(keyOfVariable(variableOfKey(name))) ? environment : undefined;
   }
 
   /** The visible pairs that match a pattern, by their names in the mirror. */
@@ -339,6 +342,7 @@ class RecordedLookups implements Dependencies {
   readonly markers = new Set<string>();
   readonly foundDirectories = new Set<string>();
   readonly relative = new Set<string>();
+  converted: Set<string> | undefined;
   found = false;
   newest = 0;
   readonly #prefix: string;
@@ -353,7 +357,8 @@ class RecordedLookups implements Dependencies {
     this.#subtrees = subtrees;
   }
 
-  read({ modRevision }: Pair): void {
+  read({ key, modRevision, isConverted }: Pair): void {
+    if (isConverted) this.converted = (this.converted ?? new Set<string>()).add(key);
     this.found = true;
     this.newest = Math.max(this.newest, modRevision);
   }

@@ -39,6 +39,13 @@ export class Sensitivity {
     for (const group of groups) this.#counts.set(group, (this.#counts.get(group) ?? 0) + 1);
   }
 
+  /** Whether a file has secrets, and every account could read it if it were created, because it has no `mode`. */
+  async wouldBeExposed({ sensitive, mode, absent, dest, workspace }: Resource): Promise<boolean> {
+    return (
+      sensitive === true && mode === undefined && !absent && (await this.#isWorldReadable(dest, workspace))
+    );
+  }
+
   /** For a file that was removed. One that is only no longer declared may still be quoted by its service. */
   forget(dest: string): void {
     for (const group of this.#assessed.get(dest)?.groups ?? []) {

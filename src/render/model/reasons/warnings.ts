@@ -1,3 +1,4 @@
+import { goQuote } from '../../../lib/text/index.js';
 import { acceptLoss, outageText, storeText } from './blocked.js';
 import { type CertificateProblem, certificateText, type KeyProblem } from './certificates.js';
 import { detailOf, entry, run, undoSteps } from './entry.js';
@@ -125,6 +126,21 @@ export const WARNINGS = {
     summary: 'its template has a mistake',
     quotes: 'ownFile',
     message: detailOf,
+  }),
+
+  ValuesConverted: entry<{ keys: readonly string[] }>({
+    summary: 'YAML has converted a value that it reads',
+    quotes: 'ownFile',
+    message: ({ keys }) =>
+      `the unquoted YAML value of ${keys.map((key) => goQuote(key)).join(', ')} was converted, as on is to true, 0777 to 511 and 1.10 to 1.1: put it in quotes`,
+  }),
+
+  /** A sensitive file without a `mode` is created. */
+  SecretReadable: entry({
+    summary: 'every account can read its secrets',
+    quotes: 'names',
+    message: (_, dest) =>
+      `${dest} is sensitive, but has no mode, so every account can read it: write mode = "0600" in its resource, or "0644" if it has no secrets`,
   }),
 
   /** The template has got a name's last answer, or else an empty list. */

@@ -110,6 +110,31 @@ describe('a load', () => {
   });
 });
 
+describe('a variable that overrides a key', () => {
+  it.each([
+    ['/app/max_conns', 'APP_MAX_CONNS'],
+    ['/app/logLevel', 'APP_LOG_LEVEL'],
+    ['/app/logLevel', 'APP_LOGLEVEL'],
+    ['/myApp/baseURLPath', 'MY_APP_BASE_URL_PATH'],
+  ])('is only that key: %s from %s', async (key, variable) => {
+    const layers = [local({ [key]: 'default' }), new EnvSource({ [variable]: 'env', Z_Z: 'own' })];
+    expect((await new LayeredSource(layers, undefined).load([''], signal)).pairs).toMatchObject([
+      { key, value: 'env' },
+      { key: '/z/z', value: 'own' },
+    ]);
+  });
+
+  it('is a key of its own only while the other key is missing', () => {
+    const [store, env] = [sourceOf({}, 5), Object.assign(local({ '/a/b': 'env' }), { origin: 'env' })];
+    const events = follow([store, env], store);
+    connect(env, store);
+    events();
+    store.put({ '/a_b': 'store' });
+    store.put({ '/a_b': null });
+    expect(events()).toEqual(['6: /a_b=env@6 -/a/b@6', '7: -/a_b@7 /a/b=env@7']);
+  });
+});
+
 describe('a subscription', () => {
   it('delivers nothing until every layer has', () => {
     const [first, second] = [local({ '/a': '1' }), local({ '/b': '2' })];
