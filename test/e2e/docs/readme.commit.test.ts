@@ -83,13 +83,13 @@ async function startDemo() {
 
 test('the one-shot and the hook print what the page shows', async () => {
   expect(fences.filter(({ language }) => language === 'sh').map(({ info }) => info)).toEqual([
-    ...['', 'put', 'mistake', 'one-shot', 'hook'],
+    ...['', 'put', 'mistake', 'one line', 'one-shot', 'hook'],
   ]);
   expect(readFileSync(join(ROOT, 'conf.d/changes.toml'), 'utf8')).toContain(block('conf.d/changes.toml'));
   const { directory, env, daemon } = await startDemo();
   expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
   const terminal = new Terminal(directory, env);
-  for (const label of ['one-shot', 'hook']) {
+  for (const label of ['one line', 'one-shot', 'hook']) {
     const { output, failed } = await terminal.type(block(label));
     expect(failed, output).toEqual([]);
     expectShown(output, readme.outputOf(label));

@@ -14,14 +14,16 @@ test('the program starts with its rendered file, and not at all without its vari
   const lists = reader.block('image').match(/\[.*\]/g) ?? [];
   const container = lists.flatMap((list) => JSON.parse(list) as string[]).join(' ');
   const image = { CONFETD_CONFDIR: reader.directory };
-  expect(await reader.run(container, { ...image, APP_DB_URL: 'postgres://db/shop' })).toMatchObject({
+  expect(
+    await reader.run(container, { ...image, APP_DB_URL: 'postgres://db/shop', APP_WORKERS: '' }),
+  ).toMatchObject({
     code: 0,
     stdout,
   });
   expect(await reader.run(container, image)).toMatchObject({
     code: 1,
     stdout: '',
-    stderr: expect.stringContaining('/app/db/url'),
+    stderr: expect.stringContaining('APP_DB_URL'),
   });
 
   await reader.follow('template');
@@ -33,6 +35,8 @@ test('the program starts with its rendered file, and not at all without its vari
 
 test('functions check and convert the variables', async () => {
   const reader = await Reader.open('entrypoint');
+  expect((await reader.run(reader.block('one line'))).stdout).toBe(reader.block('output of one line'));
+  await reader.follow('defaults');
   await reader.follow('functions');
   await reader.follow('invalid', 1);
   expect(await reader.run(reader.block('functions').replace('=shop', '='))).toMatchObject({
@@ -46,7 +50,7 @@ test('a password with quotes gives valid JSON, and a malformed file keeps the pr
   const { stdout, stderr } = await reader.run(reader.block('json'));
   expect(stderr + stdout).toBe(reader.block('json output'));
   expect(stdout).toBe(shownFile(reader, 'json output'));
-  expect(JSON.parse(stdout)).toEqual({ password: 's3"cr\\et', workers: 4 });
+  expect(JSON.parse(stdout)).toEqual({ password: 's3"cr\\et', workers: 4, debug: false });
 
   const replaceTemplate = (text: string) =>
     writeFiles(reader.directory, { 'json/templates/config.json.hbs': text });

@@ -122,7 +122,7 @@ describe('the image', { timeout: BUILD_TIMEOUT_MS }, () => {
     expect(await host.run('podman run app')).toMatchObject({
       code: 1,
       stdout: '',
-      stderr: expect.stringContaining('/app/db/url'),
+      stderr: expect.stringContaining('APP_DB_URL'),
     });
     const app = 'podman run -e APP_DB_URL=postgres://db/shop app';
     expect(await host.sh(app)).toBe(shownFile(reader, 'output'));
