@@ -9,7 +9,7 @@ import {
   parseRevisionRange,
   RENDER_FLAGS,
 } from '../../config/index.js';
-import { ConfetdError, codeOf, messageOf } from '../../lib/index.js';
+import { ConfetdError } from '../../lib/index.js';
 import { writeStderr } from '../../lib/log/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import {
@@ -59,6 +59,8 @@ The exit code is 1 if a file fails or is blocked. With --exit-code, it is 2 if a
 
 type RenderCommandLine = PreviewCommandLine<typeof RENDER_FLAGS>;
 
+/** Where the keys are read if no backend is named. */
+const LOCAL_STORE = { host: '127.0.0.1', port: 2379 };
 const EMPTY_RESULT: RenderCommandOutput = { revision: 0, files: [], errors: [], warnings: [] };
 
 export const renderSubcommand: Subcommand = { usage: USAGE, flags: RENDER_FLAGS, run: renderCommand };
@@ -188,11 +190,9 @@ export async function runRender(
     return report(await writeOutputs(result, withDeps, { strict, signal }));
   };
 
-  const renderFromBackend = async (sourceFlags = flags) => {
+  const renderFromBackend = async () => {
     const spec =
-      mock.length === 0
-        ? onetimeSourceSpec(await waitForSrvNodes(sourceFlags, log), env)
-        : mockSourceSpec(mock);
+      mock.length === 0 ? onetimeSourceSpec(await waitForSrvNodes(flags, log), env) : mockSourceSpec(mock);
     const source = await openCommandSource(spec, env);
     const removeSignalListeners = abortOnSignals(abort);
     const timeout = abortOnTimeout(abort, clock, flags.timeout);
@@ -226,9 +226,13 @@ export async function runRender(
   const renderFromImpliedStore = async () => {
     const templates = commandFlags.template.map((template) => `--template ${template}`).join(' ');
     const advice = `To use environment variables instead of this host's store, run: confetd render env ${templates}`;
-    const result = await renderFromBackend({ ...flags, 'retry-max-attempts': 1 }).catch((error: unknown) => {
-      throw codeOf(error) === 'source' ? new ConfetdError('source', `${messageOf(error)}\n${advice}`) : error;
-    });
+    const { connectionError } = await import('../../lib/local-socket/index.js');
+    if ((await connectionError({ ...LOCAL_STORE, timeout: flags.timeout })) !== undefined)
+      throw new ConfetdError(
+        'source',
+        `no store answers at ${LOCAL_STORE.host}:${LOCAL_STORE.port}\n${advice}`,
+      );
+    const result = await renderFromBackend();
     if (result.exitCode === 1 && !json) writeStderr(`${advice}\n`);
     return result;
   };
