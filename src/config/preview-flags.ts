@@ -70,7 +70,13 @@ export const VALIDATE_FLAGS = {
     'with --mock: without a sandbox, write the files to their real destinations for the checks; only for a CI container',
   ),
   'check-dest': flag.boolean('also check that the directory of each dest exists on this host'),
-  'check-backend': flag.boolean('also check that the backend responds and has keys for each resource'),
+  'check-backend': flag.boolean(
+    'also check that the backend responds and has keys for each resource, and that no file is blocked by missing keys',
+  ),
+  'state-dir': {
+    ...stateDir,
+    usage: 'with --check-backend: the renderer’s state directory, if it isn’t in its default place',
+  },
   output: OUTPUT,
   resource: RESOURCE,
   ...daemonFlags('check-cmd-timeout'),

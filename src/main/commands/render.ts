@@ -31,8 +31,10 @@ import {
   renderAtRevision,
   renderBetweenRevisions,
   selectResources,
+  withLosses,
 } from '../../render/preview/index.js';
 import { renderDeps } from '../adapters/render-deps.js';
+import { findDaemonState } from './daemon-state.js';
 import { execAtExit } from './exec.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
@@ -168,16 +170,19 @@ export async function runRender(
   const { strict } = flags;
   const readsLatest = mock.length === 0 && revision === 0 && between === undefined;
   // The renderer's saved state describes conf.d with the latest keys only.
-  const usesSavedState = !isFromArguments && readsLatest && flags['state-dir'] !== '';
+  const daemonState = !isFromArguments && readsLatest ? findDaemonState(flags) : undefined;
+  // A state that the user hasn't named only shows lost keys, so that a paused or edited file still gets its diff.
+  const namedState = flags['state-dir'] === '' ? undefined : daemonState;
   const requestFor = (
     source: RenderRequest['source'],
     withDeps: RenderDeps,
     onKeysLoaded = () => {},
+    stateDirectory = namedState,
   ): RenderRequest => {
     const previewer = new Previewer({
       deps: withDeps,
       confdir: isFromArguments ? undefined : resolve(flags.confdir),
-      stateDirectory: usesSavedState ? resolve(flags['state-dir']) : undefined,
+      stateDirectory,
       strict,
       signal,
       onActivity: progress.onActivity,
@@ -200,7 +205,9 @@ export async function runRender(
       const request = requestFor(source, deps, () => timeout.cancel());
       progress.loading(spec);
       if (between !== undefined) return report(await renderBetweenRevisions(request, between));
-      return await finish(await renderAtRevision(request, { revision, disk }), deps);
+      const result = await renderAtRevision(request, { revision, disk });
+      if (!disk || daemonState === namedState) return await finish(result, deps);
+      return report(await withLosses(result, requestFor(source, deps, undefined, daemonState)));
     } finally {
       progress.done();
       timeout.cancel();

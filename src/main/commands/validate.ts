@@ -19,6 +19,7 @@ import {
   validateConfdir,
 } from '../../render/preview/index.js';
 import { renderDeps } from '../adapters/render-deps.js';
+import { findDaemonState } from './daemon-state.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
 import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
@@ -69,7 +70,13 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     const abort = new AbortController();
     const timeout = abortOnTimeout(abort, clock, flags.timeout);
     try {
-      return await checkBackendKeys(source, resources, abort.signal);
+      const { signal } = abort;
+      const stateDirectory = findDaemonState(flags);
+      const previewer =
+        stateDirectory === undefined
+          ? undefined
+          : new Previewer({ deps, confdir, stateDirectory, strict: false, signal });
+      return await checkBackendKeys(source, resources, previewer, signal);
     } finally {
       timeout.cancel();
       await source.close();

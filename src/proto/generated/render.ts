@@ -272,7 +272,7 @@ export interface RenderWhyResponse {
   cause:
     | RenderCause
     | undefined;
-  /** The reconcile that handled them. */
+  /** The reconcile that handled them. Without a cause: the one that handled an edit of the template or the resource. */
   caused:
     | RenderReconcile
     | undefined;

@@ -28,12 +28,12 @@ import {
 } from '../model/index.js';
 import { validityOf } from './certificates/problems.js';
 import { isDrift } from './drift.js';
-import { attributesOf, isRedefined, itemKeyOf, scopeOf } from './file/definition.js';
+import { attributesOf, forEachOf, isRedefined, itemKeyOf, scopeOf } from './file/definition.js';
 import type { ManagedFile, WarningTopic } from './file/managed-file.js';
 import type { Stamp } from './file-renderer.js';
 import { emptyOutput, modified, tooFewKeys } from './guards.js';
-import { entriesRead, type KeyLookups } from './key-guard.js';
 import { readSetOf } from './keys/read-set.js';
+import { type KeyLookups, listsOf, MAX_RECORDED_LISTS } from './lists.js';
 import type { Pauses } from './pauses.js';
 import type { Sensitivity } from './sensitive/sensitivity.js';
 import { isSkipped, skippedWarning } from './skipped.js';
@@ -320,20 +320,14 @@ export class Evaluator {
     const wasRedefined = isRedefined(definition, record.applied);
     if (differs && file !== undefined)
       enforce(await guard.checkReplacement(record, lookups, renderer.skipped, file, wasRedefined));
-    const { populated, unused, absent } = guard.pass(record, lookups, wasRedefined);
+    const { populated, absent } = guard.pass(record, lookups);
     found.updates.push({ dest, type: 'Evaluated', reason: undefined, populated });
-    found.warnings
-      .set('unused keys', unused)
-      .set('absent keys', absent)
-      .set('drift', drift.warning(clock.monotonicMs()));
+    found.warnings.set('absent keys', absent).set('drift', drift.warning(clock.monotonicMs()));
     if (!differs) return;
 
     found.isDrift = isDrift(record.applied, desired.version);
     enforce(modified({ isDrift: found.isDrift, onDrift: resource.onDrift, differences: found.differences }));
-    found.warnings.set(
-      'deleted keys',
-      unused ? undefined : guard.deletionWarning(record, lookups, file !== undefined),
-    );
+    found.warnings.set('deleted keys', guard.deletionWarning(record, lookups, file !== undefined));
   }
 }
 
@@ -392,7 +386,8 @@ function versionOf({ definition, renderer }: ManagedFile, keys: Mirror, stamp: S
     keyCount: keyCountOf(resource, keys),
     template: templateDigest,
     scope: scopeOf(resource),
-    read: entriesRead({ resource, keys, dependencies }),
+    forEach: forEachOf(resource),
+    lists: listsOf({ resource, keys, dependencies }, renderer.skipped).slice(0, MAX_RECORDED_LISTS),
     readSet: dependencies && readSetOf(resource.prefix, dependencies),
     attributes: attributesOf(resource),
     service: resource.service?.id ?? '',

@@ -12,7 +12,6 @@ import {
   type RenderContext,
   type RenderResult,
   renderWithLookups,
-  type SkippedKey,
   type Template,
   type Unanswered,
 } from '../template/index.js';
@@ -20,11 +19,12 @@ import type { DesiredDeps } from './deps.js';
 import { Inputs } from './inputs.js';
 import { MirrorView } from './keys/view.js';
 import type { Sensitivity } from './sensitive/sensitivity.js';
+import { markOverwrites, type ValidatedKeys } from './skipped.js';
 
 export const LOOKUP_TIMEOUT_MS = 5_000;
 /** The longest pause before a lookup that DNS hasn't answered is repeated. */
 export const LOOKUP_RETRY_MS = 3_000;
-const NONE_SKIPPED: ReadonlyMap<string, SkippedKey> = new Map();
+const NONE_SKIPPED: ValidatedKeys['skipped'] = new Map();
 
 /** The revision and the time that a template has seen, and the digest of its text. */
 export type Stamp = Pick<FileVersion, 'revision' | 'nowMs' | 'sha256'>;
@@ -61,6 +61,8 @@ export class FileRenderer {
   #stamp: Stamp | undefined;
   #lacksKey = false;
   #skipped = NONE_SKIPPED;
+  /** Of the last render that didn't fail. */
+  #validated: ValidatedKeys | undefined;
   #unanswered: readonly Unanswered[] = [];
   /** Renders in a row whose text was new only because of what they looked up, apart from those that a poll has caused. */
   #unstable = 0;
@@ -78,7 +80,7 @@ export class FileRenderer {
   }
 
   /** The keys that the last render has left out; none if it failed. */
-  get skipped(): ReadonlyMap<string, SkippedKey> {
+  get skipped(): ValidatedKeys['skipped'] {
     return this.#skipped;
   }
 
@@ -182,7 +184,8 @@ export class FileRenderer {
       }
       const content = bytesOf(result.text);
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
-      this.#skipped = result.skipped ?? NONE_SKIPPED;
+      this.#skipped = markOverwrites(result.skipped ?? NONE_SKIPPED, this.#validated, keys, resource.prefix);
+      this.#validated = { revision: keys.revision, valid: view.validKeys, skipped: this.#skipped };
       return { content, stamp: this.#stamp, mistakes: result.mistakes };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;

@@ -136,12 +136,15 @@ export interface KeysInput {
   readonly takeover?: Takeover | undefined;
   /** The entries of `keys` whose keys are gone, although they weren't seen being deleted. */
   readonly vanished: readonly string[];
+  /** The lists that an edit of the template or the resource would lose. */
+  readonly edited?: MissingKeys | undefined;
 }
 
-/** An existing file would lose its keys, probably because of a store that has lost its data. */
-export function keysMissing({ origin, takeover, vanished }: KeysInput): Objection<'KeysMissing'> {
+/** An existing file would lose its keys, probably because of a store that has lost its data, or a typing mistake. */
+export function keysMissing({ origin, takeover, edited, vanished }: KeysInput): Objection<'KeysMissing'> {
   const missing: MissingKeys | undefined =
     (takeover && missingAtTakeover(takeover)) ??
+    edited ??
     (vanished.length > 0 ? { kind: 'vanished', keys: vanished } : undefined);
   return missing && { code: 'KeysMissing', ...missing, backend: backendOf(origin) };
 }
@@ -156,21 +159,6 @@ function missingAtTakeover({ use, wasBlocked, emptyLists }: Takeover): MissingKe
 
 function readsKeys({ named, listed, relative }: KeyUse): boolean {
   return named.length + listed.length + relative.length > 0;
-}
-
-/**
- * Warns of the entries of `keys` among `read` in which a new template or resource finds nothing, probably because of a
- * typing error. An entry that has lost its keys, or that was removed together with its use, is no sign of one.
- */
-export function unusedKeys(use: KeyUse, read: readonly string[]): EntryWarning | undefined {
-  const { subtrees, populated, found } = use;
-  const names = [...use.named, ...use.listed];
-  const isMissed = (entry: string): boolean =>
-    subtrees.includes(entry)
-      ? populated.includes(entry) && (!found || !isRead(entry, names))
-      : !found || names.some((name) => inSubtree(entry, name) && !isRead(name, subtrees));
-  const keys = read.filter(isMissed);
-  return keys.length === 0 ? undefined : { code: 'KeysUnused', keys };
 }
 
 /** Warns of the entries of `keys` among `expected` that the template reads, but that have no key. */

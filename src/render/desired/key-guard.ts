@@ -10,33 +10,15 @@ import {
   hasKeys,
   populatedIn,
 } from '../guards/index.js';
-import type { EntryWarning, FileRecord, GuardReason, Warning } from '../model/index.js';
+import type { EntryWarning, FileRecord, GuardReason, MissingKeys, Warning } from '../model/index.js';
 import type { Dependencies, SkippedKey } from '../template/index.js';
-import {
-  absentKeys,
-  type KeyUse,
-  keysMissing,
-  overlaps,
-  sourceBehind,
-  sourceChanged,
-  unusedKeys,
-} from './guards.js';
-import { MirrorView } from './keys/view.js';
+import { absentKeys, type KeyUse, keysMissing, overlaps, sourceBehind, sourceChanged } from './guards.js';
+import { emptyLists, type KeyLookups, listsOf, lostItems, lostLists } from './lists.js';
 
 /** Matches a pattern from its first segment with a wildcard. The part before is the directory in which it searches. */
 const FROM_FIRST_WILDCARD = /\/[^/]*[*?[].*/;
 /** The number of empty lists that a reason names. */
 const MAX_LISTS = 5;
-
-/** A render: its resource, its keys, and what it has looked up in them. */
-export interface KeyLookups {
-  readonly resource: Resource;
-  readonly keys: Mirror;
-  readonly dependencies: Dependencies | undefined;
-}
-
-/** Entries of `keys` that a redefinition has left unused, or that had no key when a blocked file was taken over. */
-type EntryWarnings = Readonly<Record<'unused' | 'absent', EntryWarning | undefined>>;
 
 export interface KeyGuardDeps {
   /** Whether a file is kept if the store has none of its keys. A one-shot run replaces it, as confd does. */
@@ -54,8 +36,9 @@ export interface KeyGuardDeps {
 }
 
 /**
- * Protects one file from keys that are older than it, or have been lost. `guards.ts` decides; this class remembers
- * what those decisions need. It changes no record: `model/record.ts` derives from its verdicts what has to survive a restart.
+ * Protects one file from keys that are older than it, or have been lost, and from edits that lose a list.
+ * `guards.ts` and `lists.ts` decide; this class remembers what those decisions need. It changes no record:
+ * `model/record.ts` derives from its verdicts what has to survive a restart.
  */
 export class KeyGuard {
   readonly #deps: KeyGuardDeps;
@@ -65,7 +48,8 @@ export class KeyGuard {
   #epoch: number | undefined;
   /** The entries of `keys` that have had keys in this process. */
   readonly #everPopulated = new Set<string>();
-  #warnings: EntryWarnings = { unused: undefined, absent: undefined };
+  /** The entries of `keys` that had no key when the blocked file was taken over. */
+  #absent: EntryWarning | undefined;
 
   constructor(deps: KeyGuardDeps) {
     this.#deps = deps;
@@ -119,27 +103,29 @@ export class KeyGuard {
             // The files of confd's resources, which name no service, are replaced as confd does.
             emptyLists:
               distrustsEmptyLists && lookups.resource.service !== undefined
-                ? emptyLists(lookups, skipped)
+                ? emptyLists(listsOf(lookups, skipped))
+                    .slice(0, MAX_LISTS)
+                    .map(({ path }) => path)
                 : [],
           }
         : undefined,
+      edited: this.#lostByEdit(record, lookups, skipped, wasRedefined),
       vanished: vanished?.entries ?? [],
     });
   }
 
-  /** Takes note of a render that wasn't blocked. Returns its warnings, and the new `populated` of the record. */
+  /** Takes note of a render that wasn't blocked. Returns its warning, and the new `populated` of the record. */
   pass(
     record: FileRecord,
     lookups: KeyLookups,
-    wasRedefined: boolean,
-  ): EntryWarnings & Pick<FileRecord, 'populated'> {
+  ): { readonly absent: EntryWarning | undefined } & Pick<FileRecord, 'populated'> {
     const { resource, keys, dependencies } = lookups;
     const read = dependencies?.found === true ? entriesRead(lookups) : [];
     if (resource.subtrees.length > 1)
       for (const subtree of populatedEntries(keys, resource)) this.#everPopulated.add(subtree);
     this.#epoch = keys.epoch;
-    this.#warnings = this.#warningsOf(record, lookups, wasRedefined);
-    return { ...this.#warnings, populated: populatedIn(keys, read) };
+    this.#absent = this.#absentWarning(record, lookups);
+    return { absent: this.#absent, populated: populatedIn(keys, read) };
   }
 
   /** Warns if a file is about to be replaced after the last of its keys, or of one entry of `keys`, was deleted. */
@@ -173,6 +159,17 @@ export class KeyGuard {
     const { distrustsEmptyStore, acceptsSource } = this.#deps;
     // The environment isn't a store that could be lost.
     return distrustsEmptyStore && !acceptsSource && !resource.absent && keys.origin !== ENVIRONMENT;
+  }
+
+  #lostByEdit(
+    { applied }: FileRecord,
+    lookups: KeyLookups,
+    skipped: ReadonlyMap<string, SkippedKey>,
+    wasRedefined: boolean,
+  ): MissingKeys | undefined {
+    if (applied === undefined || applied.origin === '' || this.#acceptsSource) return undefined;
+    if (lookups.resource.absent) return lostItems(applied, lookups);
+    return wasRedefined ? lostLists(applied, lookups, skipped) : undefined;
   }
 
   /**
@@ -221,18 +218,11 @@ export class KeyGuard {
     }
   }
 
-  /** Returns the warnings about entries of `keys`. Each lasts until its cause is gone, or until a restart. */
-  #warningsOf(record: FileRecord, lookups: KeyLookups, wasRedefined: boolean): EntryWarnings {
-    const { applied, lostKeys } = record;
-    const { unused, absent } = this.#warnings;
-    const read = new Set([
-      ...(unused?.keys ?? []),
-      ...(wasRedefined && applied?.foundKeys ? applied.read : []),
-    ]);
-    const expected = isUnknown(record) && lostKeys ? lookups.resource.subtrees : (absent?.keys ?? []);
-    if (lookups.resource.absent || read.size + expected.length === 0) return this.#warnings;
-    const use = keyUse(lookups);
-    return { unused: unusedKeys(use, [...read]), absent: absentKeys(use, expected) };
+  /** The warning lasts until each of its entries has a key, or until a restart. */
+  #absentWarning(record: FileRecord, lookups: KeyLookups): EntryWarning | undefined {
+    const { subtrees, absent } = lookups.resource;
+    const expected = isUnknown(record) && record.lostKeys ? subtrees : (this.#absent?.keys ?? []);
+    return absent || expected.length === 0 ? this.#absent : absentKeys(keyUse(lookups), expected);
   }
 
   /**
@@ -268,7 +258,7 @@ function isUnknown({ applied, accepted }: FileRecord): boolean {
 }
 
 /** The entries of the resource's `keys` in which the render has looked. */
-export function entriesRead(lookups: KeyLookups): readonly string[] {
+function entriesRead(lookups: KeyLookups): readonly string[] {
   const { keys = [], markers = [] } = lookups.dependencies ?? {};
   return lookups.resource.subtrees.filter((subtree) => {
     for (const names of [listedDirectories(lookups), keys, markers])
@@ -283,31 +273,6 @@ function* listedDirectories({ resource, dependencies }: KeyLookups): Generator<s
   yield* dependencies.directories;
   for (const pattern of dependencies.patterns)
     if (!dependencies.relative.has(pattern)) yield resource.prefix + pattern.replace(FROM_FIRST_WILDCARD, '');
-}
-
-/** The first few directories and patterns, with the prefix, in which the render has found no key, or only `skipped` ones. */
-function emptyLists(
-  { resource, keys, dependencies }: KeyLookups,
-  skipped: ReadonlyMap<string, SkippedKey>,
-): readonly string[] {
-  if (dependencies === undefined) return [];
-  const { prefix } = resource;
-  const { directories, patterns } = dependencies;
-  const view = new MirrorView(keys, resource);
-  const empty: string[] = [];
-  for (const directory of directories) {
-    const path = `${directory}/`;
-    const isSkipped = (name: string): boolean => skipped.has(path + name) || skipped.has(`${path}${name}/`);
-    if (view.ls(path.slice(prefix.length)).every(isSkipped)) empty.push(path);
-  }
-  for (const pattern of patterns) {
-    // Functions that read a tree list both the keys and the subdirectories of each directory, and either may be empty.
-    const isOfTree = pattern.endsWith('/*') && directories.has(prefix + pattern.slice(0, -2));
-    const pairs = view.glob(pattern);
-    if (pairs.length === 0 ? !isOfTree : pairs.every(({ key }) => skipped.has(prefix + key)))
-      empty.push(prefix + pattern);
-  }
-  return empty.slice(0, MAX_LISTS);
 }
 
 function populatedEntries(keys: Mirror, { subtrees }: Resource): readonly string[] {

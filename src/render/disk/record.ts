@@ -2,7 +2,15 @@
 import * as v from 'valibot';
 import { compileGlob } from '../../lib/index.js';
 import type { Exit } from '../../lib/subprocess/index.js';
-import type { FileRecord, Loaded, Reason, Rejection, ShownWarning, WarningCount } from '../model/index.js';
+import type {
+  FileRecord,
+  KeyList,
+  Loaded,
+  Reason,
+  Rejection,
+  ShownWarning,
+  WarningCount,
+} from '../model/index.js';
 import type { ProcessId, ServiceStep } from '../service/index.js';
 import { flag, invalidPaths, list, number, object, text, word } from './json.js';
 
@@ -72,14 +80,16 @@ const SERVICE_ANSWER = {
   ),
 };
 
-function isPattern(pattern: string): boolean {
+function isPattern(glob: string): boolean {
   try {
-    compileGlob(pattern);
+    compileGlob(glob);
     return true;
   } catch {
     return false;
   }
 }
+
+const pattern = v.pipe(v.string(), v.check(isPattern));
 
 export const VERSION = {
   sha256: text,
@@ -91,11 +101,22 @@ export const VERSION = {
   keyCount: number,
   template: text,
   scope: text,
-  read: list(text),
+  forEach: text,
+  lists: list<KeyList>(
+    v.fallback(
+      v.optional(
+        v.variant('kind', [
+          v.object({ kind: v.literal('glob'), path: pattern, isEmpty: flag }),
+          v.object({ kind: v.picklist(['ls', 'lsdir']), path: text, isEmpty: flag }),
+        ]),
+      ),
+      undefined,
+    ),
+  ),
   readSet: object({
     keys: v.array(v.string()),
     trees: v.array(v.string()),
-    patterns: v.array(v.pipe(v.string(), v.check(isPattern))),
+    patterns: v.array(pattern),
   }),
   attributes: text,
   service: text,

@@ -44,6 +44,7 @@ export {
   type CommandRecord,
   type FileRecord,
   type FileVersion,
+  type KeyList,
   type ReadSet,
   type RecordUpdate,
   type Rejection,

@@ -79,9 +79,11 @@ export interface FileVersion {
   readonly keyCount: number;
   /** Digest of the template's files. */
   readonly template: string;
-  /** Where the resource looked for keys, and the entries of its `keys` that the template read. */
+  /** Where the resource looked for keys. */
   readonly scope: string;
-  readonly read: readonly string[];
+  /** The resource's `for_each`, with the prefix; '' if it had none. */
+  readonly forEach: string;
+  readonly lists: readonly KeyList[];
   /** Undefined if the file was removed, or if the saved value is damaged. */
   readonly readSet: ReadSet | undefined;
   /** The mode and owner that the resource asked for. */
@@ -90,6 +92,14 @@ export interface FileVersion {
   readonly service: string;
   /** When the file's certificate expires, in Unix milliseconds; undefined if it has none. */
   readonly expiresAtMs?: number | undefined;
+}
+
+/** A list that a render has read: see `ListLookup`. */
+export interface KeyList {
+  readonly kind: 'glob' | 'ls' | 'lsdir';
+  readonly path: string;
+  /** The list had no valid entry. */
+  readonly isEmpty: boolean;
 }
 
 /** The keys that a render has read, whether or not they existed. All names and patterns include the prefix. */
@@ -312,7 +322,8 @@ function afterEvaluation(
 ): Partial<FileRecord> {
   if (populated !== undefined) return { lostKeys: false, populated };
   if (reason?.code === 'SourceChanged' && reason.kind === 'lostRevision') return { lostRevision: true };
-  const wasEmpty = reason?.code === 'KeysMissing' && reason.kind !== 'vanished' && reason.kind !== 'expired';
+  const wasEmpty =
+    reason?.code === 'KeysMissing' && ['emptyStore', 'emptyEntry', 'emptyList'].includes(reason.kind);
   return wasEmpty ? { lostKeys: true } : {};
 }
 

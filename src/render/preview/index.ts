@@ -25,6 +25,7 @@ export {
   type RevisionRange,
   renderAtRevision,
   renderBetweenRevisions,
+  withLosses,
 } from './render-command.js';
 export { serveSandbox } from './sandbox/helper.js';
 export { selectResources } from './selection.js';

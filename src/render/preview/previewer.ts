@@ -44,6 +44,10 @@ interface PreviewRenderOptions {
   readonly ignoreGroups?: boolean;
 }
 
+export interface Losses extends Pick<RevisionPreview, 'errors' | 'problems'> {
+  readonly files: readonly PreviewFile[];
+}
+
 const NOWHERE = { file: '', line: 0, column: 0 };
 
 /** Maximum number of concurrent renders and comparisons. */
@@ -75,6 +79,14 @@ export class Previewer {
     const redactions = this.#options.isForClient ? discardInPreview : discard;
     const run = new DryRun(snapshot, this.#deps, { ...settings, redactions });
     return new RevisionPreview(run, await run.expand(declared));
+  }
+
+  /** The files that are blocked because they would lose keys, and the errors of items. Needs a state directory. */
+  async findLosses(snapshot: Snapshot, declared: readonly Resource[]): Promise<Losses> {
+    const preview = await this.at(snapshot, declared);
+    const files = await preview.render(() => true, { disk: true, ignoreGroups: true });
+    const { errors, problems } = preview;
+    return { files: files.filter(({ blocked }) => blocked?.code === 'KeysMissing'), errors, problems };
   }
 
   /** See {@link findOtherHalves}. */

@@ -62,6 +62,20 @@ export async function renderAtRevision(
   return { revision: preview.revision, files, errors: preview.errors, warnings: preview.warnings, snapshot };
 }
 
+/** Marks the files as blocked that a daemon would keep, because they would lose keys. `previewer` has the daemon's state. */
+export async function withLosses(
+  result: RenderCommandOutput & { readonly snapshot: Snapshot },
+  { previewer, resources, context }: RenderRequest,
+): Promise<RenderCommandOutput> {
+  const losses = await previewer.findLosses(result.snapshot, resources);
+  const files = new Map(result.files.map((entry) => [entry.file.resource.dest, entry]));
+  for (const file of losses.files) {
+    const { dest, absent } = file.resource;
+    if (absent || files.has(dest)) files.set(dest, { file, difference: compareWithDisk(file, { context }) });
+  }
+  return { ...result, files: [...files.values()], errors: losses.errors };
+}
+
 /**
  * Renders the files at two revisions and compares them.
  * @throws `source` if the keys can't be loaded.

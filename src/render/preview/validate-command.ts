@@ -6,7 +6,7 @@ import { ConfetdError, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/log/index.js';
 import { goQuote, plural, truncatedList } from '../../lib/text/index.js';
 import { type Finding, isFailure } from '../../success/index.js';
-import { cleanKey, denialOf, type Snapshot, type Source } from '../backends/index.js';
+import { cleanKey, combinedSubtrees, denialOf, type Snapshot, type Source } from '../backends/index.js';
 import {
   fileProblem,
   formatProblem,
@@ -140,12 +140,14 @@ function unrenderedFile(
 }
 
 /**
- * Returns a warning for each resource that has no keys in the backend, and an error if they are denied.
+ * Returns a warning for each resource that has no keys in the backend, and an error if they are denied. With a
+ * `previewer` that has the daemon's state, also returns an error for each file that is blocked because it would lose keys.
  * @throws `source` if the keys can't be loaded.
  */
 export async function checkBackendKeys(
   source: Source,
   resources: readonly Resource[],
+  previewer: Previewer | undefined,
   signal: AbortSignal,
 ): Promise<readonly Problem[]> {
   const problems: Problem[] = [];
@@ -156,7 +158,21 @@ export async function checkBackendKeys(
     if (denial !== undefined) problems.push({ severity: 'error', ...position, message: denial });
     else if (keys.pairs.length === 0) problems.push({ severity: 'warning', ...position, message });
   }
-  return problems;
+  if (previewer === undefined || resources.length === 0) return problems;
+  const losses = await previewer.findLosses(
+    await source.load(combinedSubtrees(resources), signal),
+    resources,
+  );
+  for (const { resource, blocked } of losses.files) {
+    const { dest, position } = resource;
+    if (blocked !== undefined)
+      problems.push({
+        severity: 'error',
+        ...position,
+        message: `${dest}: blocked: ${describeReason(blocked, dest)}`,
+      });
+  }
+  return [...problems, ...losses.problems.filter(({ severity }) => severity === 'error')];
 }
 
 export interface MockData {

@@ -328,6 +328,8 @@ export class Reporter implements Listener {
       cause,
       change,
     );
+    // The deletion of an item has the same trigger.
+    if (trigger === 'configuration' && !resource.absent) history.recordEdit();
   }
 
   #reportProblem(

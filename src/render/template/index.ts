@@ -41,6 +41,7 @@ export type {
   KeyEntry,
   KeyPath,
   KeyView,
+  ListLookup,
   RenderContext,
   RenderResult,
   SkippedKey,

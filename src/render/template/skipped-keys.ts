@@ -17,10 +17,9 @@ export class SkippedKeys {
 
   /**
    * `path` is a key as the template sees it, or a directory with a trailing slash. `problem` must not quote a value.
-   * `effect` says what the file has instead.
    */
-  add(path: string, problem: string, effect = 'the entry is left out'): void {
-    const reason = `${problem}; ${effect}`;
+  add(path: string, problem: string): void {
+    const reason = `${problem}; the entry is left out`;
     const key = this.#keys.prefix + path;
     if (!this.all.has(key)) this.all.set(key, { key, reason, revision: this.#keys.modRevision(path) });
   }

@@ -10,6 +10,10 @@ export interface KeyView {
   /** Whether `get` and `getv` return '' for a missing key or, by default, throw an error. */
   readonly missingKey?: 'error' | 'zero';
   get(key: string): Pair | undefined;
+  /** Like `get`, but as if an empty environment variable weren't set. */
+  getIgnoringEmptyVariable(key: string): Pair | undefined;
+  /** Called with the keys of a list whose values have passed a validation. */
+  onValid?(pattern: string, keys: readonly string[]): void;
   /** Whether all keys come from the environment, so that nobody can write one. */
   readonly isEnvironment?: boolean;
   /** Called when the render is about to fail because a key doesn't exist. */
@@ -55,6 +59,14 @@ export interface KeyEntry {
   readonly isDirectory: boolean;
 }
 
+/** A list that a render has read. `path` is a pattern, or a directory with a trailing slash. Both include the prefix. */
+export interface ListLookup {
+  readonly kind: 'glob' | 'ls' | 'lsdir';
+  readonly path: string;
+  /** The number of entries, including invalid ones. */
+  readonly size: number;
+}
+
 /** The keys that a render has read. A change that affects none of them can't change the output. */
 export interface Dependencies {
   isAffectedBy(key: string): boolean;
@@ -66,6 +78,7 @@ export interface Dependencies {
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;
   readonly patterns: Iterable<string>;
+  readonly lists: Iterable<ListLookup>;
   /** The keys, with the prefix, that were read and whose values differ from their text in a YAML file. */
   readonly converted?: ReadonlySet<string> | undefined;
   /** Names, with the prefix, of which the render has asked whether they are directories. Any key below them counts. */

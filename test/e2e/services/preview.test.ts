@@ -4,13 +4,13 @@ import { peer } from '../../support/peers.js';
 import { site, siteFiles, startSites } from './nginx-sites.js';
 
 describe.skipIf(peer('nginx') === undefined)('render --diff with the state directory of a daemon', () => {
-  test('warns as the daemon does of a template that has become constant text', async () => {
+  test('accepts, as the daemon does, a template that has become constant text', async () => {
     const sites = await startSites({ args: ['--state-dir', 'state'] });
     const { daemon, directory } = sites;
     const edit = { 'templates/a.site.tmpl': site('a', 'maintenance') };
     const checkout = scratch();
     writeFiles(checkout, { ...siteFiles(directory, 'a'), ...edit });
-    const { stdout, stderr } = await runConfetd(
+    const { stdout } = await runConfetd(
       [
         'render',
         '--diff',
@@ -28,8 +28,6 @@ describe.skipIf(peer('nginx') === undefined)('render --diff with the state direc
 
     writeFiles(directory, edit);
     await eventually(async () => expect(await sites.serves('a')).toBe('maintenance'));
-    const { warnings } = await sites.status('a');
-    expect(warnings).toMatchObject([{ code: 'KeysUnused' }]);
-    expect(stderr).toContain(warnings[0].message);
+    expect((await sites.status('a')).warnings).toEqual([]);
   });
 });

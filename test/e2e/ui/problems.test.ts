@@ -20,7 +20,8 @@ function createConfdir(): string {
     'templates/nginx.conf.hbs':
       'pid nginx.pid;\nerror_log error.log;\nevents { worker_connections {{getv "/web/connections" "10"}}; }\n',
     'templates/flags.env.hbs': 'BETA={{getv "/flags/beta" "off"}}\n',
-    'templates/weights.map.hbs': 'canary {{validGetv "/weights/canary" "0..256" "100"}}\n',
+    'templates/weights.map.hbs':
+      'canary {{#each (validGets "/weights/*" "0..256")}}{{value}}{{else}}100{{/each}}\n',
     'templates/motd.hbs': MOTD,
     'conf.d/flags.toml': resource('flags.env', '/flags'),
     'conf.d/weights.toml': resource('weights.map', '/weights'),

@@ -199,12 +199,14 @@ function historyLines(response: RenderWhyResponse, nowMs: number): string[] {
   if (cause !== undefined) {
     lines.push(`last change: revision ${cause.revision}, ${formatTimeAndAge(cause.at, nowMs)}`);
     lines.push(...changedKeyLines(cause));
-    if (caused !== undefined) lines.push(field('then', describeReconcile(caused, shownError, nowMs)));
+  } else if (caused !== undefined) {
+    lines.push('last change: an edit of the template or the resource');
   } else {
     lines.push('no change has caused a render since the renderer started');
     if (newest !== undefined && newest.revision > 0)
       lines.push(field('newest key', `${newest.key}  revision ${newest.revision}`));
   }
+  if (caused !== undefined) lines.push(field('then', describeReconcile(caused, shownError, nowMs)));
   // If a change fails before its commands run, the recorded results still belong to an earlier revision.
   lines.push(...(attempts.get(revision) ?? []));
   for (const [earlier, attemptLines] of [...attempts].sort(([a], [b]) => b - a))

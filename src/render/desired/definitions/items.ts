@@ -79,8 +79,11 @@ export class ItemSet {
   }
 }
 
-/** Fails if the glob is malformed, or its keys couldn't be read. */
-function matchesOf({ prefix, forEach }: Resource, mirror: Mirror): string[] {
+/** The keys and directories that match a `for_each`. Fails if the glob is malformed, or its keys couldn't be read. */
+export function matchesOf(
+  { prefix, forEach }: Pick<Resource, 'prefix' | 'forEach'>,
+  mirror: Mirror,
+): string[] {
   if (forEach === undefined) return [];
   const denial = denialOf(mirror, [forEach.root]);
   if (denial !== undefined) throw new Error(denial);

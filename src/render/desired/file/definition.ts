@@ -22,6 +22,11 @@ export function scopeOf({ src, prefix, subtrees }: Resource): string {
   return JSON.stringify([src, prefix, subtrees]);
 }
 
+/** The `for_each` that a file comes from, with the prefix; '' if there is none. */
+export function forEachOf({ prefix, pattern }: Resource): string {
+  return pattern === undefined ? '' : prefix + pattern.glob;
+}
+
 /** The key of the `for_each` item that a file belongs to; undefined if it has none. */
 export function itemKeyOf({ prefix, item }: Resource): string | undefined {
   return item && prefix + item.key;

@@ -61,12 +61,12 @@ export class FileHistory {
     return this.#entries.length === 0;
   }
 
-  /** The last relevant changes of keys; undefined if there have been none. */
+  /** The last relevant changes of keys; undefined if there have been none, or if an edit came later. */
   get cause(): RenderCause | undefined {
     return this.#cause;
   }
 
-  /** The reconcile that handled the cause. If it failed, its latest retry. */
+  /** The reconcile that handled the cause, or that edit. If it failed, its latest retry. */
   get caused(): HistoryEntry | undefined {
     return this.#caused;
   }
@@ -118,6 +118,14 @@ export class FileHistory {
     this.#entries = [kept, ...(isSame ? before : this.#entries)].slice(0, MAX_ENTRIES);
     this.#cause = cause ?? this.#cause;
     if (cause !== undefined || this.#caused?.reason !== undefined) this.#caused = kept;
+  }
+
+  /** Makes an edit of the template or the resource the last change, if the latest reconcile shows an effect of it. */
+  recordEdit(): void {
+    const [latest, previous] = this.#entries;
+    if (latest?.written !== true && latest?.reason?.code === previous?.reason?.code) return;
+    this.#cause = undefined;
+    this.#caused = latest;
   }
 
   /** The contents are undefined if there is no file. */

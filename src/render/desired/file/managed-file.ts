@@ -48,7 +48,7 @@ export type WarningTopic =
   | 'converted keys'
   | 'mistakes'
   | 'lookups'
-  | `${'deleted' | 'skipped' | 'unused' | 'absent' | 'retained'} keys`;
+  | `${'deleted' | 'skipped' | 'absent' | 'retained'} keys`;
 
 /** How a reconcile has ended for a file. */
 export interface FileOutcome {

@@ -13,7 +13,13 @@ import {
   variableFor,
   variableOfKey,
 } from '../../backends/index.js';
-import { type Dependencies, type KeyEntry, type KeyView, pathBase } from '../../template/index.js';
+import {
+  type Dependencies,
+  type KeyEntry,
+  type KeyView,
+  type ListLookup,
+  pathBase,
+} from '../../template/index.js';
 
 /** The part of the mirror that a resource's template may see. */
 export interface Visible {
@@ -40,6 +46,8 @@ export class MirrorView implements KeyView {
   readonly revision: number;
   /** Whether the render has failed for lack of a key. */
   lacksKey = false;
+  /** By pattern, the keys that have passed its validation, without the prefix. */
+  readonly validKeys = new Map<string, readonly string[]>();
 
   /** `revision` may be an earlier one, since which nothing has changed for the template. */
   constructor(
@@ -78,6 +86,20 @@ export class MirrorView implements KeyView {
     return this.#trimmed(pair);
   }
 
+  getIgnoringEmptyVariable(key: string): Pair | undefined {
+    const pair = this.get(key);
+    if (pair?.value !== '' || this.variableOf(key) === undefined) return pair;
+    const name = this.#prefix + key;
+    const lower = this.#mirror.layers
+      .findLast((layer) => layer.origin !== ENVIRONMENT && layer.get(name))
+      ?.get(name);
+    return lower && this.#trimmed(lower);
+  }
+
+  onValid(pattern: string, keys: readonly string[]): void {
+    this.validKeys.set(pattern, keys);
+  }
+
   get isEnvironment(): boolean {
     return this.#mirror.layers.every(({ origin }) => origin === ENVIRONMENT);
   }
@@ -104,6 +126,7 @@ export class MirrorView implements KeyView {
     const root = matchesRoot && this.#isVisible(this.#prefix) ? this.#mirror.get(this.#prefix) : undefined;
     const pairs = root === undefined ? found : [root, ...found];
     for (const pair of pairs) this.#lookups.read(pair);
+    this.#lookups.listed('glob', this.#prefix.replace(/[\\*?[]/g, '\\$&') + pattern, pairs.length);
     return this.#prefix === '' ? pairs : pairs.map((pair) => this.#trimmed(pair));
   }
 
@@ -118,7 +141,7 @@ export class MirrorView implements KeyView {
     const isKey =
       !path.endsWith('/') && this.#isVisible(directory) && this.#mirror.get(directory) !== undefined;
     if (isKey && directory !== this.#prefix) names.add(pathBase(directory));
-    this.#lookups.found ||= names.size > 0;
+    this.#lookups.listed('ls', `${directory}/`, names.size);
     return sortAsBytes([...names]);
   }
 
@@ -126,7 +149,7 @@ export class MirrorView implements KeyView {
     const directory = this.#directory(path);
     if (directory === undefined) return [];
     const names = this.#directories(directory);
-    this.#lookups.found ||= names.size > 0;
+    this.#lookups.listed('lsdir', `${directory}/`, names.size);
     return sortAsBytes([...names]);
   }
 
@@ -154,7 +177,7 @@ export class MirrorView implements KeyView {
     const { entries, pairs } = this.#contents(full);
     for (const pair of pairs) this.#lookups.read(pair);
     if (pairs.length > 0) this.#lookups.listings.add(`${directory.replace(/[\\*?[]/g, '\\$&')}/*`);
-    this.#lookups.found ||= entries.length > 0;
+    this.#lookups.listed('ls', `${full}/`, entries.length);
     return entries;
   }
 
@@ -277,6 +300,7 @@ export class MirrorView implements KeyView {
     const trimmed = path.replace(/\/+$/, '');
     if (trimmed !== '' && !trimmed.startsWith('/')) {
       this.#lookups.relative.add(path);
+      this.#lookups.listed('ls', `${trimmed}/`, 0);
       return undefined;
     }
     const directory = this.#prefix + trimmed;
@@ -345,6 +369,7 @@ class RecordedLookups implements Dependencies {
   converted: Set<string> | undefined;
   found = false;
   newest = 0;
+  readonly #lists = new Map<string, ListLookup>();
   readonly #prefix: string;
   readonly #subtrees: readonly string[] | undefined;
 
@@ -355,6 +380,15 @@ class RecordedLookups implements Dependencies {
   constructor(prefix: string, subtrees: readonly string[] | undefined) {
     this.#prefix = prefix;
     this.#subtrees = subtrees;
+  }
+
+  get lists(): Iterable<ListLookup> {
+    return this.#lists.values();
+  }
+
+  listed(kind: ListLookup['kind'], path: string, size: number): void {
+    this.#lists.set(`${kind} ${path}`, { kind, path, size });
+    this.found ||= size > 0;
   }
 
   read({ key, modRevision, isConverted }: Pair): void {

@@ -165,7 +165,7 @@ export const BLOCKED = {
   KeysMissing: entry<MissingKeys & { backend?: string | undefined }>({
     summary: 'its keys are missing',
     quotes: 'names',
-    message({ kind, keys, backend, missing }, dest) {
+    message({ kind, keys, lost = [], backend, missing }, dest) {
       const unknown = (what: string, until: string): string =>
         `${what}, so the existing file is kept until there is ${until} (this daemon has no record of having written it)`;
       const kept = (ofFile: string): string =>
@@ -177,19 +177,31 @@ export const BLOCKED = {
           return unknown(`there is no key under ${keys[0]} yet`, 'one');
         case 'emptyList':
           return unknown(`its template finds no valid key in ${keys.join(', ')}`, 'one in each list');
+        case 'edited':
+          return `since its template or resource was edited, it finds no valid key in ${keyList({ keys })}, and would lose the entries of ${keyList({ keys: lost })}: ${dest} is left as it is`;
         case 'expired':
           return `${outageText(keys)}: ${kept("isn't removed")}`;
         case 'vanished':
           return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${kept('is kept until they are back')}`;
       }
     },
-    steps: ({ kind }, situation) =>
-      kind === 'expired'
-        ? [acceptLoss(situation)]
-        : acceptSource(
-            kind === 'vanished' ? 'If they were deleted on purpose' : 'To write the file without these keys',
-            situation,
-          ),
+    steps({ kind }, situation) {
+      switch (kind) {
+        case 'edited':
+          return [
+            {
+              text: 'Check the names and types in the template, and prefix, keys and for_each in the resource',
+            },
+            ...acceptSource('If the list is meant to be empty', situation),
+          ];
+        case 'expired':
+          return [acceptLoss(situation)];
+        case 'vanished':
+          return acceptSource('If they were deleted on purpose', situation);
+        default:
+          return acceptSource('To write the file without these keys', situation);
+      }
+    },
   }),
 
   /** The file's `for_each` item is gone, but the file isn't confetd's to remove. The file is reported once, then forgotten. */
@@ -226,9 +238,11 @@ export type GuardReason = Variants<typeof PAUSED & typeof BLOCKED>;
 export interface MissingKeys {
   /**
    * `emptyStore`, `emptyEntry` and `emptyList`: there is no record of the file. `vanished`: nobody saw the
-   * keys being deleted. `expired`: the `for_each` item is gone because all of its leases have expired.
+   * keys being deleted. `expired`: the `for_each` item is gone because all of its leases have expired. `edited`: a new
+   * template or resource reads empty lists in place of the `lost` ones.
    */
-  readonly kind: 'emptyStore' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired';
+  readonly kind: 'emptyStore' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired' | 'edited';
+  readonly lost?: readonly string[];
   /** Set for a hook: the number of keys that have yet to return; 0 if that is unknown. */
   readonly missing?: number;
   /** The names concerned. */

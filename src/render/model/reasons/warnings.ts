@@ -1,7 +1,7 @@
 import { goQuote } from '../../../lib/text/index.js';
 import { acceptLoss, outageText, storeText } from './blocked.js';
 import { type CertificateProblem, certificateText, type KeyProblem } from './certificates.js';
-import { detailOf, entry, run, undoSteps } from './entry.js';
+import { detailOf, entry, run, type Undo, undoSteps } from './entry.js';
 import type { OfService } from './failed.js';
 import { PENDING } from './pending.js';
 
@@ -69,19 +69,15 @@ export const WARNINGS = {
     message: detailOf,
   }),
 
-  /** A template or a `for_each` has left out keys that it can't use. `keys` are the ones that `detail` names. */
-  KeysSkipped: entry<{ keys: readonly string[]; detail: string }>({
+  /**
+   * A template or a `for_each` has left out keys that it can't use. `keys` are the ones that `detail` names. `undo`
+   * restores valid values that were overwritten.
+   */
+  KeysSkipped: entry<{ keys: readonly string[]; detail: string; undo?: Undo }>({
     summary: 'its template skips keys',
     quotes: 'ownFile',
     message: detailOf,
-  }),
-
-  /** Entries of `keys` in which the file finds no key since it was redefined. */
-  KeysUnused: entry<{ keys: readonly string[] }>({
-    summary: 'an entry of its keys is unused',
-    quotes: 'names',
-    message: ({ keys }, dest) =>
-      `since its template or resource was edited, ${dest} gets no key from ${keys.map((key) => key || '/').join(', ')}: check the names in the template, and keys and prefix. If that is what you meant, take it out of keys`,
+    steps: ({ undo }, situation) => undoSteps({ ...situation, undos: undo && [undo] }),
   }),
 
   KeysAbsent: entry<{ keys: readonly string[] }>({

@@ -53,6 +53,10 @@ export function checkKeyPath(context: FunctionContext, path: string, kind: KeyAr
   if (recursive !== undefined) context.reportMistake(recursive);
   else if (!(kind === 'glob' ? /^[/*[\\]/ : /^\//).test(path))
     context.reportMistake("the path can't match any key: begin it with a slash");
+  else if (kind === 'glob' && /[^*/]\/$/.test(path))
+    context.reportMistake(
+      "the pattern can't match any key, because it ends with a slash: add * to list the keys in that directory",
+    );
   else if (kind === 'directory' ? /\/\/[^/]/.test(path) : path.endsWith('/') || path.includes('//'))
     context.reportMistake(
       "the path can't match any key, because a part of it is empty: remove the extra slash, or check what is inserted there",

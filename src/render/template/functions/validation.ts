@@ -1,4 +1,3 @@
-import { goQuote, truncated } from '../../../lib/text/index.js';
 import { describeKey } from '../error-keys.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { plain } from '../phrase.js';
@@ -9,7 +8,7 @@ import { checkKeyPath } from './key-arguments.js';
 import { globPairs, missingKeyError } from './store.js';
 
 /**
- * Functions that read the store like `gets`, `getv`, `ls` and `lsdir`, but skip what isn't safe to print.
+ * Functions that read the store like `gets`, `getv`, `ls` and `lsdir`, but skip or refuse what isn't safe to print.
  * @section Validation
  */
 export const validationFunctions = [
@@ -29,27 +28,29 @@ export const validationFunctions = [
       if (error === undefined) pairs.push(new KeyValue(key, value));
       else context.skipped.add(key, error);
     }
+    context.keys.onValid?.(
+      pattern,
+      pairs.map(({ key }) => key),
+    );
     return pairs;
   }),
   /**
-   * `validGetv KEY TYPE DEFAULT`: The key's value, if it has the type. For a missing or invalid value, returns the
-   * default, or fails if there is no default.
-   * @example validGetv "/app/name" "port" "80"
+   * `validGetv KEY TYPE DEFAULT`: The key's value. Fails if the value doesn't have the type. For a missing key or an
+   * empty environment variable, returns the default, or fails if there is no default.
+   * @example validGetv "/app/port" "port" "80"
    */
   define('validGetv', ['string', 'string', 'string?'], 'string', (context, key, type, fallback) => {
     const check = explainingWhiteSpace(parseValueType(type));
-    const value = context.keys.get(key)?.value;
-    const error = value === undefined ? undefined : check(value);
-    if (value !== undefined && error === undefined) return value;
-    if (fallback === undefined) {
-      if (error === undefined) throw missingKeyError(context, key);
-      const message = `invalid key ${describeKey(context.keys, key)}: ${error}`;
-      throw new FunctionError(plain(message));
+    const { keys } = context;
+    const value = keys.getIgnoringEmptyVariable(key)?.value;
+    if (value === undefined) {
+      if (fallback === undefined) throw missingKeyError(context, key);
+      checkKeyPath(context, key, 'key');
+      return fallback;
     }
-    checkKeyPath(context, key, 'key');
-    if (error !== undefined)
-      context.skipped.add(key, error, `${describeDefault(context, fallback)} is used instead`);
-    return fallback;
+    const error = check(value);
+    if (error === undefined) return value;
+    throw new FunctionError(plain(`invalid key ${describeKey(keys, key)}: ${error}`));
   }),
   /**
    * `valid VALUE TYPE`: Returns the value if it has the type, and fails otherwise. Use it for computed values, such
@@ -77,15 +78,6 @@ export const validationFunctions = [
     validNames(context, path, context.keys.lsdir(path)),
   ),
 ];
-
-const MAX_DEFAULT_CHARACTERS = 60;
-
-/** The default is part of the output, so it is quoted only if it can't be a secret. */
-function describeDefault({ literals, isSensitive }: FunctionContext, fallback: string): string {
-  return isSensitive || !literals.includes(fallback)
-    ? "the template's default"
-    : `the default ${goQuote(truncated(fallback, MAX_DEFAULT_CHARACTERS))}`;
-}
 
 /** Extends a check's error with the white space that has caused it. */
 function explainingWhiteSpace(check: ValueCheck): ValueCheck {

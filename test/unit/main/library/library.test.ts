@@ -31,8 +31,8 @@ describe('render', () => {
 
   test('reports skipped keys', async () => {
     const warnings: string[] = [];
-    const text = '{{validGetv "/port" "port" "80"}}';
-    expect(await render({ text, keys: { port: 'x' }, onWarning: (one) => warnings.push(one) })).toBe('80');
+    const text = '{{len (validGets "/*" "port")}}';
+    expect(await render({ text, keys: { port: 'x' }, onWarning: (one) => warnings.push(one) })).toBe('0');
     expect(warnings).toEqual([expect.stringContaining('/port')]);
   });
 

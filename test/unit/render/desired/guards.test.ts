@@ -12,7 +12,6 @@ import {
   sourceBehind,
   sourceChanged,
   tooFewKeys,
-  unusedKeys,
 } from '../../../../src/render/desired/guards.js';
 
 describe('paused', () => {
@@ -122,12 +121,7 @@ describe('keysMissing', () => {
     expect(reason && [reason.kind, ...reason.keys].join(' ')).toBe(expected);
   });
 
-  it('leaves an unused or optional entry to a warning', () => {
-    expect(unusedKeys(useOf({ listed: [] }), subtrees)).toEqual({ code: 'KeysUnused', keys: ['/s'] });
-    expect(unusedKeys(useOf({ listed: [] }), ['/name'])).toBeUndefined();
-    expect(unusedKeys(useOf({}), subtrees)).toBeUndefined();
-    expect(unusedKeys(useOf({ found: false }), subtrees)?.keys).toEqual(subtrees);
-    expect(unusedKeys(useOf({ subtrees: ['/name'], populated: ['/name'] }), subtrees)?.keys).toEqual(['/s']);
+  it('leaves an optional entry to a warning', () => {
     expect(absentKeys(useOf({ populated: ['/s'] }), subtrees)).toEqual({
       code: 'KeysAbsent',
       keys: ['/name'],

@@ -86,26 +86,32 @@ describe.each([
     });
   });
 
-  test('validGetv warns if the default replaces a value, and fails without a default', async () => {
+  test('the default of validGetv replaces a missing value, but no invalid one', async () => {
     const withDefault = '{{validGetv "/port" "port" "80"}}';
+    const withoutDefault = '{{validGetv "/port" "port"}}';
     expect(await render(withDefault, {})).toEqual({ text: '80', warnings: [] });
-    expect(await render(withDefault, { '/port': 'SECRET' })).toEqual({
-      text: '80',
-      warnings: [expect.stringMatching(/"\/prod\/port".*; the default "80" is used instead$/)],
-    });
-    await expect(render('{{validGetv "/port" "port"}}', { '/port': 'SECRET' })).rejects.toThrow(
-      new RegExp(`invalid key "/prod/port": ${BAD_VALUE} a whole number from 1 to 65535$`),
-    );
-    await expect(render('{{validGetv "/port" "port"}}', {})).rejects.toThrow('key does not exist');
+    await expect(render(withoutDefault, {})).rejects.toThrow('key does not exist');
+    for (const source of [withDefault, withoutDefault])
+      for (const value of ['SECRET', ''])
+        await expect(render(source, { '/port': value })).rejects.toThrow(
+          new RegExp(`invalid key "/prod/port": ${BAD_VALUE} a whole number from 1 to 65535$`),
+        );
   });
 
-  test.each([
-    ['(getv "/other")', false],
-    ['"SECRET"', true],
-  ])('a default that may be a secret is not quoted: %s', async (fallback, isSensitive) => {
-    const context = { ...renderContext({ keys: { '/port': 'x', '/other': 'SECRET' } }), isSensitive };
-    const { warnings } = (await compile(`{{validGetv "/port" "port" ${fallback}}}`)).render(context);
-    expect(warnings).toEqual([expect.stringMatching(/65535; the template's default is used instead$/)]);
+  test('for validGetv, an empty variable is not set', async () => {
+    const snapshot = (origin: string, value: string) => ({
+      origin,
+      revision: 1,
+      pairs: [{ key: '/port', value, modRevision: 0 }],
+    });
+    const template = await compile('{{validGetv "/port" "port" "80"}}');
+    const textWith = (mirror: Mirror) =>
+      template.render({ ...renderContext({}), keys: new MirrorView(mirror, { prefix: '', subtrees: [''] }) })
+        .text;
+    const environment = new Mirror(snapshot('env', ''));
+    expect(textWith(environment)).toBe('80');
+    const layers = [new Mirror(snapshot('file:a', '81')), environment];
+    expect(textWith(new Mirror({ ...snapshot('file:a', ''), layers }))).toBe('81');
   });
 
   test.each([

@@ -1,0 +1,27 @@
+import { accessSync, constants } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { type DaemonFlags, dataDirectory, usesBackend } from '../../config/index.js';
+
+/** The directories that the systemd units in packaging/ use. */
+const SYSTEM_CONFDIRS = ['/etc/confetd', '/etc/confd'];
+const SYSTEM_STATE_DIRECTORY = '/var/lib/confetd-render';
+
+/** The state directory of a daemon with these settings; undefined if there is none that this account can read. */
+export function findDaemonState(flags: DaemonFlags): string | undefined {
+  if (flags['state-dir'] !== '') return resolve(flags['state-dir']);
+  if (flags.onetime) return undefined;
+  const mayReadMember = (['embedded', 'etcd', 'etcdv3'] as const).some((name) => usesBackend(flags, name));
+  return [
+    ...(SYSTEM_CONFDIRS.includes(resolve(flags.confdir)) ? [SYSTEM_STATE_DIRECTORY] : []),
+    ...(mayReadMember ? [join(dataDirectory(flags), 'render')] : []),
+  ].find(isReadable);
+}
+
+function isReadable(directory: string): boolean {
+  try {
+    accessSync(directory, constants.R_OK | constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}

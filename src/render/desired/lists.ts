@@ -1,0 +1,118 @@
+// Finds the lists of a render that are empty, and those that an edit of the template or the resource would lose.
+
+import { compileGlob } from '../../lib/index.js';
+import { inSubtrees, type Mirror } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
+import type { FileVersion, KeyList, MissingKeys } from '../model/index.js';
+import type { Dependencies, SkippedKey } from '../template/index.js';
+import { matchesOf } from './definitions/items.js';
+import { forEachOf, scopeOf } from './file/definition.js';
+import { MirrorView } from './keys/view.js';
+
+/** The number of lists that a file's record keeps. The loss of a later one isn't noticed. */
+export const MAX_RECORDED_LISTS = 1_000;
+
+/** A render: its resource, its keys, and what it has looked up in them. */
+export interface KeyLookups {
+  readonly resource: Resource;
+  readonly keys: Mirror;
+  readonly dependencies: Dependencies | undefined;
+}
+
+type Skipped = ReadonlyMap<string, SkippedKey>;
+type ListName = Pick<KeyList, 'kind' | 'path'>;
+
+/** The lists that a render has read. A list with only `skipped` entries is empty. */
+export function listsOf(lookups: KeyLookups, skipped: Skipped): readonly KeyList[] {
+  const isSkipped = (entry: string): boolean => skipped.has(entry) || skipped.has(`${entry}/`);
+  return [...(lookups.dependencies?.lists ?? [])].map(({ kind, path, size }) => ({
+    kind,
+    path,
+    isEmpty: size === 0 || (size <= skipped.size && entriesOf({ kind, path }, lookups).every(isSkipped)),
+  }));
+}
+
+/** Functions that read a tree list both the keys and the subdirectories of each directory, so one of those may be empty. */
+export function emptyLists(lists: readonly KeyList[]): readonly KeyList[] {
+  const filled = new Set(lists.flatMap(({ path, isEmpty }) => (isEmpty ? [] : path)));
+  const isPartOfTree = ({ path }: KeyList): boolean =>
+    filled.has(path.endsWith('/*') ? path.slice(0, -1) : `${path}*`);
+  return lists.filter((list) => list.isEmpty && !isPartOfTree(list));
+}
+
+/**
+ * Compares the render of an edited template or resource with the `applied` version. A typing mistake has two effects:
+ * the entries of one list are no longer read, and another list is new and empty. Either alone is an ordinary edit.
+ */
+export function lostLists(
+  applied: FileVersion,
+  lookups: KeyLookups,
+  skipped: Skipped,
+): MissingKeys | undefined {
+  const { resource, dependencies } = lookups;
+  const lists = listsOf(lookups, skipped);
+  const empty = emptyLists(lists);
+  if (empty.length === 0) return undefined;
+
+  const filled = lists.filter(({ isEmpty }) => !isEmpty);
+  const [currentIds, filledIds] = [idsOf(lists), idsOf(filled)];
+  const read = withAncestors([
+    ...filled.flatMap((list) => entriesOf(list, lookups)),
+    ...[...(dependencies?.keys ?? [])].filter((key) => !skipped.has(key)),
+  ]);
+  const hasNewScope = applied.scope !== scopeOf(resource);
+  const lost = applied.lists.filter((list) => {
+    if (list.isEmpty || filledIds.has(idOf(list))) return false;
+    const entries = entriesOf(list, lookups);
+    if (entries.length > 0) return entries.some((entry) => !read.has(entry));
+    // If the template still reads the list, its keys were deleted, unless the resource's `keys` now hide them.
+    return !currentIds.has(idOf(list)) || (hasNewScope && !inSubtrees(resource.subtrees, directoryOf(list)));
+  });
+
+  // A list with the same name counts as new if the edit has emptied it, as a wrong type does.
+  const [previousIds, lostIds] = [idsOf(applied.lists), idsOf(lost)];
+  const added = empty.filter((list) => !previousIds.has(idOf(list)) || lostIds.has(idOf(list)));
+  if (lost.length === 0 || added.length === 0) return undefined;
+  return { kind: 'edited', keys: added.map(({ path }) => path), lost: lost.map(({ path }) => path) };
+}
+
+/** Like {@link lostLists}, for a file that is to be removed: its `for_each` was edited, and now matches nothing. */
+export function lostItems(applied: FileVersion, { resource, keys }: KeyLookups): MissingKeys | undefined {
+  const forEach = forEachOf(resource);
+  if (applied.forEach === '' || applied.forEach === forEach) return undefined;
+  const isEmpty = matchesOf({ prefix: resource.prefix, forEach: resource.pattern }, keys).length === 0;
+  return isEmpty ? { kind: 'edited', keys: [forEach], lost: [applied.forEach] } : undefined;
+}
+
+/** The full names of a list's current entries, as far as the resource can see them. */
+function entriesOf(
+  { kind, path }: ListName,
+  { keys, resource: { subtrees } }: KeyLookups,
+): readonly string[] {
+  const view = new MirrorView(keys, { prefix: '', subtrees });
+  return kind === 'glob'
+    ? view.glob(path).map(({ key }) => key)
+    : view[kind](path).map((name) => path + name);
+}
+
+function directoryOf({ kind, path }: ListName): string {
+  return parentOf(kind === 'glob' ? compileGlob(path).literal : path);
+}
+
+function parentOf(name: string): string {
+  return name.slice(0, Math.max(0, name.lastIndexOf('/')));
+}
+
+function withAncestors(names: readonly string[]): ReadonlySet<string> {
+  const all = new Set<string>();
+  for (const name of names) for (let path = name; !all.has(path); path = parentOf(path)) all.add(path);
+  return all;
+}
+
+function idOf({ kind, path }: ListName): string {
+  return `${kind} ${path}`;
+}
+
+function idsOf(lists: readonly ListName[]): ReadonlySet<string> {
+  return new Set(lists.map(idOf));
+}

@@ -1,0 +1,38 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+
+test('the commands explain an overwritten entry, and an edit that would lose a list', async () => {
+  const cwd = scratch();
+  const loop = (type: string) => ({
+    'templates/web.hbs': `{{#each (validGets "/web/*" "${type}")}}{{value}}{{/each}}`,
+  });
+  writeFiles(cwd, { 'conf.d/web.toml': '[template]\nsrc = "web.hbs"\ndest = "web.conf"\n', ...loop('port') });
+  const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
+  onTestFinished(async () => void (await daemon.stop()));
+  const confetctl = async (line: string): Promise<string> => {
+    const { code, stdout, stderr } = await daemon.confetctl(...line.split(' '));
+    return `${stdout}${stderr}exit ${code}`;
+  };
+
+  await confetctl('put --wait /web/a 80');
+  expect(await confetctl('put --wait /web/new 8O')).toMatch(/left out\nError.*exit 1$/s);
+  const overwritten = await confetctl('put --wait /web/a 8O');
+  expect(overwritten).toMatch(/so the file loses the previous, valid value too.*exit 1$/s);
+  const [rollback] = /rollback \/web\/a --revision \d+/.exec(overwritten) ?? [];
+  expect(await confetctl(`${rollback} --wait`)).toMatch(/exit 0$/);
+
+  writeFiles(cwd, loop('ip'));
+  expect(await confetctl('render wait')).toMatch(/blocked.*exit 1$/s);
+  expect(await confetctl('render why')).toContain('last change: an edit of the template or the resource');
+  for (const command of ['render --diff', 'validate --check-backend']) {
+    const args = [...command.split(' '), '--confdir', '.', '--node', daemon.endpoint];
+    const { code, stdout, stderr } = await runConfetd(args, {
+      cwd,
+      env: { CONFETD_DATA_DIR: daemon.dataDir },
+    });
+    expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('web.conf: blocked')]);
+  }
+  expect(readFileSync(join(cwd, 'web.conf'), 'utf8')).toBe('80');
+});

@@ -1,0 +1,125 @@
+import { describe, expect, it } from 'vitest';
+import type { Resource } from '../../../../../src/render/confdir/types.js';
+import { Templates } from '../../../../../src/render/index.js';
+import { DryRun } from '../../../../../src/render/preview/index.js';
+import { Rig, resource, sourceOf } from '../support/rig.js';
+
+const KEYS = { subtrees: ['/s', '/t', '/name'] };
+const TEMPLATE = '$/name */s/* */t/* */t/spare/*';
+const CONTENT = 'n 1 2 ';
+const TYPO = '$/name */z/* */t/* */t/spare/*';
+
+function started(): Promise<Rig> {
+  return new Rig({ source: sourceOf({ '/s/a': '1', '/t/a': '2', '/name': 'n' }) })
+    .template('x', TEMPLATE)
+    .start(resource('x', KEYS));
+}
+
+async function edit(rig: Rig, template: string, more: Partial<Resource> = {}): Promise<void> {
+  await rig.template('x', template).configure(resource('x', { ...KEYS, ...more }));
+  rig.source.sendSnapshot();
+  await rig.renderer.idle();
+}
+
+async function restarted(rig: Rig, more: Partial<Resource> = {}): Promise<Rig> {
+  await rig.renderer.shutdown();
+  return new Rig({ source: rig.source, files: rig.files.reboot('all') }).start(
+    resource('x', { ...KEYS, ...more }),
+  );
+}
+
+const stateOf = (rig: Rig) => [rig.status('x').state, rig.out('x')];
+
+describe.each<[string, string, Partial<Resource>]>([
+  ['misspells all names', '*/typo/*', {}],
+  ['misspells one of two lists', TYPO, {}],
+  ['omits the wildcard', '*/s */t/*', {}],
+  ['omits a leading slash', '*s/* */t/*', {}],
+  ['omits the leading slash of a directory', '%s */t/*', {}],
+  ['misspells a list whose parent is still listed', '%/ */z/* */t/*', {}],
+  ['takes a list out of keys', TEMPLATE, { subtrees: ['/t', '/name'] }],
+  ['misspells the prefix', '*/s/*', { prefix: '/typo', subtrees: ['/typo'] }],
+])('an edit that %s', (_what, template, more) => {
+  it('blocks the file until it is corrected', async () => {
+    const rig = await started();
+    await edit(rig, template, more);
+    expect(stateOf(rig)).toEqual(['blocked', CONTENT]);
+    await edit(rig, TEMPLATE);
+    expect([...stateOf(rig), rig.status('x').warning]).toEqual(['up_to_date', CONTENT, '']);
+  });
+
+  it('blocks the file in a preview, and at each start', async () => {
+    const rig = (await started()).template('x', template);
+    const redefined = resource('x', { ...KEYS, ...more });
+    const preview = new DryRun(rig.source.snapshotNow(), rig.deps, {
+      templates: new Templates('/c/templates', rig.deps),
+      stateDirectory: '/state',
+      reserved: [],
+      strict: false,
+      signal: new AbortController().signal,
+      onActivity: undefined,
+    });
+    await preview.expand([redefined]);
+    expect((await preview.preview(redefined, true)).blocked).toMatchObject({ kind: 'edited' });
+    expect(stateOf(await restarted(await restarted(rig, more), more))).toEqual(['blocked', CONTENT]);
+  });
+});
+
+it.each([
+  ['only adds an empty list', `${TEMPLATE} */t/new/*`, `${CONTENT} `],
+  ['only removes a list', '*/t/* */t/spare/*', '2 '],
+  ['removes all lists', 'header', 'header'],
+  ['renames an empty list', '*/s/* */t/* */t/other/*', '1 2 '],
+  ['reads the same keys in another way, and adds an empty list', '%/s $/t/a */t/new/*', 'a 2 '],
+])('an edit is applied if it %s', async (_what, template, content) => {
+  const rig = await started();
+  await edit(rig, template);
+  expect([...stateOf(rig), rig.status('x').warning]).toEqual(['up_to_date', content, '']);
+});
+
+it('the deletion of a list’s keys is applied together with an unrelated edit', async () => {
+  const rig = await started();
+  await rig.renderer.pause('/out/x', 0);
+  await rig.put({ '/s/a': null });
+  await edit(rig, `new ${TEMPLATE} */t/new/*`);
+  await rig.renderer.resume('/out/x');
+  await rig.renderer.idle();
+  expect(stateOf(rig)).toEqual(['up_to_date', 'new n  2  ']);
+});
+
+it('the block outlasts changes of the old list, and an operator accepts only one edit', async () => {
+  const rig = await started();
+  await edit(rig, TYPO);
+  await rig.put({ '/s/a': null });
+  expect(rig.status('x').lastError).toBe(
+    'since its template or resource was edited, it finds no valid key in /z/*, and would lose the entries of /s/*: /out/x is left as it is',
+  );
+  await rig.renderer.accept('/out/x');
+  await rig.renderer.idle();
+  expect(stateOf(rig)).toEqual(['up_to_date', 'n  2 ']);
+  await edit(rig, '$/name */y/*');
+  expect(stateOf(rig)).toEqual(['blocked', 'n  2 ']);
+});
+
+it('a key in the new list ends the block', async () => {
+  const rig = await started();
+  await edit(rig, '*/s/new/* */t/*');
+  await rig.put({ '/s/new/a': '3' });
+  expect(stateOf(rig)).toEqual(['up_to_date', '3 2']);
+});
+
+it('a misspelt for_each removes no file until it is accepted, even with min_entries = 0', async () => {
+  const items = (root: string) => ({
+    dest: '/out/{{name}}',
+    subtrees: [''],
+    forEach: { glob: `${root}/*`, root, subtrees: [''], prune: true, mayBeEmptied: false },
+  });
+  const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
+    .template('x', '#NAME')
+    .start(resource('x', items('/s')));
+  await edit(rig, '#NAME', items('/z'));
+  expect([rig.statuses()[0]?.state, rig.out('a')]).toEqual(['blocked', 'a']);
+  await rig.renderer.accept('');
+  await rig.renderer.idle();
+  expect(rig.out('a')).toBeUndefined();
+});
