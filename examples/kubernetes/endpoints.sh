@@ -18,7 +18,7 @@ jq -nc --unbuffered --arg service "$namespace/$service" --arg port "$port" '
   def servers($number): [
     select(.addressType != "FQDN") | .endpoints[]?
     | select(.conditions.ready != false and .conditions.terminating != true) | .addresses[0]
-    | {"/web/servers/\(split(":") | join("_"))-\($number)":
+    | {"/services/web/\(split(":") | join("_"))-\($number)":
         (if contains(":") then "[\(.)]:\($number)" else "\(.):\($number)" end)}
   ] | add // {};
 

@@ -48,7 +48,7 @@ describe.each(await haproxyPrograms())('`confetd init haproxy` with HAProxy $ver
       `${program.path} -W -f ${out}/haproxy.cfg -p ${out}/haproxy.pid -S unix@${out}/master.sock`,
     );
     await haproxy.printed('Loading success');
-    expect(await confetctl(`put --wait /haproxy/servers/a 127.0.0.1:${example}`)).toMatchObject({ code: 0 });
+    expect(await confetctl(`put --wait /services/web/a 127.0.0.1:${example}`)).toMatchObject({ code: 0 });
 
     let hasSecondServer = false;
     const load = new Load(front, 100, {
@@ -64,7 +64,7 @@ describe.each(await haproxyPrograms())('`confetd init haproxy` with HAProxy $ver
     onTestFinished(() => void second.close());
     await once(second, 'listening');
     const { port } = second.address() as AddressInfo;
-    expect(await confetctl(`put --wait /haproxy/servers/b 127.0.0.1:${port}`)).toMatchObject({ code: 0 });
+    expect(await confetctl(`put --wait /services/web/b 127.0.0.1:${port}`)).toMatchObject({ code: 0 });
     await eventually(() => expect(hasSecondServer).toBe(true));
 
     const good = readFileSync(join(cwd, out, 'haproxy.cfg'), 'utf8');

@@ -22,7 +22,7 @@ describe.skipIf(!CAN_ISOLATE || !peers('nginx', 'haproxy'))('an ordinary user ty
   test.each([
     ['nginx', 'Hello from the server behind nginx\n'],
     ['haproxy', 'Hello from the server behind HAProxy\n'],
-    ['hook', '"key":"/jobs/greeting","value":"hello"'],
+    ['hook', '"key":"/services/web/a","value":"127.0.0.1:8001"'],
     ['env', 'port = 9000\ndatabase = db.internal:5432\n'],
   ])('%s', async (kind, expected) => {
     const host = await IsolatedHost.start();

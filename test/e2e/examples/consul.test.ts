@@ -37,8 +37,8 @@ describe.skipIf(program === '' || !peers('jq', 'nginx'))('the Consul example', (
     const list = (token: string) =>
       example.run('./consul-servers web', { CONSUL_HTTP_ADDR: consul.url, CONSUL_HTTP_TOKEN: token });
     expect(JSON.parse((await list('root')).stdout)).toEqual({
-      '/web/servers/10.0.0.1_80': '10.0.0.1:80',
-      '/web/servers/_fd00__1__80': '[fd00::1]:80',
+      '/services/web/10.0.0.1_80': '10.0.0.1:80',
+      '/services/web/_fd00__1__80': '[fd00::1]:80',
     });
     await consul.call('PUT', 'acl/policy', { Name: 'agent', Rules: 'agent_prefix "" { policy = "read" }' });
     const token = await consul.call<{ SecretID: string }>('PUT', 'acl/token', {

@@ -44,8 +44,8 @@ describe.skipIf(!peers('dig', 'dnsmasq', 'jq', 'nginx'))('the DNS example', () =
 
   test('lists the targets of the first priority, also behind a CNAME or with only IPv6', async () => {
     expect(JSON.parse((await list('_mixed.test')).stdout)).toEqual({
-      '/web/servers/10.0.0.1_81': '10.0.0.1:81',
-      '/web/servers/_fd00__6__82': '[fd00::6]:82',
+      '/services/web/10.0.0.1_81': '10.0.0.1:81',
+      '/services/web/_fd00__6__82': '[fd00::6]:82',
     });
   });
 

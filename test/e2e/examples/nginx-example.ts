@@ -31,7 +31,7 @@ export async function underTraffic(example: Example, steps: () => Promise<void>)
 }
 
 export async function storedServers(example: Example): Promise<readonly string[]> {
-  const { stdout } = await example.run('confetctl get --prefix /web/servers/ --print-value-only');
+  const { stdout } = await example.run('confetctl get --prefix /services/web/ --print-value-only');
   return stdout.match(/\S+/g) ?? [];
 }
 

@@ -8,7 +8,7 @@ test.skipIf(!peers('haproxy', 'jq'))(
   'the list of the script is previewed, and then reaches HAProxy',
   async () => {
     const reader = await Reader.open('sources', [], { '10.0.0.': '127.0.0.' });
-    const { directory } = await startLoadBalancer(reader, '/web/servers/*');
+    const { directory } = await startLoadBalancer(reader, '/services/web/*');
     const outputOf = async (commands: string) =>
       (await reader.run(`exec 2>&1\n${commands}`)).stdout.replaceAll(directory, '/etc/haproxy');
 

@@ -67,7 +67,7 @@ describe('the Docker example', () => {
       // Docker stays down for longer than the keys' TTL.
       writeFiles(example.directory, { down: '' });
       await follower.printed('down.sock');
-      const watch = await example.run('timeout 13 confetctl watch --prefix /web/servers/');
+      const watch = await example.run('timeout 13 confetctl watch --prefix /services/web/');
       expect(watch).toMatchObject({ code: 124, stdout: '' });
       expect(await storedServers(example)).toHaveLength(2);
       await example.shows('both');
@@ -95,11 +95,11 @@ describe('the Docker example', () => {
       '--name checked -l web.port=80 -p 8004:80 --health-cmd "test ! -e /ill" --health-retries 1',
     ])
       await sh(`docker run --detach ${options} ${IMAGE} sleep 600`);
-    const plain = { '/web/servers/h/plain': `${address}:8001` };
+    const plain = { '/services/web/h/plain': `${address}:8001` };
     expect(await list()).toEqual(plain);
     // Without systemd, podman doesn't run health checks by itself.
     await sh('docker healthcheck run checked');
-    expect(await list()).toEqual({ ...plain, '/web/servers/h/checked': `${address}:8004` });
+    expect(await list()).toEqual({ ...plain, '/services/web/h/checked': `${address}:8004` });
     await sh('docker exec checked touch /ill; ! docker healthcheck run checked');
     expect(await list()).toEqual(plain);
   });

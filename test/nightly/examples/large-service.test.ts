@@ -11,13 +11,13 @@ test('one of 4,000 endpoints that comes or goes writes one key, and causes no re
   const balancer = await balancerFor(kube);
   const revision = await startExample(balancer, 'web');
   const workers = balancer.workers();
-  const watch = spawnConfetctl(['watch', '--prefix', '/web/', `--rev=${revision + 1}`], {
+  const watch = spawnConfetctl(['watch', '--prefix', '/services/web/', `--rev=${revision + 1}`], {
     env: balancer.example.env,
   });
   const writes = (): string[] => watch.stdout.match(/^(PUT|DELETE)\n.*\n/gm) ?? [];
   const expected: string[] = [];
   for (const present of [false, true, false, true]) {
-    expected.push(`${present ? 'PUT' : 'DELETE'}\n/web/servers/${CHANGING}-80\n`);
+    expected.push(`${present ? 'PUT' : 'DELETE'}\n/services/web/${CHANGING}-80\n`);
     await setEndpoint(kube, 'web', present);
     await watch.until(() => writes().length >= expected.length, 'the write');
     await untilClientsGet(balancer, present);

@@ -140,12 +140,14 @@ describe('the image', { timeout: BUILD_TIMEOUT_MS }, () => {
     expectShown(added, readme.outputOf('add a server'));
 
     await host.sh(`${compose} stop a`);
-    await host.eventually(`${compose} exec -T web confetctl put --wait /web/servers/b 127.0.0.1:8081`);
+    await host.eventually(`${compose} exec -T web confetctl put --wait /services/web/b 127.0.0.1:8081`);
     await host.sh(`${compose} down; docker compose up -d web`);
     expect(await host.eventually('curl -fsS http://127.0.0.1:8080/')).toContain('Hello from');
     await host.sh(`${compose} up -d a b c`);
-    const keys = await host.eventually(`${compose} exec -T a confetctl get --prefix --keys-only /web/`);
-    expect(keys.match(/\S+/g)).toEqual(['/web/servers/a', '/web/servers/b']);
+    const keys = await host.eventually(
+      `${compose} exec -T a confetctl get --prefix --keys-only /services/web/`,
+    );
+    expect(keys.match(/\S+/g)).toEqual(['/services/web/a', '/services/web/b']);
   });
 
   test('runs the pods of the StatefulSet, which are alive without a majority and serve the Service’s names', async () => {
