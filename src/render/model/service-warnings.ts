@@ -25,7 +25,7 @@ export interface ShownWarning extends Pick<FoundWarning, 'id' | 'count' | 'text'
   readonly revision: number;
   /** Digest of the content that the change has given the file. */
   readonly sha256: string;
-  /** The keys of the change that have kept their values since. Empty if the keys aren't known, as in a one-shot run. */
+  /** The keys of the change that may still be the cause. Empty if the keys aren't known, as in a one-shot run. */
   readonly keys: readonly CausingKey[];
 }
 
@@ -73,15 +73,19 @@ export function newWarnings(
 /**
  * The warnings that a file keeps when it gets the content with the digest `sha256`. A warning ends with its cause: the
  * values of its keys, or if those aren't known, the whole content. `digestOf` returns the current digest of a key.
+ * If the service has `printed` the warning for the new content too, the new values of its keys become the cause.
  */
 export function remainingWarnings(
   warnings: readonly ShownWarning[],
   sha256: string,
   digestOf: (name: string) => string,
+  printed: readonly WarningCount[],
 ): readonly ShownWarning[] {
   return warnings.flatMap((warning) => {
     if (warning.sha256 === sha256) return warning;
-    const keys = warning.keys.filter((key) => key.sha256 === digestOf(key.name));
+    const keys = printed.some(({ id }) => id === warning.id)
+      ? warning.keys.map(({ name }) => ({ name, sha256: digestOf(name) }))
+      : warning.keys.filter((key) => key.sha256 === digestOf(key.name));
     return keys.length === 0 ? [] : { ...warning, keys };
   });
 }

@@ -70,18 +70,20 @@ export class GroupWarnings {
     const { service, checker } = this.#deps;
     const written = reports.filter(({ swappedAtMs }) => swappedAtMs !== undefined);
     const unchanged = reports.filter(({ result }) => result.type === 'unchanged');
+    const checked = checker.takeWarnings(filesOf(reports), filesOf(written.length > 0 ? written : unchanged));
+    const reloaded = batch.reloads.at(-1)?.warnings;
+    const printed = [...(checked ?? []), ...(reloaded ?? [])];
     for (const file of filesOf(written)) {
       const { warnings, applied } = file.record.value;
       this.#set(
         file,
-        remainingWarnings(warnings, applied?.sha256 ?? '', (name) => digestOf(name, batch.keys)),
+        remainingWarnings(warnings, applied?.sha256 ?? '', (name) => digestOf(name, batch.keys), printed),
       );
     }
 
-    const checked = checker.takeWarnings(filesOf(reports), filesOf(written.length > 0 ? written : unchanged));
     if (checked !== undefined) this.#update('check', checked, written, batch.keys);
     // A reload repeats the warnings of the check.
-    const logged = batch.reloads.at(-1)?.warnings?.filter(({ id }) => !this.#previous.get('check')?.has(id));
+    const logged = reloaded?.filter(({ id }) => !this.#previous.get('check')?.has(id));
     if (logged !== undefined) {
       this.#update('reload', logged, written, batch.keys);
       const warnings = logged.slice(0, MAX_NEW_WARNINGS).map(({ id, count }) => ({ id, count }));

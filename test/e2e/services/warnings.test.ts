@@ -67,7 +67,7 @@ ${settings}
 }
 
 describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
-  test('is reported with the change that brings it, by the status until its key changes, and by no other change', async () => {
+  test('is reported with the change that brings it, by the status until it is corrected, and by no other change', async () => {
     const { directory, site } = await nginxHost('enabled');
     const { confetctl, put, status, log } = await startDaemon(directory);
     const quiet = { code: 0, stderr: '' };
@@ -88,7 +88,8 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
 
     expect(await put('/a', site('shop.test', '\n'), '--strict')).toMatchObject(quiet);
     expect((await status()).match(/nginx warns/g)).toHaveLength(1);
-    expect(await put('/b', `\n${second}`, '--check', '--strict')).toMatchObject(quiet);
+    expect(await put('/b', `\n${second}`, '--strict')).toMatchObject({ code: 1 });
+    expect(await put('/b', site('b.test'), '--check', '--strict')).toMatchObject(quiet);
     expect(await status()).not.toContain('warns');
   });
 

@@ -57,8 +57,8 @@ const shown = (keys: Record<string, string>): ShownWarning => ({
 
 it('a warning remains while the content, or one of its keys, is as it was', () => {
   const warnings = [shown({}), shown({ '/a': 'old' }), shown({ '/a': 'old', '/b': 'same' })];
-  expect(remainingWarnings(warnings, 'content', () => 'same')).toEqual(warnings);
-  expect(remainingWarnings(warnings, 'other', () => 'same')).toEqual([shown({ '/b': 'same' })]);
+  expect(remainingWarnings(warnings, 'content', () => 'same', [])).toEqual(warnings);
+  expect(remainingWarnings(warnings, 'other', () => 'same', [])).toEqual([shown({ '/b': 'same' })]);
 });
 
 it.each([

@@ -30,14 +30,17 @@ describe('the warnings of a service', () => {
     const { rig, warningsOf } = await warningService();
     expect(await warningsOf({ '/a': 'odd' })).toEqual(['/out/x: web warns: odd']);
     await rig.advance(60_000);
-    expect(await warningsOf({ '/a': 'odd late' })).toEqual(['/out/x: web warns: late']);
+    expect(await warningsOf({ '/a': 'odd late' })).toEqual([
+      '/out/x: web warns: odd',
+      '/out/x: web warns: late',
+    ]);
     await rig.advance(60_000);
-    expect(await warningsOf({ '/a': 'odd late 2' })).toEqual([]);
+    expect(await warningsOf({ '/b': '2' })).toEqual([]);
     await rig.advance(60_000);
     expect(rig.commands).toEqual([CHECK, CHECK, CHECK]);
   });
 
-  it("are checked once more after somebody else's reload, and end with the value that has caused them", async () => {
+  it("are checked once more after somebody else's reload, and end with their cause", async () => {
     const { rig, warningsOf } = await warningService();
     const shown = () => rig.renderer.status().resources[0]?.status?.warnings;
     await warningsOf({ '/a': 'odd' });
@@ -45,15 +48,20 @@ describe('the warnings of a service', () => {
     await rig.renderer.checkHealth();
     await rig.advance(60_000);
     expect([rig.commands, shown()?.length]).toEqual([[CHECK, CHECK], 1]);
-    await warningsOf({ '/a': 'odd 2' });
+    await warningsOf({ '/a': 'even' });
     expect(shown()).toEqual([]);
   });
 
-  it.each(['odd', 'late'])('are reported again if their change is repeated: %s', async (value) => {
-    const { warningsOf } = await warningService();
-    expect(await warningsOf({ '/a': value })).toHaveLength(1);
-    expect(await warningsOf({ '/a': value })).toHaveLength(1);
-  });
+  it.each(['odd', 'late'])(
+    'are reported again for the same value, and for another one that causes them: %s',
+    async (value) => {
+      const { warningsOf } = await warningService();
+      expect(await warningsOf({ '/a': value })).toHaveLength(1);
+      expect(await warningsOf({ '/a': value })).toHaveLength(1);
+      expect(await warningsOf({ '/a': `${value} 2` })).toHaveLength(1);
+      expect(await warningsOf({ '/a': 'good' })).toEqual([]);
+    },
+  );
 
   it('of a change that is rolled back are dropped', async () => {
     const { rig } = await warningService();
