@@ -12,6 +12,7 @@ import {
 } from './confdir/index.js';
 import {
   type ConfdCopy,
+  isMissingOrReverted,
   type KeyEvent,
   KeyFeed,
   KeyRetention,
@@ -20,6 +21,8 @@ import {
   LookupPoller,
   type ManagedFile,
   originsOf,
+  type Provenance,
+  provenanceOf,
   type Range,
   Redactions,
   refusedContent,
@@ -62,7 +65,7 @@ export interface RendererSettings {
   readonly stateDirectory: string | undefined;
   /** Directories where no file may be whose name comes from a key. */
   readonly reserved?: readonly ReservedDirectory[];
-  /** Milliseconds between two resyncs; 0 disables them. */
+  /** Milliseconds between two resyncs; 0 disables them, and the scans between them. */
   readonly intervalMs: number;
   /** If false, a changed template is loaded only with the next configuration, not before it is rendered. */
   readonly watchFiles?: boolean;
@@ -80,6 +83,10 @@ export interface RendererSettings {
  * no timer without either. The exit of another parent's process causes no event, and neither does an edit on a network mount.
  */
 const POLL_INTERVAL_MS = 5_000;
+/** How often all files are scanned for edits. Unlike a resync, a scan renders nothing: it costs one `stat` for each file. */
+const SCAN_INTERVAL_MS = 60_000;
+/** Number of scanned files that are judged in one iteration of the event loop. */
+const SCAN_SLICE = 256;
 /** How often the names that templates look up are resolved again. There is no timer without such a template. */
 const DNS_INTERVAL_MS = 30_000;
 /** A service that doesn't answer must not delay the status. Its answer counts once it arrives. */
@@ -89,7 +96,7 @@ const JITTER = 0.1;
 /** Number of templates compiled in one iteration of the event loop, and of records written at the same time. */
 const CONCURRENCY = 16;
 /** The keys of the renderer's own timers. */
-const TIMERS = { resync: {}, poll: {}, dns: {}, templates: {}, pauses: {}, keys: {} };
+const TIMERS = { resync: {}, scan: {}, poll: {}, dns: {}, templates: {}, pauses: {}, keys: {} };
 
 /**
  * The renderer of a daemon. It connects the sources of change to the controller: the keys, conf.d, timers and the
@@ -135,6 +142,7 @@ export class Renderer {
     }
   });
   #poll: Promise<unknown> | undefined;
+  #scan: Promise<void> | undefined;
   #dnsPoll: Promise<void> | undefined;
 
   constructor(source: Source, deps: RenderDeps, settings: RendererSettings) {
@@ -221,6 +229,7 @@ export class Renderer {
     const { files, templates } = await this.#saved.load();
     this.#templates.restore(templates);
     this.#scheduleResync();
+    this.#scheduleScan();
     const { keysTimeoutMs } = this.#settings;
     if (keysTimeoutMs !== undefined)
       this.#after('keys', keysTimeoutMs, () => void this.#completeWithoutKeys());
@@ -293,8 +302,18 @@ export class Renderer {
 
   /** Resolves once nothing is being loaded or reconciled. */
   async idle(): Promise<void> {
-    while (!this.#loader.isIdle || !this.#controller.isIdle || (this.#poll ?? this.#dnsPoll) !== undefined)
-      await Promise.all([this.#loader.idle(), this.#controller.idle(), this.#poll, this.#dnsPoll]);
+    while (
+      !this.#loader.isIdle ||
+      !this.#controller.isIdle ||
+      (this.#poll ?? this.#scan ?? this.#dnsPoll) !== undefined
+    )
+      await Promise.all([
+        this.#loader.idle(),
+        this.#controller.idle(),
+        this.#poll,
+        this.#scan,
+        this.#dnsPoll,
+      ]);
   }
 
   /** Resolves once the running reconciles of all services have ended. Later ones aren't waited for. */
@@ -305,6 +324,13 @@ export class Renderer {
   /** Looks at all destinations, so that later responses take edits into account. Repairs no file: see {@link resync}. */
   checkDrift(): Promise<void> {
     return scan([...this.#controller.files], this.#deps);
+  }
+
+  /** Looks at some destinations for a preview. Those that aren't managed are left out. */
+  async provenance(dests: readonly string[]): Promise<ReadonlyMap<string, Provenance>> {
+    const files = this.#filesAt(dests);
+    await scan(files, this.#deps);
+    return new Map(files.map((file) => [file.dest, provenanceOf(file)]));
   }
 
   /** Asks all services whether they run, so that later responses report their current health. */
@@ -692,6 +718,19 @@ export class Renderer {
     });
   }
 
+  /** Starts the timer, unless resyncs are disabled or compare the files often enough. */
+  #scheduleScan(): void {
+    if (this.#settings.intervalMs <= SCAN_INTERVAL_MS) return;
+    this.#after('scan', SCAN_INTERVAL_MS, () => {
+      this.#scheduleScan();
+      this.#scan ??= this.#pollEdits([...this.#controller.files].filter(({ isDirty }) => !isDirty)).finally(
+        () => {
+          this.#scan = undefined;
+        },
+      );
+    });
+  }
+
   /** Starts the timer if one of these files looks up a name, unless resyncs repeat the lookups often enough. */
   #scheduleDns(files: readonly ManagedFile[]): void {
     const { intervalMs } = this.#settings;
@@ -718,7 +757,7 @@ export class Renderer {
     this.#after('poll', POLL_INTERVAL_MS, () => {
       this.#schedulePoll();
       this.#poll ??= Promise.all([
-        this.#pollEdits(),
+        this.#pollEdits([...files.reportingDrift]),
         this.checkHealth().then(() => this.#controller.poll()),
       ]).finally(() => {
         this.#poll = undefined;
@@ -726,19 +765,28 @@ export class Renderer {
     });
   }
 
-  /** Reconciles the files with `on_drift = "report"` whose last result doesn't say what is on disk. */
-  async #pollEdits(): Promise<void> {
-    const controller = this.#controller;
-    const files = [...controller.files.reportingDrift];
+  /** Scans files for edits, and reconciles those that call for it. */
+  async #pollEdits(files: readonly ManagedFile[]): Promise<void> {
     await scan(files, this.#deps);
-    const isStale = (file: ManagedFile): boolean => {
-      const { result, edit } = factsOf(file, controller.scheduleOf(file));
-      return (
-        !file.isDirty &&
-        (result === undefined ? edit !== undefined : result.code === 'Modified' && edit === undefined)
-      );
-    };
-    controller.markDirty(files.filter(isStale), { trigger: 'resync', range: this.#now() });
+    const due: ManagedFile[] = [];
+    for (const [index, file] of files.entries()) {
+      if (index % SCAN_SLICE === SCAN_SLICE - 1) await this.#deps.clock.yield();
+      if (!file.isDirty && this.#onScanned(file)) due.push(file);
+    }
+    this.#controller.markDirty(due, { trigger: 'resync', range: this.#now() });
+  }
+
+  /** Logs a new edit, and returns whether the file has to be reconciled now. */
+  #onScanned(file: ManagedFile): boolean {
+    const { result, edit } = factsOf(file, this.#controller.scheduleOf(file));
+    // Such a reconcile writes nothing. It logs the edit, and makes the file's result say what is on disk.
+    if (file.resource.onDrift === 'report')
+      return result === undefined ? edit !== undefined : result.code === 'Modified' && edit === undefined;
+    if (file.destination.isOverdue) return false;
+    // A file that is paused, blocked or failed has no content that may be written.
+    const isRepaired = result === undefined && edit !== undefined && isMissingOrReverted(file);
+    this.#parts.reporter.onScanned(file, edit, isRepaired);
+    return isRepaired;
   }
 
   #scheduleEndOfPause(): void {

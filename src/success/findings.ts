@@ -8,6 +8,8 @@ export const FINDINGS = [
   'skipped',
   // A file has a check that couldn't run.
   'unchecked',
+  // The change would overwrite an edit by hand.
+  'edited',
   // A file is written, but its service is stopped, doesn't include it, or shows no proof that it has loaded it.
   'unconfirmed',
   // A service accepts the change, but has a warning that it didn't have before; DNS hasn't answered a template; an
@@ -15,6 +17,8 @@ export const FINDINGS = [
   'warned',
   // No file or hook reads a key of the change.
   'unread',
+  // A deletion has found no key.
+  'unmatched',
   // Any other warning. Only a command that concerns all files counts these.
   'warning',
 ] as const;
@@ -33,9 +37,11 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
       return true;
     case 'unchecked':
       return check || strict;
+    case 'edited':
     case 'unconfirmed':
     case 'warned':
     case 'unread':
+    case 'unmatched':
     case 'warning':
       return strict;
   }

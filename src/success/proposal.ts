@@ -7,14 +7,21 @@ import type { Finding } from './findings.js';
 export interface ProposedFileResult {
   readonly effect: PreviewedFile_Effect;
   readonly skipped: object | undefined;
+  readonly overwritesEdit?: boolean;
   readonly check: Pick<FileCheck, 'result' | 'detail' | 'unavailable'> | undefined;
 }
 
 /** The most severe finding about a file with proposed values; undefined if there is none. */
-export function findingOfProposal({ effect, skipped, check }: ProposedFileResult): Finding | undefined {
+export function findingOfProposal({
+  effect,
+  skipped,
+  overwritesEdit,
+  check,
+}: ProposedFileResult): Finding | undefined {
   const { FAILED, BLOCKED } = PreviewedFile_Effect;
   if (effect === FAILED || effect === BLOCKED || check?.result === FileCheck_Result.FAILED) return 'failed';
   if (skipped !== undefined) return 'skipped';
-  if (check?.result === FileCheck_Result.PASSED && check.detail !== '') return 'warned';
-  return check?.unavailable === true ? 'unchecked' : undefined;
+  if (check?.unavailable === true) return 'unchecked';
+  if (overwritesEdit === true) return 'edited';
+  return check?.result === FileCheck_Result.PASSED && check.detail !== '' ? 'warned' : undefined;
 }

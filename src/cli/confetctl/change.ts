@@ -19,6 +19,8 @@ export interface RequestedChange {
   readonly written: readonly Buffer[];
   /** Undefined if it deletes a range, whose keys only the store knows. */
   readonly deleted: readonly Buffer[] | undefined;
+  /** For each `del` that has found nothing to delete, its key or the start of its range. */
+  readonly unmatched?: readonly Buffer[];
   /** Set for a change with --drain that has no server to drain. As in a drain, its hooks are only warnings. */
   readonly skipsHooks?: boolean;
 }
@@ -78,9 +80,11 @@ const CLAUSES: Readonly<Record<Finding, string>> = {
   failed: 'there are errors',
   skipped: 'a value is skipped',
   unchecked: 'a check could not run',
+  edited: 'an edit by hand would be overwritten',
   unconfirmed: 'a service is stopped, is unverified, or doesn’t include its file',
   warned: 'a file or its service has a new warning',
   unread: 'a key is read by no file or hook',
+  unmatched: 'a deletion has found no key',
   warning: 'there are warnings',
 };
 

@@ -619,6 +619,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"problem","number":9,"type":"message","typeName":"confetdpb.Reason"},
     {"name":"check","number":10,"type":"message","typeName":"confetdpb.FileCheck"},
     {"name":"skipped","number":11,"type":"message","typeName":"confetdpb.Reason"},
+    {"name":"overwrites_edit","jsonName":"overwritesEdit","number":12,"type":"bool"},
+    {"name":"diff_is_foreign","jsonName":"diffIsForeign","number":13,"type":"bool"},
   ],
   "confetdpb.FileCheck": [
     {"name":"result","number":1,"type":"enum","typeName":"confetdpb.FileCheck.Result"},

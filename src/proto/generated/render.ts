@@ -199,7 +199,13 @@ export interface PreviewedFile {
     | FileCheck
     | undefined;
   /** KeysSkipped, if its template would leave out a proposed value. */
-  skipped: Reason | undefined;
+  skipped:
+    | Reason
+    | undefined;
+  /** Somebody has edited the file on disk, and the change would overwrite that edit. */
+  overwritesEdit: boolean;
+  /** The diff may have lines that weren't rendered from the file's keys, so only a user who may read all keys gets it. */
+  diffIsForeign: boolean;
 }
 
 export enum PreviewedFile_Effect {
@@ -1668,6 +1674,8 @@ function createBasePreviewedFile(): PreviewedFile {
     problem: undefined,
     check: undefined,
     skipped: undefined,
+    overwritesEdit: false,
+    diffIsForeign: false,
   };
 }
 
@@ -1699,6 +1707,12 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     }
     if (message.skipped !== undefined) {
       Reason.encode(message.skipped, writer.uint32(90).fork()).join();
+    }
+    if (message.overwritesEdit !== false) {
+      writer.uint32(96).bool(message.overwritesEdit);
+    }
+    if (message.diffIsForeign !== false) {
+      writer.uint32(104).bool(message.diffIsForeign);
     }
     return writer;
   },
@@ -1770,6 +1784,18 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             message.skipped = Reason.decode(reader, reader.uint32());
             continue;
           }
+          case 12: {
+            if (tag !== 96) throw wrongWireType(tag);
+
+            message.overwritesEdit = reader.bool();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) throw wrongWireType(tag);
+
+            message.diffIsForeign = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1800,6 +1826,8 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     message.skipped = (object.skipped !== undefined && object.skipped !== null)
       ? Reason.fromPartial(object.skipped)
       : undefined;
+    message.overwritesEdit = object.overwritesEdit ?? false;
+    message.diffIsForeign = object.diffIsForeign ?? false;
     return message;
   },
 };

@@ -21,6 +21,13 @@ export class DriftTracker {
   #counted: string | undefined;
   /** In terms of Clock.monotonicMs(). */
   #repairsAtMs: readonly number[] = [];
+  #logged: string | undefined;
+  #swappedSha256: string | undefined;
+
+  /** The digest of the content that this process has last put in place. The record has it only after the reload. */
+  get swappedSha256(): string | undefined {
+    return this.#swappedSha256;
+  }
 
   get count(): number {
     return this.#count;
@@ -33,7 +40,16 @@ export class DriftTracker {
     this.#counted = found;
   }
 
-  onReplaced(nowMs: number): void {
+  /** `edit` identifies what a scan has found, if anything. Returns whether the previous scan had found something else. */
+  onScanned(edit: string | undefined): boolean {
+    const isNew = edit !== this.#logged;
+    this.#logged = edit;
+    return isNew;
+  }
+
+  onReplaced(nowMs: number, sha256: string): void {
+    this.#swappedSha256 = sha256;
+    this.#logged = undefined;
     if (this.#counted !== undefined) this.#repairsAtMs = [...this.#repairsAtMs, nowMs].slice(-MANY_REPAIRS);
     this.#counted = undefined;
   }

@@ -33,6 +33,7 @@ export {
 } from './file/definition.js';
 export { refreshAll, scan } from './file/destination.js';
 export { causesOfItems, type Dirty, type Trigger } from './file/dirty.js';
+export { isMissingOrReverted, type Provenance, provenanceOf } from './file/edits.js';
 export { FileSet, isKeyWarning } from './file/file-set.js';
 export type { HistoryEntry } from './file/history.js';
 export { coveringPaths } from './file/key-paths.js';

@@ -148,6 +148,7 @@ export const item = object({ of: text, key: text, name: text });
 
 const RecordSchema = v.object({
   applied: object(VERSION),
+  previousDigests: list(text),
   loaded,
   notInEffect: object({
     cause: word('comparison', 'settings', 'mount', 'holder', 'transition'),

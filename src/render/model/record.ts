@@ -15,9 +15,14 @@ import type { Reason } from './reasons/table.js';
 import { failureInPlace, type Reload } from './reload.js';
 import type { ShownWarning, WarningCount } from './service-warnings.js';
 
+/** A few changes may fall between the moments at which another program saves a file and restores it. */
+const MAX_PREVIOUS_DIGESTS = 4;
+
 export interface FileRecord {
   /** The last version that was put in place, or found there. */
   readonly applied: FileVersion | undefined;
+  /** The digests of the last few contents that were applied before that version, oldest first. */
+  readonly previousDigests: readonly string[];
   /** Undefined if nothing reloads the file, or if it hasn't been observed yet. */
   readonly loaded: Loaded | undefined;
   /** The file is in place, but its service doesn't run with all of it. */
@@ -262,6 +267,9 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
     case 'Applied':
       return {
         applied: update.version,
+        previousDigests: [...record.previousDigests, ...(applied ? [applied.sha256] : [])]
+          .filter((digest) => digest !== update.version.sha256)
+          .slice(-MAX_PREVIOUS_DIGESTS),
         rejection: undefined,
         acceptedContent: record.acceptedContent === update.version.sha256 ? record.acceptedContent : '',
         item: update.item,

@@ -32,12 +32,14 @@ import {
   withSkippedItems,
   writtenNames,
 } from './proposal.js';
+import { findReplacedFiles, type ReadProvenance } from './replaced-files.js';
 
 export type OutdatedFile = Pick<Resource, 'dest' | 'subtrees'> & { readonly sensitive: boolean };
 
 export interface CheckProposalDeps {
   readonly previewer: Previewer;
   readonly load: (subtrees: readonly Subtree[]) => Promise<Snapshot>;
+  readonly provenance: ReadProvenance;
   /** For the subtrees of each file, whether the caller may read all their keys. */
   readonly mayRead: (files: readonly (readonly Subtree[])[]) => Promise<readonly boolean[]>;
   /** Files whose definition in conf.d has an error. The daemon keeps rendering them from an earlier one, unknown here. */
@@ -50,7 +52,7 @@ export interface CheckProposalDeps {
  * whose keys the caller may not read isn't rendered, and no output that could quote it is shown.
  */
 export async function checkProposedKeys(
-  { previewer, load, mayRead, outdated, options }: CheckProposalDeps,
+  { previewer, load, provenance, mayRead, outdated, options }: CheckProposalDeps,
   declared: readonly Resource[],
   keys: readonly ProposedKey[],
 ): Promise<RenderPreviewResponse> {
@@ -89,10 +91,11 @@ export async function checkProposedKeys(
   // Groups are ignored, so that each file is reported with its own problem only.
   const oldFiles = byDest(await before.render(isShown, { disk: true, ignoreGroups: true }));
   const newFiles = byDest(await after.render(isShown, { disk: true, ignoreGroups: true }));
+  const replaced = await findReplacedFiles(oldFiles, newFiles, keys, provenance);
 
   const changed = all.flatMap((resource) => {
     const [oldFile, newFile] = [oldFiles.get(resource.dest), newFiles.get(resource.dest)];
-    const file = compareFiles(oldFile, newFile, written);
+    const file = compareFiles(oldFile, newFile, replaced.get(resource.dest), written);
     if (file?.effect !== Effect.FAILED) return file ?? [];
     // A related file, or another item, may have been failing all along.
     return mayChange(resource) && !isOtherFailingItem(oldFile, keys) ? file : [];
@@ -235,6 +238,7 @@ function listFiles(
 /** No file with a finding may be displaced by one with a lesser finding, since only the listed ones decide. */
 function severity(file: PreviewedFile): number {
   const finding = findingOfProposal(file);
-  if (finding !== undefined) return finding === 'warned' ? 2 : finding === 'unchecked' ? 3 : 4;
+  if (finding !== undefined)
+    return finding === 'warned' || finding === 'edited' ? 2 : finding === 'unchecked' ? 3 : 4;
   return file.check?.result === Result.UNCHECKED ? 1 : 0;
 }

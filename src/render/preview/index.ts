@@ -27,6 +27,7 @@ export {
   renderBetweenRevisions,
   withLosses,
 } from './render-command.js';
+export type { ReadProvenance } from './replaced-files.js';
 export { serveSandbox } from './sandbox/helper.js';
 export { selectResources } from './selection.js';
 export {

@@ -17,6 +17,7 @@ import { skippedItem, skippedOfChange } from '../desired/index.js';
 import type { Reason } from '../model/index.js';
 import { encodeReason, unifiedDiff } from '../status/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
+import { findReplacedFiles, type ReadProvenance, type ReplacedFile } from './replaced-files.js';
 
 /** A key with its proposed value, which is undefined if the key would be deleted. */
 export interface ProposedKey {
@@ -31,17 +32,20 @@ export const MAX_DIFF_CHARACTERS = 500_000;
 const NO_CHECKS = { host: '', hidden: 0, moreUnchecked: 0 };
 const MAX_ERRORS = 50;
 
-/** Loads the keys at a revision; 0 stands for the newest one. */
-type LoadSnapshot = (subtrees: readonly Subtree[], revision: number) => Promise<Snapshot>;
+interface ProposalDeps {
+  readonly previewer: Previewer;
+  /** Loads the keys at a revision; 0 stands for the newest one. */
+  readonly load: (subtrees: readonly Subtree[], revision: number) => Promise<Snapshot>;
+  readonly provenance: ReadProvenance;
+}
 
 /**
- * Renders the files that may depend on `keys`, with the current and with the proposed values, and compares the results.
+ * Renders the files that may depend on `keys`, and compares those that the proposed values change with the files on disk.
  * If `changedAt` is a revision, compares the files before and after it instead, and ignores the proposed values.
  */
 export async function previewProposedKeys(
-  previewer: Previewer,
+  { previewer, load, provenance }: ProposalDeps,
   resources: readonly Resource[],
-  load: LoadSnapshot,
   keys: readonly ProposedKey[],
   changedAt = 0,
 ): Promise<RenderPreviewResponse> {
@@ -59,11 +63,12 @@ export async function previewProposedKeys(
   const options = { disk: true, ignoreGroups: true };
   const oldFiles = byDest(await before.render(() => true, options));
   const newFiles = byDest(await after.render(() => true, options));
+  const replaced = changedAt > 0 ? undefined : await findReplacedFiles(oldFiles, newFiles, keys, provenance);
   const files: PreviewedFile[] = [];
   let more = 0;
   let remainingCharacters = MAX_DIFF_CHARACTERS;
   for (const dest of new Set([...newFiles.keys(), ...oldFiles.keys()])) {
-    const file = compareFiles(oldFiles.get(dest), newFiles.get(dest), written);
+    const file = compareFiles(oldFiles.get(dest), newFiles.get(dest), replaced?.get(dest), written);
     if (file === undefined) continue;
     remainingCharacters -= file.diff?.length ?? 0;
     if (files.length < MAX_FILES && remainingCharacters >= 0) files.push(file);
@@ -133,10 +138,14 @@ export function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snap
   return withStoreChanges(snapshot, changes);
 }
 
-/** Returns undefined if the file stays as it is, and skips none of the `written` names. */
+/**
+ * Returns undefined if the file stays as it is, and skips none of the `written` names. The diff begins with the `replaced`
+ * file if there is one, and otherwise with the render `before` the change.
+ */
 export function compareFiles(
   before: PreviewFile | undefined,
   after: PreviewFile | undefined,
+  replaced: ReplacedFile | undefined,
   written: readonly string[],
 ): PreviewedFile | undefined {
   const file = after ?? before;
@@ -146,18 +155,32 @@ export function compareFiles(
   // A file that can't be rendered at present has nothing to compare with.
   const isKnown = before === undefined || before.failure === undefined;
   const diffIsPrivate = (isKnown && before?.isPrivate === true) || after?.isPrivate === true;
-  const sensitive = file.isSensitive;
+  const sensitive = file.isSensitive || replaced?.isSensitive === true;
   const warning = after && skippedOfChange(after.skipped, written);
   const skipped = warning && encodeReason(warning, { dest });
-  const common = { dest, subtrees, diffIsPrivate, sensitive, skipped, check: undefined };
+  const common = {
+    dest,
+    subtrees,
+    diffIsPrivate,
+    diffIsForeign: replaced?.isForeign === true,
+    overwritesEdit: false,
+    sensitive,
+    skipped,
+    check: undefined,
+  };
   const { failure, blocked, content } = after ?? {};
   const withProblem = (reason: Reason) => ({ ...common, problem: encodeReason(reason, { dest }) });
   if (failure !== undefined) return { ...withProblem(failure), effect: Effect.FAILED, diff: '' };
-  const oldContent = before?.content;
-  if (isKnown && (oldContent === undefined ? content === undefined : content?.equals(oldContent) === true))
+  const overwritesEdit = replaced?.hasEdit === true;
+  const isSame =
+    before?.content === undefined ? content === undefined : content?.equals(before.content) === true;
+  if (isKnown && isSame && !overwritesEdit)
     return skipped && { ...common, effect: Effect.UNCHANGED, problem: undefined, diff: '' };
-  const diff = isKnown && !sensitive ? unifiedDiff(dest, oldContent, content) : '';
+  const oldContent = (replaced ?? before)?.content;
+  const diff =
+    (isKnown || replaced !== undefined) && !sensitive ? unifiedDiff(dest, oldContent, content) : '';
   if (blocked !== undefined) return { ...withProblem(blocked), effect: Effect.BLOCKED, diff };
-  const effect = content === undefined ? Effect.REMOVED : before === undefined ? Effect.NEW : Effect.CHANGED;
-  return { ...common, effect, problem: undefined, diff };
+  const isNew = (replaced === undefined ? before : replaced.content) === undefined;
+  const effect = content === undefined ? Effect.REMOVED : isNew ? Effect.NEW : Effect.CHANGED;
+  return { ...common, effect, overwritesEdit, problem: undefined, diff };
 }

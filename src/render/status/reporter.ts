@@ -92,6 +92,20 @@ export class Reporter implements Listener {
     this.#warn(resource, warning);
   }
 
+  /** Logs each edit once, however many scans find it. `isRepaired`: the scan has the file written again at once. */
+  onScanned(
+    { resource, dest, drift, destination: { disk } }: ManagedFile,
+    edit: Reason | undefined,
+    isRepaired: boolean,
+  ): void {
+    const isNew = drift.onScanned(edit && JSON.stringify([edit, disk?.sha256]));
+    if (!isNew || edit === undefined) return;
+    if (isRepaired) {
+      const what = disk?.sha256 === '' ? 'is missing' : 'has gone back to an earlier version';
+      this.#deps.log.warn({ dest, resource: resource.name }, `${dest} ${what}: repairing it`);
+    } else this.#warn(resource, edit);
+  }
+
   onEvaluated(file: ManagedFile, { reason, desired, observed, differences }: Readonly<Evaluation>): void {
     const { log, policy, sensitivity } = this.#deps;
     const { dest, resource, history, renderer } = file;

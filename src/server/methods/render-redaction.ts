@@ -30,6 +30,8 @@ const PRIVATE_OUTPUT =
   '[redacted: it may contain secrets of its host, so only root on that host, or a user, sees the output]';
 const SHARED = '[redacted, because it may quote a file that is hidden from this user]';
 const HIDDEN_ITEM_ERROR = 'the items of a for_each would have an error, which this user may not see';
+/** Permission for a file's keys covers only what was made from them, not whatever else is found at its path. */
+const FOREIGN: Origin = { ...WHOLE_HOST, isPrivate: true };
 
 /** What health checks and metrics, which need no user, may know of a file or a hook: its state and the codes. */
 export function redactStatus(status: Status, message: string): Status {
@@ -124,10 +126,7 @@ export class Redactor {
       problem: reconcile.problem && this.#reason(reconcile.problem, dest),
     });
     const showsText = maySee(this.#viewer, 'text', { subtrees, isPrivate: content?.isPrivate === true });
-    // Permission for the file's keys covers only what was made from them.
-    const diffOrigin = diffIsForeign
-      ? { ...WHOLE_HOST, isPrivate: true }
-      : { subtrees, isPrivate: diffIsPrivate };
+    const diffOrigin = diffIsForeign ? FOREIGN : { subtrees, isPrivate: diffIsPrivate };
     return {
       ...redactDiff(this.#viewer, explanation, diffOrigin),
       status: status && this.#file(status),
@@ -265,7 +264,7 @@ export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): R
     .filter((file) => maySee(viewer, 'status', file))
     .map((file) => {
       const origin = { subtrees: file.subtrees, isPrivate: file.diffIsPrivate };
-      const shown = redactDiff(viewer, file, origin);
+      const shown = redactDiff(viewer, file, file.diffIsForeign ? FOREIGN : origin);
       if (maySee(viewer, 'quote', origin)) return shown;
       return {
         ...shown,

@@ -120,6 +120,33 @@ describe('a daemon', () => {
     });
   });
 
+  test('a deletion of no key fails --strict', async () => {
+    const stderr = expect.stringContaining('there is no key to delete at "/web/servers/typo"');
+    expect(await run('del --wait /web/servers/typo')).toMatchObject({ code: 0, stderr });
+    for (const flags of ['--wait', '--wait --prefix', '--drain=127.0.0.1:1'])
+      expect(await run(`del --strict ${flags} /web/servers/typo`)).toMatchObject({ code: 1, stderr });
+  });
+
+  test('a put without the leading slash warns if a template reads the key', async () => {
+    expect(await run('put web/servers/c 80')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('"web/servers/c" has no leading slash'),
+    });
+    expect(await run('put web/unread 80')).toMatchObject({ code: 0, stderr: '' });
+  });
+
+  test('a check shows an edit that the change would overwrite, and --strict keeps it', async () => {
+    const path = join(directory, 'plain.out');
+    await run('put --wait /plain/v old');
+    writeFileSync(path, 'old\nby hand\n');
+    const stdout = expect.stringContaining('was edited by hand, and the edit would be overwritten');
+    for (const value of ['old', 'new'])
+      expect(await run(`put --check --wait --strict /plain/v ${value}`)).toMatchObject({ code: 1, stdout });
+    expect([await stored('/plain/v'), readFileSync(path, 'utf8')]).toEqual(['old', 'old\nby hand\n']);
+    expect(await run('put --check --wait /plain/v old')).toMatchObject({ code: 0, stdout });
+    expect(await run('put --check --wait --strict /plain/v new')).toMatchObject({ code: 0 });
+  });
+
   test('put --check keeps a lease if asked to, and writes nothing after a concurrent write to its key', async () => {
     await run('put --ttl 600 /plain/leased 1');
     expect(await run('put --check --ignore-lease /plain/leased 2')).toMatchObject({ code: 0 });

@@ -1,5 +1,5 @@
 // A diff contains lines of its file, so the rules for the file's text apply to it.
-import { chmodSync } from 'node:fs';
+import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
@@ -38,7 +38,7 @@ async function start(template: string, existing?: { readonly text: string; reado
   };
   const enableUsers = async () => {
     await post('auth/role/add', { name: 'web' });
-    const perm = { permType: 'READ', key: btoa('/web'), range_end: btoa('/web0') };
+    const perm = { permType: 'READWRITE', key: btoa('/web'), range_end: btoa('/web0') };
     await post('auth/role/grant', { name: 'web', perm });
     for (const name of ['root', 'web']) {
       await post('auth/user/add', { name, password: 'pass' });
@@ -69,11 +69,19 @@ test('without users, no diff shows the text of a file', async () => {
   expect(JSON.parse(await why('web')).diff).toContain(SECRET);
 }, 60_000);
 
-test('the diff of a file that confetd has taken over requires permission for all keys', async () => {
-  const { enableUsers, why } = await start('', { text: `password ${SECRET}\n`, mode: 0o644 });
+test('the diff of a file that confetd has taken over, or that was edited, requires permission for all keys', async () => {
+  const { dest, ctl, enableUsers, why } = await start('', { text: `password ${SECRET}\n`, mode: 0o644 });
   await enableUsers();
   expect(await why('web')).not.toContain(SECRET);
   expect(await why('root')).toContain(SECRET);
+  const checkAs = (name: string, port: string, mode = 0o644) => {
+    writeFileSync(dest, `password ${SECRET}\n`);
+    chmodSync(dest, mode);
+    return ctl('put', '--check', '--wait', '--hosts=@endpoint', `--user=${name}:pass`, '/web/port', port);
+  };
+  expect(await checkAs('web', '81')).not.toContain(SECRET);
+  expect(await checkAs('root', '82')).toContain(`-password ${SECRET}`);
+  expect(await checkAs('root', '83', 0o600)).not.toContain(SECRET);
 }, 60_000);
 
 test('the diff of a file that others couldn’t read before is sensitive', async () => {

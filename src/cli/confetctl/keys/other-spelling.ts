@@ -30,3 +30,19 @@ export async function warnOfOtherSpelling(
     .catch(() => undefined);
   if (found !== undefined && found.count > 0) await deps.stderr(otherKeyWarning(key, other, 'exists'));
 }
+
+/** For a command that has written keys: warns of those without a leading slash that a template reads. */
+export async function warnOfMissingSlash(
+  client: Client,
+  written: readonly Buffer[],
+  revision: number,
+  deps: Pick<CliDeps, 'stderr'>,
+): Promise<void> {
+  const keys = written.filter((key) => withLeadingSlash(key) !== undefined);
+  if (keys.length === 0) return;
+  const { keysInUse } = await import('./in-use.js');
+  for (const key of await keysInUse(client, keys, revision))
+    await deps.stderr(
+      `warning: ${goQuote(key)} has no leading slash: templates read it as ${goQuote(Buffer.concat([SLASH, key]))}, but get, del, export and rollback don't find it under that name. Delete the key, and put it again with the slash\n`,
+    );
+}

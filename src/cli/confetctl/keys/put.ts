@@ -5,6 +5,7 @@ import { putJson } from '../../output/json.js';
 import { parseLeaseId, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { withReport } from '../report.js';
+import { warnOfMissingSlash } from './other-spelling.js';
 import { prepareWait, previousIn, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** Flags that are also valid for a put inside a transaction. */
@@ -91,6 +92,7 @@ export const put = command({
       const response = await writer.put({ ...request, lease });
       await report(printer.put(response), putJson(response));
       const revision = response.header?.revision ?? 0;
+      await warnOfMissingSlash(client, [request.key], revision, invocation.deps);
       await waitFor(report, {
         revision,
         since: revision,

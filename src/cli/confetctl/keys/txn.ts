@@ -16,6 +16,7 @@ import { withReport } from '../report.js';
 import { goUnquote, parseTokens, tokenize } from '../tokenize.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
+import { warnOfMissingSlash } from './other-spelling.js';
 import { PUT_FLAGS, putRequest } from './put.js';
 import { prepareWait, previousIn, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
@@ -49,7 +50,9 @@ export const txn = command({
     const response = await client.txn({ compare, success, failure });
     await withReport(invocation, async (report) => {
       await report(printer.txn(response), txnJson(response));
-      await waitFor(report, changeOf(response.succeeded ? success : failure, response));
+      const change = changeOf(response.succeeded ? success : failure, response);
+      await warnOfMissingSlash(client, change.written, change.revision, invocation.deps);
+      await waitFor(report, change);
     });
   },
 });
@@ -68,14 +71,16 @@ function changeOf(ops: readonly RequestOp[], { header, responses }: TxnResponse)
   const deletions = ops.flatMap(({ request }) =>
     request?.$case === 'requestDeleteRange' ? request.value : [],
   );
-  const hasDeleted = responses.some(
-    ({ response }) => response?.$case === 'responseDeleteRange' && response.value.deleted > 0,
+  const counts = responses.flatMap(({ response }) =>
+    response?.$case === 'responseDeleteRange' ? response.value.deleted : [],
   );
+  const hasDeleted = counts.some((count) => count > 0);
   const revision = header?.revision ?? 0;
   return {
     revision,
     since: written.length > 0 || hasDeleted ? revision : undefined,
     written,
+    unmatched: deletions.filter((_, index) => counts[index] === 0).map(({ key }) => key),
     deleted: deletions.some(({ rangeEnd }) => rangeEnd.length > 0)
       ? undefined
       : deletions.map(({ key }) => key),

@@ -2,6 +2,7 @@ import { type FlagSet, type FlagValues, flag, type Origin } from '../../../lib/f
 import { messageOf } from '../../../lib/index.js';
 import type { Strictness } from '../../../success/index.js';
 import { ExitError, exitCodeOf } from '../../exit-error.js';
+import { goQuote } from '../../output/text.js';
 import type { RangeSelector } from '../arguments.js';
 import type { ReadPrevious, RequestedChange, WaitForChange } from '../change.js';
 import { badArguments, type Invocation } from '../command.js';
@@ -9,7 +10,7 @@ import { ENDPOINT, endpointHost, hostAt } from '../hosts/endpoint.js';
 import type { Report } from '../report.js';
 
 export const STRICT_FLAG = flag.boolean(
-  'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run, or if no file reads a key',
+  'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, or if del finds no key',
 );
 
 export const HOSTS_FLAG = flag.string(
@@ -70,7 +71,19 @@ export async function prepareWait(
   const wait = await chooseWait(invocation, flags, origins, readPrevious).catch(
     rethrowAfter('nothing was stored:'),
   );
-  return (report, change) => wait(report, change).catch(rethrowAfter(describeStored(change)));
+  const { enforceContract } = await import('../change.js');
+  return async (report, change) => {
+    const { unmatched = [] } = change;
+    for (const key of unmatched)
+      await invocation.deps.stderr(`warning: there is no key to delete at ${goQuote(key)}\n`);
+    if (unmatched.length > 0)
+      enforceContract(
+        ['unmatched'],
+        flags,
+        (clause) => `${describeStored(change)} ${clause}: check the name of the key`,
+      );
+    await wait(report, change).catch(rethrowAfter(describeStored(change)));
+  };
 }
 
 function describeStored({ revision, since }: RequestedChange): string {

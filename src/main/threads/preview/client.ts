@@ -2,7 +2,7 @@ import { ConfetdError, Mutex } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
 import { type EmbeddedFeed, type FeedMessage, FeedServer } from '../../../render/backends/index.js';
-import type { OutdatedFile, ProposedKey } from '../../../render/preview/index.js';
+import type { OutdatedFile, ProposedKey, ReadProvenance } from '../../../render/preview/index.js';
 import { renderThreadOptions } from '../limits.js';
 import type { MainThreadMethods, RendererSettings } from '../renderer/protocol.js';
 import { Rpc, type WorkerHandle } from '../rpc.js';
@@ -26,6 +26,7 @@ export interface PreviewMethods {
 export interface PreviewCallbacks extends Pick<MainThreadMethods, 'feed'> {
   /** For the subtrees of each file, whether the caller of the running check may read them. */
   mayRead(files: readonly (readonly string[])[]): readonly boolean[];
+  readonly provenance: ReadProvenance;
 }
 
 export interface PreviewClientOptions {
@@ -34,6 +35,7 @@ export interface PreviewClientOptions {
   readonly feed: EmbeddedFeed | undefined;
   /** Returns the renderer's settings, so that a preview renders as the renderer would. */
   readonly settings: () => RendererSettings;
+  readonly provenance: ReadProvenance;
   /** Replaces the worker thread in tests. */
   readonly startThread?: (settings: RendererSettings) => WorkerHandle;
 }
@@ -135,13 +137,14 @@ export class PreviewClient {
   }
 
   #startThread(): PreviewThread {
-    const { clock, feed, settings, startThread = startWorker } = this.#options;
+    const { clock, feed, settings, provenance, startThread = startWorker } = this.#options;
     const worker = startThread(settings());
     const feedServer =
       feed && new FeedServer(feed, { post: (message) => rpc.notify('feed', message), clock });
     const methods: PreviewCallbacks = {
       feed: (request) => feedServer?.receive(request),
       mayRead: (files) => this.#mayRead?.(files) ?? [],
+      provenance,
     };
     const rpc: Rpc<PreviewMethods> = new Rpc(worker, methods);
     const thread: PreviewThread = { worker, feedServer, rpc };

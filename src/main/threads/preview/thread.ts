@@ -34,6 +34,7 @@ const sourcePromise = openSource(settings.source, {
   watch: (paths, listeners) => watchPaths(paths, { clock, ...listeners }),
   embedded: () => embedded,
 });
+const provenance: PreviewCallbacks['provenance'] = (dests) => rpc.call('provenance', dests);
 
 async function preview(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse> {
   const source = await sourcePromise;
@@ -56,7 +57,12 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
       signal,
     );
   };
-  const response = await previewProposedKeys(previewer, resources, loadKeys, keys, revision);
+  const response = await previewProposedKeys(
+    { previewer, load: loadKeys, provenance },
+    resources,
+    keys,
+    revision,
+  );
   return { ...response, unreadKeys: namesOutside(hooks, response.unreadKeys) };
 }
 
@@ -82,6 +88,7 @@ async function check(
           signal,
         }),
         load: (subtrees) => source.load(subtrees, signal),
+        provenance,
         mayRead: (files) => rpc.call('mayRead', files),
         outdated,
         options,

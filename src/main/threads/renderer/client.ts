@@ -124,8 +124,11 @@ export class RendererClient implements RenderControl {
   constructor(options: RendererClientOptions) {
     this.#options = options;
     const { clock, feed } = options;
-    this.#previews = new PreviewClient({ clock, feed, settings: () => this.#settings() });
-    this.#checks = new PreviewClient({ clock, feed, settings: () => this.#settings() });
+    // Keys must remain writable while the renderer is down.
+    const provenance: RendererMethods['provenance'] = async (dests) =>
+      this.#downReason === undefined ? await this.#requireConnection().call('provenance', dests) : new Map();
+    this.#previews = new PreviewClient({ clock, feed, provenance, settings: () => this.#settings() });
+    this.#checks = new PreviewClient({ clock, feed, provenance, settings: () => this.#settings() });
     // A daemon that only renders exits if the first start fails.
     this.#restartsOnExit = options.servesClients;
   }

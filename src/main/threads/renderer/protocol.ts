@@ -46,6 +46,7 @@ export interface RendererMethods extends Omit<RenderControl, 'host' | 'preview' 
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
   refresh: RendererSession['refresh'];
+  provenance: RendererSession['renderer']['provenance'];
   /** Unlike `status`, it examines no file and no service. */
   summary(): Promise<RenderSummary>;
   /** Resolves once the reloads that are under way have ended, with their rollbacks. */

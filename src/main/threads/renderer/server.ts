@@ -51,6 +51,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     shutdown: async (...args) => (await session()).shutdown(...args),
     drainState: async (query) => (await session()).renderer.drainState(query),
     verdict: async (...args) => (await session()).renderer.forHooks.verdict(...args),
+    provenance: async (dests) => await (await session()).renderer.provenance(dests),
     origins: async () => (await session()).renderer.origins(),
     pause: async (...args) => (await session()).renderer.pause(...args),
     resume: async (dest) => (await session()).renderer.resume(dest),

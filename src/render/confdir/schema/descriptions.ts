@@ -24,7 +24,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
     'The directory in which the new file is written and checked before it replaces `dest`. The default is the directory of `dest`.',
   backup: 'How many previous versions of the file to keep in the state directory, at most 100.',
   on_drift:
-    'What to do when somebody edits the file by hand. `"repair"` overwrites the edit within `--interval` (10 minutes). `"report"` shows the edit in the status, and keeps it until the keys of the file change.',
+    'What to do when somebody edits the file by hand. `"repair"` overwrites the edit within `--interval` (10 minutes), and restores a missing file within a minute. `"report"` shows the edit in the status, and keeps it until the keys of the file change.',
 
   keys: 'Restricts the template to these keys and everything below them. If unset, the template can read all keys below `prefix`.',
   prefix:

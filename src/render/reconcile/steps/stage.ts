@@ -137,7 +137,7 @@ export async function swap(
     const { file } = change;
     const atMs = clock.monotonicMs();
     change.swappedAtMs = atMs;
-    file.drift.onReplaced(atMs);
+    file.drift.onReplaced(atMs, change.desired.version.sha256);
     setWarning(file, 'drift', file.drift.warning(atMs), listener);
     setWarning(file, 'rejection', prepared?.staysStopped ? rejectionWarning(change) : undefined, listener);
     listener.onSwapped(change, settings.service !== undefined);

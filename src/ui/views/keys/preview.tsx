@@ -220,6 +220,7 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
         {effect === 'NEW' && !isUnchanged && <span>is new</span>}
         {effect === 'REMOVED' && <span>is removed</span>}
         <Verdict file={file} />
+        {file.overwrites_edit && <span class="warning">loses an edit by hand</span>}
         <span class="muted">{formatList(changing)}</span>
       </p>
       {unchanged.length > 0 ? (

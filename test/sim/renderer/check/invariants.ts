@@ -36,6 +36,7 @@ export const INVARIANTS = [
   'a main file and a file that it needs pass at the first try',
   'no file waits for an unrelated one',
   'asking for the status changes nothing',
+  'a scan restores a missing file',
   'a reload by somebody else causes none',
   'a restart changes nothing',
   'a service starts after it has rejected a change',

@@ -16,6 +16,8 @@ const RECOVERY_MS = 3 * 3_600_000;
 const CHANGE_MS = 55_000;
 /** Long enough for the renderer to look at its services and files once. */
 const POLL_MS = 7_000;
+/** The interval of the scans between two resyncs. */
+const SCAN_MS = 60_000;
 /** The reasons that, by design, last until an operator acts or something changes. */
 const NEED_OPERATOR: readonly string[] = [
   'ServiceRejected',
@@ -51,6 +53,7 @@ export class LivenessCheck {
     await this.#rotateLogs();
     await this.#restart();
     await this.#askAboutEdit();
+    await this.#removeFile();
     await this.#bootAfterRejection();
     if (hooks !== undefined) await hooks.recover();
     await host.restart(10_000);
@@ -245,6 +248,17 @@ export class LivenessCheck {
     this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded');
     otherAdmin.write(file, text);
     await this.#converge('a change is applied', CHANGE_MS);
+  }
+
+  async #removeFile(): Promise<void> {
+    const { destinations, host, otherAdmin } = this.#world;
+    const files = destinations.filter(
+      ({ treatment, text, isItem }) =>
+        text && !isItem && treatment?.file.settings.includes('on_drift = "report"') === false,
+    );
+    if (host.intervalMs === 0 || files.length === 0) return;
+    otherAdmin.write(this.#dice.pick(files), undefined);
+    await this.#converge('a scan restores a missing file', SCAN_MS + CHANGE_MS);
   }
 
   /** A service rejects a change. Then it is stopped, confetd is restarted, and the service is started, as at a boot. */

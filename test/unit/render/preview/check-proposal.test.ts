@@ -38,6 +38,7 @@ function setUp(
         previewer,
         load: () => rig.source.load(),
         mayRead: async (files) => files.map(() => true),
+        provenance: (dests) => rig.renderer.provenance(dests),
         outdated: [],
         options: {},
         ...deps,
@@ -121,7 +122,7 @@ test('the bound on listed files hides no failure, and counts what is unchecked',
   expect(found).toMatchObject({ more: 66, moreUnchecked: 6 });
   expect(found.files[0]).toMatchObject({
     dest: '/out/web',
-    effect: Effect.CHANGED,
+    effect: Effect.NEW,
     check: { result: Result.FAILED },
   });
 });

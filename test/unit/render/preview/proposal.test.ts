@@ -10,7 +10,11 @@ const KEYS = { '/web/a': '1', '/web/b': '2', '/db': '3' };
 function proposal(rig: Rig, resources: readonly Resource[], ...keys: readonly ProposedKey[]) {
   const { signal } = new AbortController();
   const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal });
-  return previewProposedKeys(previewer, resources, () => rig.source.load(), keys);
+  return previewProposedKeys(
+    { previewer, load: () => rig.source.load(), provenance: (dests) => rig.renderer.provenance(dests) },
+    resources,
+    keys,
+  );
 }
 
 test('shows which files a value would change, and how', async () => {
@@ -20,6 +24,7 @@ test('shows which files a value would change, and how', async () => {
     .template('db', 'db $/db');
   const web = { subtrees: ['/web'] };
   const resources = [resource('a', web), resource('b', web), resource('db', { subtrees: ['/db'] })];
+  await rig.start(...resources);
   const found = await proposal(rig, resources, { key: '/web/a', value: '8' });
   expect(found).toMatchObject({ revision: 7, more: 0, errors: [] });
   expect(found.files).toMatchObject([
@@ -37,9 +42,8 @@ test('shows what an earlier revision has changed', async () => {
   const load = (_: unknown, revision: number) => sourceOf({ '/web/a': `at ${revision}` }, revision).load();
   const resources = [resource('a', { subtrees: ['/web'] })];
   const { files } = await previewProposedKeys(
-    previewer,
+    { previewer, load, provenance: async () => new Map() },
     resources,
-    load,
     [{ key: '/web/a', value: undefined }],
     5,
   );
@@ -75,6 +79,42 @@ test('shows the files that an item would add or remove', async () => {
 
 test('finds the files whose keys are selected by text, as with the file, env and consul backends', async () => {
   const rig = new Rig({ source: sourceOf(KEYS) }).template('a', 'a $/web/a');
+  rig.files.put('/out/a', 'a 1');
   const found = await proposal(rig, [resource('a', { subtrees: ['/we//'] })], { key: '/web/a', value: '8' });
   expect(found.files).toMatchObject([{ dest: '/out/a', effect: Effect.CHANGED }]);
+});
+
+test.each<[string, (rig: Rig) => unknown, string, object]>([
+  [
+    'edited',
+    (rig) => rig.files.put('/out/a', 'by hand'),
+    '-by hand',
+    { overwritesEdit: true, diffIsForeign: true },
+  ],
+  ['behind its keys', (rig) => rig.put({ '/web/a': 'bad' }), '-a 1', {}],
+  [
+    'behind its keys, and edited',
+    (rig) => rig.put({ '/web/a': null }).then(() => rig.files.put('/out/a', 'by hand')),
+    '-by hand',
+    { overwritesEdit: true, diffIsForeign: true },
+  ],
+  ['missing', (rig) => rig.files.remove('/out/a'), '+a 8', { effect: Effect.NEW }],
+])('compares with the file on disk if that is %s', async (_what, prepare, line, expected) => {
+  const resources = [resource('a', { checkCmd: 'check' })];
+  const rig = await new Rig({ source: sourceOf(KEYS) }).template('a', 'a $/web/a').start(...resources);
+  rig.onRun = () => 1;
+  await prepare(rig);
+  expect((await proposal(rig, resources, { key: '/web/a', value: '8' })).files).toMatchObject([
+    { diff: expect.stringContaining(line), overwritesEdit: false, diffIsForeign: false, ...expected },
+  ]);
+});
+
+test('reports an edit only if the change reaches its file, and shows none of a sensitive file', async () => {
+  const resources = [resource('a', { sensitive: true })];
+  const rig = await new Rig({ source: sourceOf(KEYS) }).template('a', 'a $/web/a').start(...resources);
+  rig.files.put('/out/a', 'by hand');
+  expect((await proposal(rig, resources, { key: '/db', value: '8' })).files).toEqual([]);
+  expect((await proposal(rig, resources, { key: '/web/a', value: '8' })).files).toMatchObject([
+    { overwritesEdit: true, diff: '' },
+  ]);
 });

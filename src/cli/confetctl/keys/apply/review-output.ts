@@ -23,6 +23,8 @@ export interface SkippedCheck {
   readonly reason: string;
 }
 
+const OVERWRITES_EDIT = 'warning: the file was edited by hand, and the edit would be overwritten';
+
 /** Formats one line for each key, such as `~ /app/port  "80" → "8080"`. */
 export function changesText(changes: readonly KeyChange[], isMasked: IsMasked): string {
   const line = ({ key, before, value }: KeyChange): string => {
@@ -57,10 +59,11 @@ export function checkText(outcome: CheckOutcome): string {
 export function problemsText(outcome: CheckOutcome): string {
   if (outcome.type !== 'checked') return outcome.type === 'disabled' ? '' : checkText(outcome);
   const { files, errors, unreadKeys, host, hidden } = outcome.response;
-  const problems = files.flatMap(({ dest, problem, skipped, check }) =>
+  const problems = files.flatMap(({ dest, problem, skipped, overwritesEdit, check }) =>
     [
       problem?.message,
       skipped?.message,
+      overwritesEdit && OVERWRITES_EDIT,
       check?.detail &&
         check.result !== Result.PASSED &&
         `${RESULTS[check.result] ?? 'not checked'}: ${check.detail}`,
@@ -93,6 +96,8 @@ function fileLines({
   check,
   diff,
   diffIsPrivate,
+  diffIsForeign,
+  overwritesEdit,
   sensitive,
 }: PreviewedFile): string[] {
   const result = RESULTS[check?.result ?? Result.UNCHECKED] ?? 'not checked';
@@ -101,11 +106,12 @@ function fileLines({
     sensitive
       ? '(no diff is shown: the file is sensitive, by its setting, its mode, its directory or its backend)'
       : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
-        ? '(no diff is shown: that requires a user, or root on the host of the file)'
+        ? `(no diff is shown: that requires a user${diffIsForeign ? ' who may read all keys' : ''}, or root on the host of the file)`
         : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, ''),
     problem?.message ?? '',
     effect === Effect.FAILED || effect === Effect.UNCHANGED ? '' : verdict,
     skipped?.message ?? '',
+    overwritesEdit ? OVERWRITES_EDIT : '',
   ];
   return [
     `${printableLine(shortenPath(dest))} ${EFFECTS[effect] ?? 'would change'}`,
@@ -155,12 +161,22 @@ export function checkJson(outcome: CheckOutcome): GoJson {
   };
 }
 
-function fileJson({ dest, effect, diff, sensitive, problem, skipped, check }: PreviewedFile): GoJson {
+function fileJson({
+  dest,
+  effect,
+  diff,
+  sensitive,
+  overwritesEdit,
+  problem,
+  skipped,
+  check,
+}: PreviewedFile): GoJson {
   return {
     dest,
     effect: enumJson(Effect, effect),
     diff: diff || null,
     sensitive,
+    overwrites_edit: overwritesEdit,
     reason: reasonJson(problem),
     skipped: reasonJson(skipped),
     result: enumJson(Result, check?.result ?? Result.UNCHECKED),

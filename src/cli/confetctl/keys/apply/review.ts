@@ -60,6 +60,8 @@ export async function review(
   const where = outcome.type === 'checked' ? ` on ${outcome.response.host}` : '';
   enforceContract(findingsOf(outcome), strictness, (clause, finding) => {
     if (finding === 'skipped') return `nothing was written, because ${clause}${where}: correct the value`;
+    if (finding === 'edited')
+      return `nothing was written, because ${clause}${where}: move the edit into the template, or omit --strict to overwrite it`;
     const advice = finding === 'unchecked' ? 'see why above' : 'correct the keys';
     return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
   });

@@ -148,7 +148,7 @@ describe('a daemon that renders', () => {
     response = RenderWaitResponse.fromPartial({
       notices: [{ state: Status_State.FAILED, reason: { message: 'conf.d/b.toml:1:1: bad' } }],
     });
-    expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
+    expect(await run('put', '--wait', '/k', 'v')).toMatchObject({
       exitCode: 0,
       stderr: 'warning: conf.d/b.toml:1:1: bad\n',
     });
@@ -158,7 +158,7 @@ describe('a daemon that renders', () => {
     response = RenderWaitResponse.fromPartial({
       notices: [{ dest: '/b', state: Status_State.FAILED, reason: { message: 'check failed\nits output' } }],
     });
-    expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
+    expect(await run('put', '--wait', '/k', 'v')).toMatchObject({
       stderr: 'warning: /b: check failed …\n',
     });
   });
@@ -168,7 +168,7 @@ describe('a daemon that renders', () => {
       notices: [{ dest: '/a', reason: UNVERIFIED }],
       moreNotices: 2,
     });
-    expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
+    expect(await run('put', '--wait', '/k', 'v')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringMatching(
         `^warning: /a: ${UNVERIFIED.message}\nwarning: and 2 more: see confetctl render status --endpoints=\\S+\n$`,

@@ -40,7 +40,13 @@ function setup() {
   return {
     clock,
     threads,
-    client: new PreviewClient({ clock, feed: undefined, settings, startThread: start }),
+    client: new PreviewClient({
+      clock,
+      feed: undefined,
+      settings,
+      provenance: async () => new Map(),
+      startThread: start,
+    }),
   };
 }
 

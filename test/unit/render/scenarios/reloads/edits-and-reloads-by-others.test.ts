@@ -514,3 +514,49 @@ it('a due reload waits while the verification fails, as it does if a neighboring
   await rig.advance(60_000);
   expect([reloads(), await stateOf(rig, 'x')]).toEqual([2, 'up_to_date']);
 });
+
+describe('the scan of all files', () => {
+  const SCAN_MS = 60_000;
+  const SETTINGS = { intervalMs: 3_600_000 };
+
+  it('logs each edit once, and neither renders nor repairs the file', async () => {
+    const rig = await started(SETTINGS);
+    for (const [index, text] of ['by hand', 'again'].entries()) {
+      rig.files.put('/out/x', text);
+      await rig.advance(SCAN_MS);
+      await rig.advance(SCAN_MS);
+      expect(rig.log.filter((line) => line.startsWith('edited by hand'))).toHaveLength(index + 1);
+      expect([rig.out('x'), rig.status('x').renders]).toEqual([text, 1]);
+    }
+  });
+
+  describe.each([
+    ['is missing', undefined],
+    ['has its previous content', '2'],
+    ['has the content before that', '1'],
+  ])('finds a file that %s', (_what, text) => {
+    async function afterScan(more: Partial<Resource>, prepare?: (rig: Rig) => unknown): Promise<Rig> {
+      const rig = await started(SETTINGS, more);
+      for (const value of ['2', '3']) await rig.put({ '/a': value });
+      await prepare?.(rig);
+      if (text === undefined) await rig.files.remove('/out/x');
+      else rig.files.put('/out/x', text);
+      rig.service.restart();
+      await rig.advance(SCAN_MS);
+      return rig;
+    }
+
+    it('and has the service load the right one', async () => {
+      const rig = await afterScan({});
+      expect([rig.service.running?.x, await stateOf(rig, 'x')]).toEqual(['3', 'up_to_date']);
+    });
+
+    it.each<[string, Partial<Resource>, (rig: Rig) => unknown]>([
+      ['on_drift = "report"', { onDrift: 'report' }, () => {}],
+      ['a pause', {}, (rig) => rig.renderer.pause('/out/x', 0)],
+      ['a check that fails', { checkCmd: 'check' }, (rig) => Object.assign(rig, { onRun: () => 1 })],
+    ])('but leaves it with %s', async (_obstacle, more, prepare) => {
+      expect((await afterScan(more, prepare)).out('x')).toBe(text);
+    });
+  });
+});

@@ -1,0 +1,63 @@
+// The file on disk isn't always what the current keys give: it may be edited, missing, behind its keys, or not yet managed.
+
+import { cleanKey } from '../backends/index.js';
+import type { Provenance } from '../desired/index.js';
+import { sha256 } from '../disk/index.js';
+import { changesetOf } from '../reconcile/index.js';
+import type { PreviewFile } from './previewer.js';
+
+/** Asks the daemon about destinations. See `Renderer.provenance`. */
+export type ReadProvenance = (dests: readonly string[]) => Promise<ReadonlyMap<string, Provenance>>;
+
+/** What a change would replace at a destination. */
+export interface ReplacedFile {
+  /** Undefined if there is no file. */
+  readonly content: Buffer | undefined;
+  readonly hasEdit: boolean;
+  /** The content may not be rendered from the file's keys, so permission for those doesn't cover it. */
+  readonly isForeign: boolean;
+  /** The content is foreign, and its mode hides it from other accounts. */
+  readonly isSensitive: boolean;
+}
+
+/** Finds the destinations that a change of `keys` would write, and that have neither the old nor the new render. */
+export async function findReplacedFiles(
+  oldFiles: ReadonlyMap<string, PreviewFile>,
+  newFiles: ReadonlyMap<string, PreviewFile>,
+  keys: readonly { readonly key: string }[],
+  readProvenance: ReadProvenance,
+): Promise<ReadonlyMap<string, ReplacedFile>> {
+  const files = [...newFiles.values()];
+  const names = keys.map(({ key }) => cleanKey(key));
+  const changesets = new Map<string, PreviewFile[]>();
+  for (const file of files) {
+    const members = changesets.get(changesetOf(file.resource)) ?? [];
+    changesets.set(changesetOf(file.resource), members);
+    members.push(file);
+  }
+  const readsKeys = ({ dependencies }: PreviewFile) => names.some((name) => dependencies?.isAffectedBy(name));
+  const replaced = files.filter(({ resource, content, observed }) => {
+    if (content === undefined || observed === undefined) return false;
+    const [onDisk, oldContent] = [observed.file?.content, oldFiles.get(resource.dest)?.content];
+    if (onDisk && (onDisk.equals(content) || oldContent?.equals(onDisk))) return false;
+    if (oldContent?.equals(content) !== true) return true;
+    // The daemon repairs each file that it renders again, even if the result is the same.
+    return resource.onDrift === 'repair' && changesets.get(changesetOf(resource))?.some(readsKeys) === true;
+  });
+  const existing = replaced.flatMap(({ resource, observed }) => (observed?.file ? resource.dest : []));
+  const known = existing.length === 0 ? undefined : await readProvenance(existing);
+  return new Map(
+    replaced.map((file) => [file.resource.dest, describe(file, known?.get(file.resource.dest))]),
+  );
+}
+
+function describe({ resource, observed }: PreviewFile, provenance: Provenance | undefined): ReplacedFile {
+  const file = observed?.file;
+  const isForeign = file !== undefined && sha256(file.content) !== provenance?.renderedSha256;
+  return {
+    content: file?.content,
+    hasEdit: provenance?.hasEdit === true,
+    isForeign,
+    isSensitive: isForeign && (resource.sensitive ?? (file.mode & 0o004) === 0),
+  };
+}
