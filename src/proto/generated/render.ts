@@ -294,7 +294,7 @@ export interface RenderWhyResponse {
    * the renderer's start, or if it is too large.
    */
   diff: string;
-  /** The diff is left out for this caller, or the file may contain more than keys, such as variables of its host. */
+  /** The diff is left out for this caller. With `reveal`: the file may contain more than keys, such as variables. */
   diffIsPrivate: boolean;
   /**
    * The file is sensitive, or was at its last change. Without `reveal`, the diff is left out, and so are names that may

@@ -29,6 +29,7 @@ import {
   seeingDeletions,
   unreadNames,
   withKeys,
+  withoutUnwrittenItems,
   withSkippedItems,
   writtenNames,
 } from './proposal.js';
@@ -89,7 +90,9 @@ export async function checkProposedKeys(
   const hiddenDests = new Set(hidden.map(({ dest }) => dest));
   const isShown = ({ dest }: Resource) => !hiddenDests.has(dest);
   // Groups are ignored, so that each file is reported with its own problem only.
-  const oldFiles = byDest(await before.render(isShown, { disk: true, ignoreGroups: true }));
+  const oldFiles = byDest(
+    withoutUnwrittenItems(await before.render(isShown, { disk: true, ignoreGroups: true }), after.resources),
+  );
   const newFiles = byDest(await after.render(isShown, { disk: true, ignoreGroups: true }));
   const replaced = await findReplacedFiles(oldFiles, newFiles, keys, provenance);
 

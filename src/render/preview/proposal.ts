@@ -61,7 +61,8 @@ export async function previewProposedKeys(
   // Groups are ignored, so that each file is reported with its own problem only. Without the disk, every diff would
   // count as private.
   const options = { disk: true, ignoreGroups: true };
-  const oldFiles = byDest(await before.render(() => true, options));
+  const rendered = await before.render(() => true, options);
+  const oldFiles = byDest(changedAt > 0 ? rendered : withoutUnwrittenItems(rendered, after.resources));
   const newFiles = byDest(await after.render(() => true, options));
   const replaced = changedAt > 0 ? undefined : await findReplacedFiles(oldFiles, newFiles, keys, provenance);
   const files: PreviewedFile[] = [];
@@ -82,6 +83,18 @@ export async function previewProposedKeys(
     errors: withSkippedItems(after.errors, affected, written),
     unreadKeys: unreadNames(written, [...newFiles.values()]),
   };
+}
+
+/** Leaves out the items that a change would delete, and that have no file to remove, as after a failed check. */
+export function withoutUnwrittenItems(
+  files: readonly PreviewFile[],
+  remaining: readonly Resource[],
+): readonly PreviewFile[] {
+  const dests = new Set(remaining.map(({ dest }) => dest));
+  return files.filter(
+    ({ resource, observed }) =>
+      dests.has(resource.dest) || observed === undefined || observed.file !== undefined,
+  );
 }
 
 /** A resource as it treats a change of keys: the daemon sees that, so it may delete the last item. */

@@ -207,13 +207,14 @@ export class Redactor {
   }
 }
 
+/** Afterwards, `diffIsPrivate` says whether there is a diff that the viewer doesn't get. */
 function redactDiff<File extends { readonly diff?: string | undefined; readonly diffIsPrivate: boolean }>(
   viewer: Viewer,
   file: File,
   origin: Origin,
 ): File {
   return file.diff === '' || maySee(viewer, 'text', origin)
-    ? file
+    ? { ...file, diffIsPrivate: false }
     : { ...file, diff: '', diffIsPrivate: true };
 }
 

@@ -43,6 +43,9 @@ for (const kind of [NGINX, HAPROXY]) {
       expect(await proxy.change()).toMatchObject({ code: 1, stderr: expect.stringContaining('in_place') });
       expect((await proxy.status()).state).not.toBe('up_to_date');
       expect(await proxy.answers()).toEqual(['old']);
+      await proxy.daemon.restart();
+      await proxy.daemon.confetctl('render', 'wait');
+      expect(JSON.stringify(await proxy.status())).not.toContain('NotIncluded');
     });
 
     test('gets the change of a mounted file with in_place', async () => {

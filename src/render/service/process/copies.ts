@@ -50,6 +50,18 @@ export async function findStaleMounts(
   return new Set(stale.flat());
 }
 
+/** Leaves out the files of which the process has an earlier version mounted: it may well read that one. */
+export async function withoutReplacedMounts(
+  dests: ReadonlySet<string>,
+  main: ProcessInfo | undefined,
+  os: Pick<OperatingSystem, 'files'>,
+): Promise<ReadonlySet<string>> {
+  if (dests.size === 0 || main === undefined) return dests;
+  const mounts = (await readMounts(main.pid, os).catch(() => undefined)) ?? [];
+  const replaced = new Set(mounts.filter(({ isDeleted }) => isDeleted).map(({ root }) => basename(root)));
+  return new Set([...dests].filter((dest) => !replaced.has(basename(dest))));
+}
+
 /** The mounts that a process has. Undefined if it has exited. Any user may read them. */
 export async function readMounts(
   pid: number | 'self',

@@ -65,10 +65,13 @@ test('shows the files that an item would add or remove', async () => {
   const forEach = { forEach: { glob: '/web/*', root: '/web', subtrees: ['/web'], prune: true } };
   const rig = new Rig({ source: sourceOf(KEYS) }).template('site', '#NAME');
   const site = resource('site', { dest: '/out/{{name}}', ...forEach });
+  rig.files.put('/out/a', 'a');
   const found = await proposal(
     rig,
     [site],
     { key: '/web/a', value: undefined },
+    // The file of this item has never been written.
+    { key: '/web/b', value: undefined },
     { key: '/web/c', value: '3' },
   );
   expect(found.files.map(({ dest, effect }) => [dest, effect])).toEqual([

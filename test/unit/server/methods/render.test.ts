@@ -461,6 +461,14 @@ test('an unauthenticated caller sees no diff', async () => {
   expect(await explain(true, '127.0.0.1')).toBe('');
 });
 
+test('a diff that doesn’t exist isn’t said to be withheld', async () => {
+  const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diffIsPrivate: true }) };
+  const request = { dest: '/etc/web', resource: '', limit: 1, reveal: false, texts: false };
+  const root = { ...ANONYMOUS_CALLER, address: '127.0.0.1', account: async () => 0 };
+  const { why } = renderMethods(control, localRenderAuthorizer(false));
+  expect((await why(request, root)).diffIsPrivate).toBe(false);
+});
+
 test('without a member, nobody can read files through a preview', async () => {
   const { preview } = renderMethods(render, localRenderAuthorizer(false));
   const request = { keys: [{ key: Buffer.from('/db/a'), value: Buffer.from('1') }], revision: 0 };

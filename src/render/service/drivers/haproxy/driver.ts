@@ -2,6 +2,7 @@ import { messageOf } from '../../../../lib/index.js';
 import { UNIT_USER } from '../../check/context.js';
 import type { StartInspector } from '../../check/inspector.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
+import { withoutReplacedMounts } from '../../process/copies.js';
 import { createProofStrategy } from '../../proof/select.js';
 import { addedAddresses, type FileAddress } from '../../recipe/addresses.js';
 import type { ServiceSpec } from '../../types.js';
@@ -243,7 +244,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
         ...(method.update?.isLikelyToFail !== false && (await analyzeReload(change, configuration, signal))),
         ...(await analyzeListeners(change, configuration, method.update !== undefined)),
         graceMs: findGraceMs([...configuration.before, ...configuration.after]),
-        unused: findUnusedFiles(change.files, configuration),
+        unused: await withoutReplacedMounts(findUnusedFiles(change.files, configuration), change.main, os),
         readDirectly: findDirectlyReadFiles(change.files, configuration),
         // A reload replaces the worker, and with it all settings.
         startupSettings: () => ({ state: 'same', loaded: '', example: '' }),

@@ -60,6 +60,8 @@ function isUncompiled(dest: string, directives: readonly string[]): boolean {
 async function isConfiguration(dest: string, content: Buffer, snapshot: Snapshot): Promise<boolean> {
   if (SCRIPT.test(dest)) return false;
   if (SITE_OR_SNIPPET.test(dest)) return true;
+  // Comments alone are also valid in the files of a module, such as the rules that ModSecurity includes.
+  if (!/^[ \t]*[^#\s]/m.test(content.toString())) return false;
   const file = await snapshot.parse(content).catch(() => undefined);
   return file !== undefined && (file.directives.length > 0 || (file.isComplete && dest.endsWith('.conf')));
 }

@@ -147,6 +147,11 @@ test.each([
   });
 });
 
+test('a file with nothing but comments may belong to a module, so it isn’t unused', async () => {
+  const files = [change('/etc/nginx/modsecurity/local.conf', '', '# No rules; yet.\n\n')];
+  expect((await analyze(files, startMaster())).unused).toEqual(new Set());
+});
+
 test.each<[string, FileChange, boolean]>([
   ['an included file', change(SITE, '', 'server { }'), true],
   ['a certificate', change('/etc/a.crt', '', '', 'certificate'), true],
