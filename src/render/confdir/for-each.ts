@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { doubleStarMistake } from '../../lib/index.js';
+import type { Probe } from '../service/index.js';
 import { type Environment, expandVariables } from './environment.js';
 import { joinKey } from './keys.js';
 import type { Fields } from './toml/fields.js';
@@ -77,7 +78,7 @@ export function itemNameError(
   const fileNames = dest
     .split('/')
     .filter((part) => part.search(PLACEHOLDER) >= 0)
-    .flatMap((part) => fill(part, key).split('/'));
+    .flatMap((part) => fillItem(part, key).split('/'));
   if ([...names, ...fileNames].some((name) => Buffer.byteLength(name) > MAX_NAME_BYTES))
     return `give it a shorter name, so that its file name has at most ${MAX_NAME_BYTES} bytes`;
   return undefined;
@@ -90,8 +91,9 @@ export function instantiate(resource: Resource, key: string): Resource | undefin
   return {
     ...resource,
     name: `${resource.name}[${key}]`,
-    dest: fill(resource.dest, key),
-    subtrees: (resource.forEach?.subtrees ?? resource.subtrees).map((subtree) => fill(subtree, key)),
+    dest: fillItem(resource.dest, key),
+    subtrees: (resource.forEach?.subtrees ?? resource.subtrees).map((subtree) => fillItem(subtree, key)),
+    ...(resource.probe && { probe: probeOfItem(resource.probe, key) }),
     // With `for_each` this limit counts items, so it applies to the resource as a whole.
     minEntries: 0,
     forEach: undefined,
@@ -111,7 +113,18 @@ function commonSubtree(subtree: string): string {
   return index < 0 ? subtree : subtree.slice(0, subtree.lastIndexOf('/', index));
 }
 
-function fill(text: string, key: string): string {
+function probeOfItem({ http, host, tcp, ...rest }: Probe, key: string): Probe {
+  return {
+    ...rest,
+    // With these characters, a name could lead the URL to another host or port.
+    http: http && fillItem(http, key.replace(/[@:]/g, encodeURIComponent)),
+    host: host && fillItem(host, key),
+    tcp: tcp && fillItem(tcp, key),
+  };
+}
+
+/** Replaces the placeholders in a text with the parts of an item's key. */
+export function fillItem(text: string, key: string): string {
   return text.replace(PLACEHOLDER, (_all, placeholder: string) =>
     placeholder === 'name' ? posix.basename(key) : key.slice(1),
   );

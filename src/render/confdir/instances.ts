@@ -38,6 +38,7 @@ export function withService(resource: Resource, use: ServiceUse, settings?: Sett
     ownCommands: [use.checkCmd, use.verifyCmd].filter((command) => command !== undefined),
     mainFileHint,
     allowsRestart: use.declaration.allowsRestart,
+    probe: use.declaration.probe,
     role,
     roles: roles
       .filter(({ name }) => name !== MAIN_ROLE)

@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import type { ServiceSpec } from '../service/index.js';
+import type { Probe, ServiceSpec } from '../service/index.js';
 import type { RoleChecks, ServiceDeclaration } from './recipes/types.js';
 
 /**
@@ -93,6 +93,8 @@ export interface Resource extends ReloadSettings {
   readonly ownCommands?: readonly CommandSpec[] | undefined;
   /** Whether its service may be restarted for a change that a reload doesn't put into force. */
   readonly allowsRestart?: boolean | undefined;
+  /** The resource's own probe. That of the recipe is in `service`. */
+  readonly probe?: Probe | undefined;
   /** The role of the file for its service. Undefined if its name or content decides that: see `inRole`. */
   readonly role?: string | undefined;
   /** The roles that the file may have, without the commands that the resource overrides. */

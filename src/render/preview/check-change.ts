@@ -19,15 +19,19 @@ export async function checkChange(
   { files, changed, ...request }: ChangeCheck,
 ): Promise<ReadonlyMap<string, Verdict>> {
   const previous = files.map(asOnDisk);
-  const check = (batch: readonly PreviewFile[]) => {
+  const check = async (batch: readonly PreviewFile[]) => {
     const dests = new Set(batch.map(({ resource }) => resource.dest));
     const others = previous.filter(({ resource, content }) => content && !dests.has(resource.dest));
-    return previewer.check({
+    const proposal: CheckRequest = {
       ...request,
       files: [...batch, ...others],
       previous,
       isChecked: ({ resource }) => dests.has(resource.dest),
-    });
+    };
+    const found = new Map(await previewer.check(proposal));
+    for (const [dest, conflict] of await previewer.conflicts(proposal))
+      if (found.get(dest)?.result !== 'failed') found.set(dest, conflict);
+    return found;
   };
 
   const own = new Set(changed);
@@ -36,7 +40,7 @@ export async function checkChange(
   const changesets = new Set([...changed, ...halves].map(({ resource }) => changesetOf(resource)));
   const isInseparable = ({ resource }: PreviewFile) => changesets.has(changesetOf(resource));
   const batch = [...changed, ...lagging.filter(isInseparable)];
-  const verdicts = new Map(await check(batch));
+  const verdicts = await check(batch);
 
   const unpassed = batch.filter(
     ({ resource }) => (verdicts.get(resource.dest)?.result ?? 'passed') !== 'passed',

@@ -6,6 +6,7 @@ import { discard, discardInPreview, type Expanded, Templates } from '../desired/
 import type { Activity, Reason } from '../model/index.js';
 import type { RenderDeps } from '../wiring.js';
 import { type CheckRequest, checkFiles, type ProposedFile, type Verdict } from './checks.js';
+import { checkConflicts } from './conflicts.js';
 import { DryRun, type PreviewFile } from './dry-run.js';
 import { checkKeyPairs, findOtherHalves } from './key-pairs.js';
 import { problemAt } from './locate-error.js';
@@ -95,6 +96,11 @@ export class Previewer {
     lagging: readonly PreviewFile[],
   ): Promise<readonly ProposedFile[]> {
     return findOtherHalves(this.#deps, changed, lagging);
+  }
+
+  /** See {@link checkConflicts}. */
+  conflicts(request: CheckRequest): Promise<ReadonlyMap<string, Verdict>> {
+    return checkConflicts(this.#deps.services, request);
   }
 
   /** See {@link checkFiles} and {@link checkKeyPairs}. */

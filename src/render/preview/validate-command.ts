@@ -26,6 +26,7 @@ import { locateReason } from './locate-error.js';
 import { printDocument } from './output.js';
 import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.js';
 import { namesOutside, unreadNames } from './proposal.js';
+import { checkUnitReload } from './unit-reloads.js';
 import { validateTemplates } from './validation.js';
 
 /** Maximum number of keys that the warning about unread ones names. */
@@ -82,6 +83,7 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
   const confdirProblems =
     onlyFile === undefined ? requireDefinitions(confdir, configuration) : configuration.problems;
   const problems = [...confdirProblems.filter(({ file }) => isSelected(file)), ...templateProblems];
+  problems.push(...resources.flatMap(checkUnitReload));
   if (request.checksDests)
     for (const resource of resources) problems.push(...(await checkDestDirectory(resource, deps.files)));
   if (checkBackend !== undefined) problems.push(...(await checkBackend(resources)));

@@ -10,7 +10,7 @@ import {
   reasonOf,
   type Unchecked,
 } from '../model/index.js';
-import type { FileUses } from '../service/index.js';
+import type { FileUses, ProbeBaseline } from '../service/index.js';
 import type { Change } from './change.js';
 import type { VerifyFailure } from './commands/checker.js';
 import type { FileTransaction } from './file-transaction.js';
@@ -40,6 +40,8 @@ export class Batch {
   reloads: readonly Reload[] = [];
   /** How the service uses the changed files; undefined if it hasn't been asked. */
   uses: FileUses | undefined;
+  /** The results of the probes before the swap; undefined if the service hasn't been asked. */
+  probed: ProbeBaseline | undefined;
   /** Clock.monotonicMs() when deferred changes are to be tried again. */
   resumeAtMs: number | undefined;
   #all: ReadonlyMap<string, Change> = new Map();

@@ -1,6 +1,7 @@
 import { substituteDest } from '../../lib/subprocess/index.js';
 import type { Resource } from '../confdir/index.js';
 import { type ManagedFile, reloaderOf } from '../desired/index.js';
+import type { Probe } from '../service/index.js';
 
 /** The files of a service share a reload group, and so do those of a `[[group]]` and those with one reload command. */
 export function groupKeyOf({ dest, service, reloadCmd, groupName }: Resource): string {
@@ -43,6 +44,15 @@ export class GroupFiles {
   /** One for each resource in conf.d. */
   get resources(): readonly Resource[] {
     return [...this.#byResource.values()].flatMap(([first]) => first?.resource ?? []);
+  }
+
+  /** The probe of each resource that has a file in place. Of a `for_each`, one item stands for all. */
+  get probes(): readonly Probe[] {
+    return [...this.#byResource.values()].flatMap((files) => {
+      for (const { resource, record } of files)
+        if (!resource.absent && record.value.applied?.sha256) return resource.probe ?? [];
+      return [];
+    });
   }
 
   /** The files whose applied content isn't known to be loaded. Only their reload can be due. */

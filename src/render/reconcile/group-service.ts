@@ -1,10 +1,11 @@
 import { assert } from '../../lib/index.js';
 import { type ManagedFile, type Pauses, reloaderOf } from '../desired/index.js';
 import { afterObservation, hasMissedFile, isReloadDue, type Policy } from '../model/index.js';
-import type { Health } from '../service/index.js';
+import type { Health, Probe } from '../service/index.js';
 import type { Change } from './change.js';
 import type { Activator, Reloader } from './commands/activator.js';
 import { type GroupFiles, groupKeyOf } from './group-files.js';
+import { selectProbes } from './rules/select-probes.js';
 
 export interface GroupServiceDeps {
   readonly activator: Pick<Activator, 'reloaderOf'>;
@@ -57,7 +58,7 @@ export class GroupService {
     return false;
   }
 
-  /** The reloader for a batch. The probe of a file that changes takes precedence over those of the others. */
+  /** The reloader for a batch. The settings of a file that changes take precedence over those of the others. */
   reloaderFor(changes: readonly Change[]): Reloader {
     const reloader = this.#deps.activator.reloaderOf([
       ...changes.map(({ file }) => file.resource),
@@ -65,6 +66,21 @@ export class GroupService {
     ]);
     assert(reloader !== undefined, `nothing reloads the group ${this.#key}`);
     return reloader;
+  }
+
+  /** The probes for a reload that loads the changes, and the files that are due. */
+  probesFor(changes: readonly Change[]): readonly Probe[] {
+    const changed = new Set(changes.map(({ file }) => file));
+    const files = [
+      ...changes.map(({ file, desired }) => ({
+        resource: file.resource,
+        isRemoved: desired.content === undefined,
+      })),
+      ...this.dueFiles
+        .filter((file) => !changed.has(file))
+        .map(({ resource, record }) => ({ resource, isRemoved: !record.value.applied?.sha256 })),
+    ];
+    return selectProbes(files, () => this.#managedFiles.probes);
   }
 
   /** Whether conf.d has moved a file to another group. The file stays in this one until its journal is finished. */

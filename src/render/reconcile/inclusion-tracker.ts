@@ -176,7 +176,10 @@ export class InclusionTracker {
 function isCovered(resource: Resource): boolean {
   const { role } = inRole(resource, []);
   const { checkCmd, verifyCmd } = resource.roles?.find(({ name }) => name === role) ?? {};
-  return (checkCmd ?? verifyCmd ?? resource.ownCommands?.[0] ?? resource.service?.probe) !== undefined;
+  return (
+    (checkCmd ?? verifyCmd ?? resource.ownCommands?.[0] ?? resource.probe ?? resource.service?.probe) !==
+    undefined
+  );
 }
 
 /** Whether conf.d has taken a file away from the service that didn't include it. */

@@ -5,7 +5,7 @@
 import type { DrainObservation, DrainRequest } from './drain/types.js';
 import type { FileUses } from './drivers/driver.js';
 import type { Plan } from './plan/plan.js';
-import type { ProbeResult } from './proof/probe.js';
+import type { ProbeBaseline } from './proof/change-probes.js';
 import type { ProofPoll } from './proof/strategy.js';
 import type {
   CheckContext,
@@ -15,6 +15,7 @@ import type {
   NewContent,
   NotInEffect,
   Pressure,
+  Probe,
   RecheckRequest,
   ServiceChange,
   ServiceResult,
@@ -45,7 +46,12 @@ export interface Service {
   /** Whether a load balancer still uses these servers. Undefined for other services, whose connections can't be seen. */
   drainState?(request: DrainRequest): Promise<DrainObservation | undefined>;
   /** Finds out what a change would mean, before its swap. May be called more than once. Doesn't change the service. */
-  prepare(files: readonly FileChange[]): Promise<Preparation>;
+  prepare(files: readonly FileChange[], probes?: readonly Probe[]): Promise<Preparation>;
+  /**
+   * Says, by destination, why the running service wouldn't take proposed files: for `Preparation.conflicts`, or for a
+   * setting that a reload rejects. Doesn't change the service. The caller must redact the descriptions.
+   */
+  predictRejections?(files: readonly FileChange[]): Promise<ReadonlyMap<string, string>>;
   /** Has the service load the files that are in place, and finds out whether it runs with them. */
   activate(change: ServiceChange, context: ActivationContext): Promise<ServiceResult>;
   /**
@@ -110,6 +116,6 @@ export interface Preparation {
 export interface Baseline {
   /** The polls of the proofs, by `loadKey`, for the files that the service detects by itself. */
   readonly polls: ReadonlyMap<string, ProofPoll>;
-  /** The result of the probe. Undefined if the service has none, or wasn't running. */
-  readonly probe: ProbeResult | undefined;
+  /** Empty if the service wasn't running. */
+  readonly probes: ProbeBaseline;
 }

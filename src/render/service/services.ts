@@ -20,7 +20,7 @@ import type { ServiceState } from './observation/state.js';
 import { markLogEnd } from './os/log-tail.js';
 import type { OperatingSystem, ProcessInfo } from './os/operating-system.js';
 import { pollUntil } from './os/poll.js';
-import { findConflicts } from './plan/conflicts.js';
+import { findConflicts, findIncompatibleSettings } from './plan/conflicts.js';
 import { staysStopped, timeOfCheck } from './plan/decide.js';
 import { type ObservedService, planChange } from './plan/plan.js';
 import { findSocketUnits, withSocketUnits } from './plan/socket-activation.js';
@@ -30,7 +30,7 @@ import { SocketHolders } from './process/holders.js';
 import type { SocketUnit } from './process/systemd.js';
 import { isInTransition } from './process/transition.js';
 import { ifAlive } from './process/tree.js';
-import { BASELINE_ATTEMPTS, hasFailedBefore, probe } from './proof/probe.js';
+import { defaultProbes, planProbes, probeBaseline } from './proof/change-probes.js';
 import { ReplacedVersions } from './proof/replaced-versions.js';
 import type { ProofPoll } from './proof/strategy.js';
 import { loadKey, planLoads } from './recipe/roles.js';
@@ -212,14 +212,27 @@ class ManagedService implements Service {
     return observation ?? { state: { state: 'pending', reason } };
   }
 
-  prepare(files: readonly FileChange[]): Promise<Preparation> {
+  prepare(files: readonly FileChange[], probes = defaultProbes(this.#spec)): Promise<Preparation> {
     return this.#locks.of(this.#spec).run(async () => {
       const { baseline, ...prepared } =
         (await this.#inspect((signal) => this.#prepare(files, signal))) ?? PLAIN_RELOAD;
-      const check = prepared.staysStopped || prepared.plan?.process === '' ? undefined : this.#spec.probe;
-      const probed = check && (await probe(check, this.#os, new AbortController().signal, BASELINE_ATTEMPTS));
-      return { ...prepared, baseline: { polls: baseline?.polls ?? new Map(), probe: probed } };
+      const isDown = prepared.staysStopped === true || prepared.plan?.process === '';
+      const probed = await probeBaseline(isDown ? [] : probes, this.#os);
+      return { ...prepared, baseline: { polls: baseline?.polls ?? new Map(), probes: probed } };
     });
+  }
+
+  async predictRejections(files: readonly FileChange[]): Promise<ReadonlyMap<string, string>> {
+    const deps = { os: this.#os, inspector: this.#inspector };
+    const predict = async (signal: AbortSignal) => {
+      const found = (await this.#os.processes.visible()) ? await this.#find(signal) : undefined;
+      if (found?.lookup.state !== 'running') return [];
+      const service = await this.#describe(found, files, undefined, signal);
+      const plan = await planChange(this.#driver, service, { files, purpose: 'change' }, undefined, signal);
+      const conflicts = await findConflicts(service.spec, service.lookup, plan.analysis, deps);
+      return [...findIncompatibleSettings(service.spec, plan), ...conflicts];
+    };
+    return new Map(await this.#locks.of(this.#spec).run(() => this.#inspect(predict)));
   }
 
   activate(change: ServiceChange, { passesCheck, ...context }: ActivationContext): Promise<ServiceResult> {
@@ -390,7 +403,7 @@ class ManagedService implements Service {
       defersCheck: timeOfCheck(action) !== 'before',
       staysStopped: staysStopped(action),
       plan,
-      ...(polls && { baseline: { polls, probe: undefined } }),
+      ...(polls && { baseline: { polls, probes: new Map() } }),
     };
   }
 
@@ -475,8 +488,8 @@ class ManagedService implements Service {
   async #activateWithoutProc(request: ActivationRequest): Promise<ServiceResult> {
     const { change, preparation, check } = request;
     if (!(await check.passes())) return REFUSED;
-    const hasProbeFailedBefore = hasFailedBefore(change, preparation?.baseline?.probe);
-    return applyWithoutProc({ ...request, ...(await this.#locateWithoutProc()), hasProbeFailedBefore });
+    const probes = planProbes(this.#spec, change, preparation?.baseline?.probes);
+    return applyWithoutProc({ ...request, ...(await this.#locateWithoutProc()), probes });
   }
 
   /** If the configured log file is missing or empty, returns the file to which the service writes its standard error. */

@@ -74,6 +74,7 @@ export interface ServiceSpec {
   readonly listen: readonly string[];
   readonly proof: Proof;
   /** Must succeed after each change, unless it already failed before the change. */
+  /** That of the recipe, or of the supervised command. A resource may have its own. */
   readonly probe: Probe | undefined;
   /** Timeout of the reload or start command. */
   readonly reloadTimeoutMs: number;
@@ -152,8 +153,12 @@ export type ProofQuery =
 
 /** A health check of a service. All checks that are defined must succeed. */
 export interface Probe {
-  /** A URL; any status from 200 to 399 is a success. */
+  /** A URL. Redirects aren't followed. */
   readonly http: string | undefined;
+  /** The name of the site, for the Host header and for TLS (SNI); by default that in the URL. */
+  readonly host?: string | undefined;
+  /** The expected status; by default any from 200 to 299. */
+  readonly status?: number | undefined;
   /** `HOST:PORT`, which must accept a connection. */
   readonly tcp: string | undefined;
   /** Must exit with 0. */
@@ -246,6 +251,8 @@ export interface ServiceChange {
    * ones. A probe before the reload is then no valid baseline.
    */
   readonly isResumed?: boolean;
+  /** The probes that judge the files; by default that of the spec. */
+  readonly probes?: readonly Probe[] | undefined;
   /**
    * Whether the probe has to pass even if it has failed before the change. The service has rejected an earlier version
    * of these files, and an outage that hides the same mistake must not let it in.
@@ -288,6 +295,8 @@ export interface ServiceResult {
   readonly mayHeal?: boolean;
   /** With `rejected`: the service has got the files, and has then failed its probe. */
   readonly hasFailedProbe?: boolean;
+  /** With `hasFailedProbe`: the same probe has passed just before the swap. */
+  readonly hasPassedProbeBefore?: boolean;
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
   /**

@@ -72,7 +72,7 @@ export async function observeDrain(
     states.push({ state: 'unobservable', reason: `${unobserved.dest} ${why}` });
   }
   if (unverified !== undefined)
-    states.push({ state: 'unobservable', reason: `nothing shows that ${unverified.dest} has been loaded` });
+    states.push({ state: 'unobservable', reason: `${unverified.dest} is unverified` });
   if (states.length === 0) return { state: 'unconcerned' };
 
   const identified = [...observed.values()].flatMap(({ identification }) => identification ?? []);

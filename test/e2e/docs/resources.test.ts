@@ -221,7 +221,7 @@ const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
   render_timeout: ({ renderTimeoutMs }) => ({ ms: renderTimeoutMs }),
   max_output_bytes: ({ maxOutputBytes }) => maxOutputBytes,
   service: ({ service }) => service,
-  probe: ({ service }) => service?.probe,
+  probe: ({ probe }) => probe,
   check_cmd: ({ checkCmd }) => checkCmd,
   check_cmd_timeout: ({ checkTimeoutMs }) => ({ ms: checkTimeoutMs }),
   verify_cmd: ({ verifyCmd }) => verifyCmd,

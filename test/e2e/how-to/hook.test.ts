@@ -27,7 +27,7 @@ test('a hook that fails says why, and gets its change once it is repaired', asyn
 });
 
 test('the variants run for each change, or once for a batch', async () => {
-  const reader = await Reader.open('hook', [], { 'systemctl reload app': 'wc -l >> reloads.txt' });
+  const reader = await Reader.open('hook', [], { 'app --reload': 'wc -l >> reloads.txt' });
   await reader.startDaemon();
   await expect.poll(() => reader.run('confetctl render wait')).toMatchObject({ code: 0 });
   await reader.run(`echo '{jobs: {a: 1, b: 2}, app: {a: 1, b: 2}}' | confetctl apply --wait -`);

@@ -19,6 +19,19 @@ describe('confetd validate', () => {
     expect([code, stdout, stderr]).toEqual([0, '2 files from 2 templates: no problems\n', '']);
   });
 
+  test('suggests a service in place of systemctl reload', async () => {
+    const directory = confdir({
+      'conf.d/a.toml': resource('a.hbs', 'reload_cmd = "systemctl reload app"'),
+      'conf.d/b.toml': resource('b.hbs', 'reload_cmd = "/bin/systemctl reload nginx.service"'),
+      'templates/a.hbs': 'a',
+      'templates/b.hbs': 'b',
+    });
+    expect(await validate(directory)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/warning: .*service = "app.service"\n.*service = "nginx"\n/),
+    });
+  });
+
   test('--mock rejects a duplicate, as confetctl apply does', async () => {
     const directory = confdir({ 'twice.yaml': 'a: 1\na: 2\n' });
     const { code, stderr } = await validate(directory, '--mock', 'twice.yaml');

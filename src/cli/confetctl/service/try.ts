@@ -23,6 +23,7 @@ import {
   type OperatingSystem,
   type ProcessLookup,
   probe,
+  redactQuotes,
   runForFiles,
   type ServiceSpec,
   StartInspector,
@@ -119,7 +120,11 @@ async function runChecks(recipe: FilledRecipe, os: OperatingSystem): Promise<rea
     const service = { spec: main, os, inspector: new StartInspector(os), main: lookup.main };
     checks.push({ about: 'comparison', ...(await compare(main.compareCmd, main.config, service, signal)) });
   }
-  if (spec.probe !== undefined) checks.push({ about: 'probe', ...(await probe(spec.probe, os, signal)) });
+  if (spec.probe !== undefined) {
+    const { ok, text, redirect } = await probe(spec.probe, os, signal);
+    const advice = redirect === undefined ? '' : `. ${redactQuotes(redirect, (quote) => quote)}`;
+    checks.push({ about: 'probe', ok: ok && redirect === undefined, text: text + advice });
+  }
   return checks.map(({ about, ok, text }) => ({ about, ok, text: oneLine(text) }));
 }
 

@@ -147,9 +147,11 @@ function fillQuery(query: ProofQuery, values: SettingValues): ProofQuery {
   return { socket: fillText(query.socket, values), send: fillText(query.send, values) };
 }
 
-function fillProbe({ http, tcp, command, timeoutMs }: Probe, values: SettingValues): Probe {
+function fillProbe({ http, host, status, tcp, command, timeoutMs }: Probe, values: SettingValues): Probe {
   return {
     http: http && fillText(http, values),
+    host: (host && fillText(host, values)) || undefined,
+    status,
     tcp: tcp && fillText(tcp, values),
     command: command && fillCommand(command, values),
     timeoutMs,

@@ -1,9 +1,15 @@
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
 import { PROBE_ADDRESSES, type Probe } from '../../service/index.js';
 import { type Environment, expandVariables } from '../environment.js';
+import { fillItem } from '../for-each.js';
 import type { Fields } from '../toml/fields.js';
 
 const DEFAULT_PROBE_TIMEOUT_MS = 5_000;
+const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d+)?$/i;
+const FORMATS = [
+  ...PROBE_ADDRESSES,
+  ['host', (text: string) => HOST.test(text), 'a name such as "shop.example.com"'],
+] as const;
 
 /**
  * Reads the values of a probe (a health check). In a service's recipe they may contain placeholders, and in conf.d
@@ -15,9 +21,17 @@ export interface ProbeValueReader {
 }
 
 /** Returns the reader for a probe in conf.d. */
-export function environmentReader(env: Environment): ProbeValueReader {
+export function environmentReader(env: Environment, { hasForEach = false } = {}): ProbeValueReader {
   return {
-    string: (fields, key) => expandVariables(fields, key, fields.nonEmptyString(key), env),
+    string(fields, key) {
+      const text = expandVariables(fields, key, fields.nonEmptyString(key), env);
+      // A name that isn't filled in would lead to the default site, whose answer would pass for a success.
+      if (text === undefined || !(hasForEach ? fillItem(text, '/item') : text).includes('{{')) return text;
+      return fields.error(
+        key,
+        `${key} has a placeholder that isn't filled in: only {{name}} and {{item}} are, with for_each`,
+      );
+    },
     serviceCommand: (fields, key) => fields.command(key),
   };
 }
@@ -28,6 +42,8 @@ export function readProbe(table: Fields, reader: ProbeValueReader): Probe | unde
   if (fields === undefined) return undefined;
   const probe: Probe = {
     http: reader.string(fields, 'http'),
+    host: reader.string(fields, 'host'),
+    status: fields.integer('status', 200, 599),
     tcp: reader.string(fields, 'tcp'),
     command: reader.serviceCommand(fields, 'command'),
     timeoutMs: fields.duration('timeout') ?? DEFAULT_PROBE_TIMEOUT_MS,
@@ -35,7 +51,10 @@ export function readProbe(table: Fields, reader: ProbeValueReader): Probe | unde
   fields.rejectUnknown();
   if (!['http', 'tcp', 'command'].some((key) => fields.has(key)))
     return table.error('probe', 'probe is empty: write http = "…", tcp = "…" or command = "…" into it');
-  for (const [key, isValid, expected] of PROBE_ADDRESSES) {
+  for (const key of fields.has('http') ? [] : ['host', 'status'])
+    if (fields.has(key))
+      return fields.error(key, `${key} requires http: add the URL to the probe, or remove ${key}`);
+  for (const [key, isValid, expected] of FORMATS) {
     const text = probe[key];
     // A placeholder may stand for any part of an address.
     if (text !== undefined && !text.includes('{{') && !isValid(text))

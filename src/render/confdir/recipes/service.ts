@@ -22,7 +22,7 @@ export interface ServiceContext {
 /** Reads `service` and `probe`. */
 export function readService(fields: Fields, context: ServiceContext): ServiceDeclaration | undefined {
   const { cwd, env } = context;
-  const probe = readProbe(fields, environmentReader(env));
+  const probe = readProbe(fields, environmentReader(env, { hasForEach: fields.keys.includes('for_each') }));
   if (!fields.has('service')) {
     if (fields.has('probe'))
       fields.error(
@@ -65,7 +65,7 @@ export function readService(fields: Fields, context: ServiceContext): ServiceDec
  * resources of the instance.
  */
 export function fillService(declaration: ServiceDeclaration, given = declaration.settings): FilledRecipe {
-  const { recipe, id, assumedMainFile: main, probe, cwd } = declaration;
+  const { recipe, id, assumedMainFile: main, cwd } = declaration;
   const defaultConfig = findDefaultConfig(recipe, given, cwd);
   const config = given.get('config') ?? '';
   const values = resolveSettings(recipe, given, cwd);
@@ -81,7 +81,6 @@ export function fillService(declaration: ServiceDeclaration, given = declaration
     spec: {
       ...spec,
       id,
-      probe: probe ?? spec.probe,
       givenSettings: [...given.keys()],
       isUnitAssumed: given.has('pid_file') && !given.has('unit'),
     },

@@ -58,7 +58,11 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   rollback_on_reload_failure: 'If `reload_cmd` fails, restores the old file and reloads again.',
 
   probe: 'A test that the service must pass after each change. If the test fails, the old file is restored.',
-  'probe.http': 'A URL that must return a status from 200 to 399.',
+  'probe.http':
+    'A URL that must return the expected status. Redirects aren’t followed, and certificates aren’t verified.',
+  'probe.host':
+    'The name of the site, which is sent in the `Host` header and in the TLS handshake (SNI). The default is the host of the URL.',
+  'probe.status': 'The status that `http` must return. The default is any from 200 to 299.',
   'probe.tcp': 'A `HOST:PORT` that must accept a connection.',
   'probe.command': 'A command that must exit with 0.',
   'probe.timeout': 'The time within which all tests of the probe must succeed. The default is 5 s.',

@@ -51,7 +51,7 @@ export type Verdict<Refusal> = 'passed' | 'unchecked' | { readonly refusal: Refu
 
 export interface ActivationRequest<Refusal>
   extends Pick<ActivationContext, 'preparation' | 'onRestart'>,
-    Pick<ServiceChange, 'requiresProbe'> {
+    Pick<ServiceChange, 'probes' | 'requiresProbe'> {
   /**
    * Runs the recipe's check on the files in place, if it was left out because of `Preparation.defersCheck`. Resolves with
    * undefined if the files pass, and otherwise with the caller's description of the failure.
@@ -83,11 +83,10 @@ export class Activator {
     this.#deps = deps;
   }
 
-  /** Undefined if nothing reloads these resources of a group. If they have different probes, the first one counts. */
+  /** Undefined if nothing reloads these resources of a group. */
   reloaderOf(resources: readonly Resource[]): Reloader | undefined {
     const { services, run } = this.#deps;
-    const specs = resources.flatMap(({ service }) => service ?? []);
-    const spec = specs.find(({ probe }) => probe !== undefined) ?? specs[0];
+    const spec = resources.find(({ service }) => service !== undefined)?.service;
     if (spec !== undefined) return { name: spec.name, spec, service: services(spec) };
     const command = resources.find(({ reloadCmd }) => reloadCmd !== undefined)?.reloadCmd;
     if (command === undefined) return undefined;
@@ -180,6 +179,7 @@ export class Activator {
       ),
       purpose,
       isResumed,
+      probes: request.probes,
       requiresProbe: request.requiresProbe,
       revision: max(files.map(({ revision }) => revision)),
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),

@@ -21,7 +21,7 @@ import {
   stateOf,
   type Warning,
 } from '../../model/index.js';
-import type { Health, ServiceSpec } from '../../service/index.js';
+import { type Health, type Probe, probesTimeoutMs, type ServiceSpec } from '../../service/index.js';
 import type { Change } from '../change.js';
 import type { GroupFiles } from '../group-files.js';
 import type { Content, Digests, SlotOutcome, SlotRequest } from './rollout-slots.js';
@@ -35,6 +35,7 @@ export interface PlannedChange {
   readonly changes: readonly Change[];
   readonly keys: Mirror;
   readonly spec: ServiceSpec;
+  readonly probes: readonly Probe[];
   readonly health: Health['status'];
 }
 
@@ -49,7 +50,7 @@ export function swapWithinMs(resources: readonly Resource[]): number {
 export function slotRequest(
   { name, parallel, healthyForMs }: Rollout,
   managedFiles: GroupFiles,
-  { changes, keys, spec, health }: PlannedChange,
+  { changes, keys, spec, probes, health }: PlannedChange,
   expansion: Pick<Expansion, 'changedRevision'>,
 ): Omit<SlotRequest, 'service' | 'isReadOnly'> {
   const { resources } = managedFiles;
@@ -63,7 +64,7 @@ export function slotRequest(
     return Math.max(renderer.dependencies?.newest ?? 0, changedRevision, Math.min(ofItems, keys.revision));
   };
   const longest = (ms: (resource: Resource) => number): number => Math.max(...resources.map(ms));
-  const activationMs = spec.reloadTimeoutMs + spec.proofTimeoutMs + 2 * (spec.probe?.timeoutMs ?? 0);
+  const activationMs = spec.reloadTimeoutMs + spec.proofTimeoutMs + 2 * probesTimeoutMs(probes);
   const isNew = !managedFiles.hasApplied();
   const canTest = health !== 'stopped';
   return {

@@ -31,7 +31,12 @@ export function probedDigest(changeset: readonly Change[]): string {
   // Undoing an edit of one file doesn't make the content of its [[group]] new.
   const changed = changeset.filter(({ isRepair }) => !isRepair);
   const files = (changed.length > 0 ? changed : changeset).map(({ dest, file, desired: { version } }) =>
-    JSON.stringify([dest, version.sha256, version.attributes, file.resource.service?.probe]),
+    JSON.stringify([
+      dest,
+      version.sha256,
+      version.attributes,
+      file.resource.probe ?? file.resource.service?.probe,
+    ]),
   );
   return hash('sha256', files.sort().join());
 }

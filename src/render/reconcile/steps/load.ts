@@ -10,7 +10,7 @@ import {
   type RecordUpdate,
   type Reload,
 } from '../../model/index.js';
-import { prerequisitesIn, type ServiceSpec } from '../../service/index.js';
+import { prerequisitesIn, probeKey, type ServiceSpec } from '../../service/index.js';
 import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.js';
 import {
   type ActivationRequest,
@@ -65,7 +65,7 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
   pacing.onReloaded(changes, reload);
   if (failure === undefined) return;
   const command = reload.isService ? undefined : { command: reload.reloader, outcome };
-  const reason = judgeProbe(failure.reason, changes, prepared?.baseline?.probe?.ok === true);
+  const reason = judgeProbe(failure.reason, changes, reload.result.hasPassedProbeBefore === true);
   const prerequisites = mayHeal && !hasFailedProbe ? prerequisitesIn(output) : [];
   keepOrRollBack(batch, group, { ...failure, reason, command, prerequisites });
 }
@@ -136,6 +136,7 @@ async function activateChanges(
     files,
     purpose: 'change',
     isResumed: due.some(({ outdated }) => outdated !== undefined),
+    probes: service.probesFor(changes),
     requiresProbe: changes.some(({ rejection, isForced }) => rejection !== undefined && !isForced),
     preparation: prepared,
     check: prepared?.defersCheck ? () => runVerifyCommands(changes, group, 'deferred') : undefined,
@@ -173,7 +174,11 @@ async function reloadInPlace(
   const files = await Promise.all(due.map((file) => describeInPlace(file, batch, reloader, group)));
   const purpose = isRestored ? 'rollback' : 'change';
   const isResumed = !isRollback || !batch.hasReloaded;
-  return (await activate({ reloader, files, purpose, isResumed }, batch, group, due, undefined)).reload;
+  // A rollback can only bring back what has worked before the change.
+  const before = isRollback && batch.probed?.size ? batch.probed : undefined;
+  const probes = service.probesFor([]).filter((probe) => before === undefined || before.get(probeKey(probe)));
+  return (await activate({ reloader, files, purpose, probes, isResumed }, batch, group, due, undefined))
+    .reload;
 }
 
 /**

@@ -43,6 +43,7 @@ export async function prepare(
   if (batch.settings.reload !== 'now') return undefined;
   const prepared = await askService(batch.changes, group);
   batch.uses = prepared.uses;
+  batch.probed = prepared.baseline?.probes;
   throwIfStopping(stopping);
 
   const kept =
@@ -85,7 +86,13 @@ export async function admit(
     settings.reload !== 'never' && rollout.needsSlot ? service.reloaderFor(changes) : undefined;
   if (reloader?.spec === undefined || keys === undefined) return Number.POSITIVE_INFINITY;
   const health = policy.runsCommands ? (await reloader.service.health()).status : 'stopped';
-  const admission = await rollout.admit({ changes, keys, spec: reloader.spec, health });
+  const admission = await rollout.admit({
+    changes,
+    keys,
+    spec: reloader.spec,
+    probes: service.probesFor(changes),
+    health,
+  });
   throwIfStopping(stopping);
   if ('deadlineMs' in admission) return admission.deadlineMs;
 
@@ -138,6 +145,7 @@ async function askService(
   const sets = atomicSetsOf(changes);
   const answer = await reloader.service.prepare(
     changes.map((change) => describeChange(change, sets, reloader)),
+    service.probesFor(changes),
   );
   // A due reload loads other files as well. The service hasn't examined those, so its check has to come first.
   const preparation = service.dueFiles.length === 0 ? answer : { ...answer, defersCheck: false };

@@ -11,7 +11,7 @@ import type { Plan } from '../plan/plan.js';
 import type { ProcessLookup } from '../process/find.js';
 import type { StaleHolders } from '../process/holders.js';
 import type { SocketUnit } from '../process/systemd.js';
-import { hasFailedBefore } from '../proof/probe.js';
+import { planProbes } from '../proof/change-probes.js';
 import type { ReplacedVersions } from '../proof/replaced-versions.js';
 import type { ProofPoll, ProofStrategy } from '../proof/strategy.js';
 import type { FileAddress } from '../recipe/addresses.js';
@@ -173,11 +173,11 @@ export function attemptOf(task: Activation, load: Load, planned: AttemptPlan): A
   };
 }
 
-/** The probe from before the swap counts only for a service that ran steadily then. */
+/** The probes from before the swap count only for a service that ran steadily then. */
 export function healthTaskOf(task: Activation): Activation & HealthTask {
-  const { baseline, change, lookup, plan } = task;
+  const { spec, baseline, change, lookup, plan } = task;
   const ranSteadily = lookup.state === 'running' && !endsCrashLoop(plan.action);
-  return { ...task, hasProbeFailedBefore: ranSteadily && hasFailedBefore(change, baseline?.probe) };
+  return { ...task, probes: planProbes(spec, change, ranSteadily ? baseline?.probes : undefined) };
 }
 
 /** Whether a reload has to leave out settings of its files. */

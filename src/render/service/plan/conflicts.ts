@@ -1,5 +1,6 @@
 // Problems of new files that the service's own check doesn't detect, and that would show only at a reload or a start.
 import { isIP } from 'node:net';
+import { truncated } from '../../../lib/text/index.js';
 import type { StartInspector } from '../check/inspector.js';
 import type { Analysis } from '../drivers/driver.js';
 import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
@@ -7,10 +8,12 @@ import type { ProcessLookup } from '../process/find.js';
 import { isSamePidFile } from '../process/systemd.js';
 import type { FileAddress } from '../recipe/addresses.js';
 import type { ServiceSpec } from '../types.js';
+import type { Plan } from './plan.js';
 import { findPortConflicts } from './port-conflict.js';
 
 /** Maximum number of different new IP addresses that are tried for one change. */
 const MAX_TRIED_ADDRESSES = 1_024;
+const MAX_QUOTE_LENGTH = 100;
 
 /** Descriptions by destination. */
 type Conflicts = ReadonlyMap<string, string>;
@@ -40,6 +43,19 @@ export async function findConflicts(
     findPortConflicts(spec, os, lookup, analysis.addresses),
   ]);
   return new Map(searches.flatMap((search) => (search.status === 'fulfilled' ? [...search.value] : [])));
+}
+
+/** The settings for which the planned reload would fail. Nothing is known of a `reload_cmd`, which may be a restart. */
+export function findIncompatibleSettings({ reload }: ServiceSpec, { action, settings }: Plan): Conflicts {
+  if (action.type !== 'reload' || typeof reload !== 'object' || !('signal' in reload)) return new Map();
+  return new Map(
+    [...settings]
+      .filter(([, { state }]) => state === 'incompatible')
+      .map(([dest, { example }]) => [
+        dest,
+        `only a restart can change this setting: ${truncated(example, MAX_QUOTE_LENGTH)}. Set allow_restart = true in its service, or stop the service first`,
+      ]),
+  );
 }
 
 /** HAProxy pauses all of its listeners while it tries to bind a new address, and Apache exits if it can't. */

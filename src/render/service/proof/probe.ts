@@ -2,16 +2,13 @@ import { type Backoff, backoffMs, formatSeconds, messageOf } from '../../../lib/
 import { sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import { type CommandSpec, commandTitle, describeExit } from '../../../lib/subprocess/index.js';
 import type { OperatingSystem } from '../os/operating-system.js';
-import type { Probe, ServiceChange, ServiceResult } from '../types.js';
+import { quoted } from '../report/quotes.js';
+import type { Probe } from '../types.js';
 
 const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
-/**
- * Attempts of the probe before a change, which take about a second. If all of them fail, a failure after the change
- * isn't attributed to the new files.
- */
-export const BASELINE_ATTEMPTS = 5;
+const MAX_LOCATION_LENGTH = 500;
 
-type ProbeDeps = Pick<OperatingSystem, 'clock' | 'run' | 'http' | 'sockets'>;
+export type ProbeDeps = Pick<OperatingSystem, 'clock' | 'run' | 'http' | 'sockets'>;
 
 export interface ProbeResult {
   readonly ok: boolean;
@@ -19,6 +16,11 @@ export interface ProbeResult {
   readonly text: string;
   /** The output of the probe's command. */
   readonly output: string;
+  /**
+   * Set if the answer is a redirect that the probe doesn't expect, and says what to write instead, with marked quotes.
+   * The server is alive, so the probe is `ok`, but a proxy also redirects while its site is down.
+   */
+  readonly redirect?: string | undefined;
 }
 
 type ProbeAttempt = (signal: AbortSignal) => Promise<ProbeResult>;
@@ -33,7 +35,7 @@ export async function probe(
   signal: AbortSignal,
   maxAttempts = Number.POSITIVE_INFINITY,
 ): Promise<ProbeResult> {
-  const { http, tcp, command, timeoutMs } = spec;
+  const { http, host, tcp, command, timeoutMs } = spec;
   const retry = async (
     target: string,
     attempt: ProbeAttempt,
@@ -51,7 +53,9 @@ export async function probe(
   };
   const results = await withDeadline(deps.clock, timeoutMs, signal, (deadline) =>
     Promise.all([
-      ...(http === undefined ? [] : [retry(http, httpAttempt(http, timeoutMs, deps), deadline)]),
+      ...(http === undefined
+        ? []
+        : [retry(host === undefined ? http : `${host} at ${http}`, httpAttempt(http, spec, deps), deadline)]),
       ...(tcp === undefined ? [] : [retry(tcp, tcpAttempt(tcp, deps), deadline)]),
       ...(command === undefined
         ? []
@@ -64,42 +68,7 @@ export async function probe(
     ok: failed.length === 0,
     text: reported.map(({ text }) => text).join('; '),
     output: reported.map(({ output }) => output).join(''),
-  };
-}
-
-/** Whether the probe has failed with the previous files. Before a rollback or a resumed change, it may have seen others. */
-export function hasFailedBefore(change: ServiceChange, beforeSwap: ProbeResult | undefined): boolean {
-  return change.purpose === 'change' && change.isResumed !== true && beforeSwap?.ok === false;
-}
-
-export interface ProbedChange {
-  readonly change: Pick<ServiceChange, 'requiresProbe'>;
-  /** See {@link hasFailedBefore}. */
-  readonly hasProbeFailedBefore: boolean;
-}
-
-/**
- * Says what a probe means for the `result` of a reload, for every kind of service. A failure rejects the files, unless the
- * probe has already failed before the change.
- */
-export function judgeByProbe(
-  result: ServiceResult,
-  { ok, text, output }: ProbeResult,
-  { change, hasProbeFailedBefore }: ProbedChange,
-): ServiceResult {
-  if (ok) return result;
-  if (hasProbeFailedBefore && change.requiresProbe !== true) {
-    // The new files aren't the cause, but nothing shows that the service is healthy with them.
-    const reason = `${result.reason}, but the probe fails as it did before: ${text}`;
-    return { ...result, status: 'unverified', reason };
-  }
-  return {
-    ...result,
-    status: 'rejected',
-    reason: `the probe failed: ${text}`,
-    output: result.output + output,
-    hasFailedProbe: true,
-    ...(hasProbeFailedBefore && { mayHeal: true }),
+    redirect: reported.find(({ redirect }) => redirect !== undefined)?.redirect,
   };
 }
 
@@ -107,12 +76,40 @@ function failure(error: unknown): ProbeResult {
   return { ok: false, text: messageOf(error), output: '' };
 }
 
-function httpAttempt(url: string, timeoutMs: number, { http }: ProbeDeps): ProbeAttempt {
+function httpAttempt(
+  address: string,
+  { host, status: expected, timeoutMs }: Probe,
+  { http }: ProbeDeps,
+): ProbeAttempt {
   return async (signal) => {
-    const response = await http({ method: 'GET', url: new URL(url), timeoutMs, headersOnly: true }, signal);
+    const url = new URL(address);
+    // Node.js also takes the server name for TLS from this header.
+    const headers = host === undefined ? {} : { Host: host };
+    const response = await http({ method: 'GET', url, headers, timeoutMs, headersOnly: true }, signal);
     const status = response?.status ?? 0;
-    return { ok: status >= 200 && status < 400, text: `status ${status}`, output: '' };
+    const ok = expected === undefined ? status >= 200 && status < 300 : status === expected;
+    const text =
+      ok || expected === undefined ? `status ${status}` : `status ${status} instead of ${expected}`;
+    if (ok || status < 300 || status >= 400) return { ok, text, output: '' };
+    const settings =
+      settingsFor(response?.headers.location, url, host) ?? 'the http and host of a page of the site';
+    const redirect = `A redirect doesn't show that the site works: in the probe, write ${settings}, or status = ${status} if the redirect is the site's own answer`;
+    return { ok: true, text, output: '', redirect };
   };
+}
+
+/** The settings of a probe for the target of a redirect. The address stays, since the site's name may lead to another host. */
+function settingsFor(location: unknown, probed: URL, host: string | undefined): string | undefined {
+  if (
+    typeof location !== 'string' ||
+    location.length > MAX_LOCATION_LENGTH ||
+    !URL.canParse(location, probed.href)
+  )
+    return undefined;
+  const { protocol, hostname, port, pathname } = new URL(location, probed);
+  const http = `http = "${protocol}//${probed.hostname}${port && `:${port}`}${pathname}"`;
+  const site = hostname === probed.hostname ? host : hostname;
+  return quoted(site === undefined ? http : `${http}, host = "${site}"`);
 }
 
 function tcpAttempt(address: string, { sockets }: ProbeDeps): ProbeAttempt {

@@ -6,14 +6,24 @@ import { pollUntil } from '../os/poll.js';
 import type { SupervisedProgram } from '../os/supervised-program.js';
 import { runsProgram } from '../process/search.js';
 import { supervisedProcesses } from '../process/supervised.js';
-import { BASELINE_ATTEMPTS, hasFailedBefore, judgeByProbe, type ProbeResult, probe } from '../proof/probe.js';
+import {
+  defaultProbes,
+  judgeByProbe,
+  type PlannedProbe,
+  type ProbeOutcome,
+  planProbes,
+  probeBaseline,
+  probesTimeoutMs,
+  recordProbes,
+  runProbes,
+} from '../proof/change-probes.js';
 import { describeObservationError, STOPPING } from '../proof/prove.js';
 import { StepRecorder } from '../report/steps.js';
 import type { ActivationContext, Preparation, Service } from '../service.js';
 import type {
+  FileChange,
   Health,
   NotInEffect,
-  Probe,
   RecheckRequest,
   ServiceChange,
   ServiceResult,
@@ -34,8 +44,7 @@ export interface SupervisedServiceDeps {
 
 interface Task {
   readonly change: ServiceChange;
-  /** Whether the running command has failed its probe before the files were replaced. */
-  readonly hasProbeFailedBefore: boolean;
+  readonly probes: readonly PlannedProbe[];
   readonly steps: StepRecorder;
   readonly signal: AbortSignal;
 }
@@ -70,28 +79,27 @@ export class SupervisedService implements Service {
       : { status: 'unknown', reason: 'it is being restarted' };
   }
 
-  async prepare(): Promise<Preparation> {
+  async prepare(_files: readonly FileChange[], probes = defaultProbes(this.#spec)): Promise<Preparation> {
     const { os, program } = this.#deps;
     const { is } = await program.state();
     const staysStopped = is === 'stopped';
-    const check = is === 'running' ? this.#spec.probe : undefined;
-    const probed = check && (await probe(check, os, new AbortController().signal, BASELINE_ATTEMPTS));
+    const probed = await probeBaseline(is === 'running' ? probes : [], os);
     // Neither the rate limit nor the splay may delay the files that it starts with.
     return {
       method: staysStopped ? 'runtime' : 'reload',
       pressure: undefined,
       conflicts: new Map(),
       staysStopped,
-      baseline: { polls: new Map(), probe: probed },
+      baseline: { polls: new Map(), probes: probed },
     };
   }
 
   activate(change: ServiceChange, { preparation, signal }: ActivationContext): Promise<ServiceResult> {
     const { os, exclusively } = this.#deps;
-    const hasProbeFailedBefore = hasFailedBefore(change, preparation?.baseline?.probe);
+    const probes = planProbes(this.#spec, change, preparation?.baseline?.probes);
     const steps = new StepRecorder(os.clock);
     return exclusively(() =>
-      this.#applyWhenReady({ change, hasProbeFailedBefore, steps, signal }).catch((error: unknown) =>
+      this.#applyWhenReady({ change, probes, steps, signal }).catch((error: unknown) =>
         resultOf(steps, 'rejected', describeObservationError(error)),
       ),
     );
@@ -135,9 +143,9 @@ export class SupervisedService implements Service {
     return `${target.program} (process ${target.pid}) has no handler for ${reload.signal}. If it is still starting, confetd signals it afterwards. Otherwise, ${advice}`;
   }
 
-  async #apply({ change, hasProbeFailedBefore, steps, signal }: Task): Promise<ServiceResult> {
+  async #apply({ change, probes, steps, signal }: Task): Promise<ServiceResult> {
     const { os, program } = this.#deps;
-    const { reload, healthyForMs, probe: check } = this.#spec;
+    const { reload, healthyForMs } = this.#spec;
     const before = await program.state();
     if (before.is === 'stopped') return resultOf(steps, 'stopped', NOT_STARTED);
     const name =
@@ -148,31 +156,36 @@ export class SupervisedService implements Service {
     if (!ok) return resultOf(steps, 'rejected', text);
 
     const hasEnded = await pollUntil(() => this.#hasEnded(), healthyForMs, os.clock, signal);
-    const probed = hasEnded
-      ? undefined
-      : check && (await steps.record('probe', () => this.#probe(check, signal)));
+    const probed =
+      hasEnded || probes.length === 0
+        ? undefined
+        : await recordProbes(steps, () => this.#probe(probes, signal));
     const after = await program.state();
     if (after.is === 'exited') {
       const when = probed === undefined ? `within ${formatSeconds(healthyForMs)}` : 'during its probe';
       const reason = `${text}, and it ended ${when} (${after.reason}): see its output`;
-      return { ...resultOf(steps, 'rejected', reason), hasFailedProbe: probed?.ok === false };
+      return {
+        ...resultOf(steps, 'rejected', reason),
+        hasFailedProbe: probed?.ok === false,
+        hasPassedProbeBefore: probed?.before === 'passed',
+      };
     }
     if (signal.aborted || after.is !== 'running') return resultOf(steps, 'unverified', STOPPING);
     const result =
       name === undefined
         ? resultOf(steps, 'active', `${text} as process ${after.pid}`)
         : resultOf(steps, 'unverified', `${text}, ${NO_PROOF}`);
-    return probed === undefined ? result : judgeByProbe(result, probed, { change, hasProbeFailedBefore });
+    return probed === undefined ? result : judgeByProbe(result, probed, change);
   }
 
   /** Gets its whole timeout even if it has failed before, since the command needs time to start. Ends if the command does. */
-  async #probe(check: Probe, signal: AbortSignal): Promise<ProbeResult> {
+  async #probe(probes: readonly PlannedProbe[], signal: AbortSignal): Promise<ProbeOutcome> {
     const { os } = this.#deps;
     const done = new AbortController();
     const either = AbortSignal.any([signal, done.signal]);
     const [probed] = await Promise.all([
-      probe(check, os, either).finally(() => done.abort()),
-      pollUntil(() => this.#hasEnded(), check.timeoutMs, os.clock, either).then(
+      runProbes(probes, os, either).finally(() => done.abort()),
+      pollUntil(() => this.#hasEnded(), probesTimeoutMs(probes), os.clock, either).then(
         (hasEnded) => hasEnded && done.abort(),
       ),
     ]);

@@ -3,7 +3,7 @@ import { sleep } from '../../../lib/io/index.js';
 import type { StartInspector } from '../check/inspector.js';
 import { type ReloadResult, reloadByCommand } from '../control/reload.js';
 import type { OperatingSystem } from '../os/operating-system.js';
-import { judgeByProbe, type ProbedChange, probe } from '../proof/probe.js';
+import { judgeByProbe, type PlannedProbe, recordProbes, runProbes } from '../proof/change-probes.js';
 import { type Load, planLoads } from '../recipe/roles.js';
 import type { StepRecorder } from '../report/steps.js';
 import type { ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
@@ -14,7 +14,8 @@ export const NO_PROC = 'this host has no /proc, so confetd sees no processes';
 /** Any group will do for sending a signal. */
 const NOGROUP = 65_534;
 
-interface Task extends ProbedChange {
+interface Task {
+  readonly probes: readonly PlannedProbe[];
   readonly spec: ServiceSpec;
   /** Whether the resource or the service's own configuration states the PID file, so that it isn't just a default. */
   readonly isPidFileStated: boolean;
@@ -41,7 +42,6 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
   const before = await lookUpPidFile(spec, os, signal);
   if (before.state !== 'running' && (await isStopped(task, before)))
     return result('stopped', `it wasn't running when the file changed: ${before.reason}`);
-  const check = change.purpose === 'change' ? spec.probe : undefined;
 
   for (const load of planLoads(spec, change.files)) {
     const reloaded = await steps.record('reload', () => reload(load, before, task));
@@ -50,19 +50,21 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
     if (!reloaded.ok) return result('rejected', reloaded.text);
   }
   const done = steps.recorded.map(({ text }) => text).join('; ');
-  const unverified = result('unverified', `${done}, but ${NO_PROC}`);
+  let judged = result('unverified', `${done}, but ${NO_PROC}`);
 
   await sleep(os.clock, Math.max(spec.healthyForMs, change.healthyForMs ?? 0), signal);
-  if (check !== undefined && (!task.hasProbeFailedBefore || change.requiresProbe === true)) {
-    const probed = await steps.record('probe', () => probe(check, os, signal));
-    if (!probed.ok && !signal.aborted) return judgeByProbe(unverified, probed, task);
+  const probes = task.probes.filter((probe) => probe.before !== 'failed' || change.requiresProbe === true);
+  if (change.purpose === 'change' && probes.length > 0) {
+    const probed = await recordProbes(steps, () => runProbes(probes, os, signal));
+    if (!signal.aborted) judged = judgeByProbe(judged, probed, change);
+    if (judged.status === 'rejected') return judged;
   }
   if (before.state === 'running' && !os.processes.exists(before.pid)) {
     // Some services continue in a new process.
     const after = await lookUpPidFile(spec, os, signal);
     if (after.state !== 'running') return result('rejected', `${done}, and it has exited`);
   }
-  return unverified;
+  return judged;
 }
 
 type Question = Pick<Task, 'spec' | 'isPidFileStated' | 'os' | 'signal'> & {

@@ -20,9 +20,10 @@ async function serve(...statuses: number[]): Promise<string> {
 
 test('each check is one attempt within the timeout of the probe', async () => {
   const clock = new VirtualClock();
-  const http = await serve(500, 200);
+  const http = await serve(500, 200, 302);
   const check = probeCheckFactory(clock)({ http, tcp: undefined, command: undefined, timeoutMs: 3_000 });
   expect(await check()).toBe(`${http}: status 500`);
+  expect(await check()).toBeUndefined();
   expect(await check()).toBeUndefined();
   expect(await clock.until(check())).toBe(`${http}: no response within 3 s`);
   expect(clock.monotonicMs()).toBeLessThanOrEqual(3_000);

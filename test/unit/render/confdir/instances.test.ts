@@ -46,10 +46,11 @@ test('the settings of an instance are merged across files, and its commands foll
     service: {
       pidFile: '/run/web.pid',
       startCmd: `nginx "$@" -q -c ${MAIN}`,
-      probe: { tcp: '127.0.0.1:80' },
     },
+    probe: { tcp: '127.0.0.1:80' },
   });
-  expect(certificate?.service).toEqual({ ...main?.service, probe: undefined });
+  expect(certificate?.service).toEqual(main?.service);
+  expect(certificate?.probe).toBeUndefined();
   expect(system?.service).toMatchObject({ id: 'nginx', pidFile: '/run/nginx.pid' });
 });
 

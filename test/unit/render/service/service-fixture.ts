@@ -40,7 +40,7 @@ export function apply(text: string, more: Partial<TestChange> = {}, signal = new
 /** Like {@link apply}, but prepares the change before it replaces the file, as the engine does. */
 export async function prepareAndApply(text: string, more: Partial<TestChange> = {}) {
   const files = filesWith(text);
-  const preparation = await host.finish(services(spec).prepare(files));
+  const preparation = await host.finish(services(spec).prepare(files, more.probes));
   host.texts.set(CONFIG, text);
   const change = { files, purpose: 'change', checkMs: 0, ...more } as const;
   return host.finish(activate(services(spec), change, new AbortController().signal, preparation));

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { UNIT_PROPERTIES } from '../../../../src/render/service/process/systemd.js';
+import { redactQuotes } from '../../../../src/render/service/report/quotes.js';
 import type { Proof } from '../../../../src/render/service/types.js';
 import { PROBE_STILL_FAILS, portUsedBy, STOPPED_AT_CHANGE } from '../../../support/messages.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
@@ -109,7 +110,7 @@ describe('a change of a running service', () => {
       ...webSpec,
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
     });
-    host.pages.set('http://web/', () => ({ status: web.loaded === 'empty' ? 503 : 302 }));
+    host.pages.set('http://web/', () => ({ status: web.loaded === 'empty' ? 503 : 204 }));
     expect(await apply('second')).toMatchObject({ status: 'active' });
     expect(await apply('empty')).toMatchObject({
       status: 'rejected',
@@ -145,6 +146,51 @@ describe('a change of a running service', () => {
       status: 'rejected',
       mayHeal: true,
     });
+  });
+
+  const probeOf = (http: string) => ({ http, tcp: undefined, command: undefined, timeoutMs: 2_000 });
+
+  test('is rejected if it breaks one site, although another was already down', async () => {
+    const probes = ['http://down/', 'http://up/', 'http://web/'].map(probeOf);
+    host.pages.set('http://up/', () => ({}));
+    host.pages.set('http://web/', () => ({ status: web.loaded === 'third' ? 502 : 200 }));
+    expect(await prepareAndApply('second', { probes })).toMatchObject({ status: 'unverified' });
+    expect(await prepareAndApply('third', { probes })).toMatchObject({
+      status: 'rejected',
+      reason: 'the probe failed: http://web/: status 502',
+      hasPassedProbeBefore: true,
+    });
+  });
+
+  test('is unverified if the probe is redirected, and says what to write', async () => {
+    setSpec({ ...webSpec, probe: probeOf('http://web/') });
+    host.pages.set('http://web/', () => ({ status: 301, headers: { location: 'https://shop.test/a?b' } }));
+    const { status, reason } = await prepareAndApply('second');
+    expect(status).toBe('unverified');
+    expect(redactQuotes(reason, String)).toContain(
+      `http://web/: status 301. A redirect doesn't show that the site works: in the probe, write http = "https://web/a", host = "shop.test", or status = 301 if the redirect is the site's own answer`,
+    );
+  });
+
+  test.each([
+    [301, 301, 'active'],
+    [401, 401, 'active'],
+    [204, 200, 'rejected'],
+    [200, 302, 'unverified'],
+  ])('with a probe that expects %i and gets %i is %s', async (expected, status, result) => {
+    setSpec({ ...webSpec, probe: { ...probeOf('http://web/'), status: expected } });
+    host.pages.set('http://web/', () => ({ status }));
+    expect((await apply('second')).status).toBe(result);
+  });
+
+  test.each([
+    [[200, 302, 200], 'unverified'],
+    [[302, 302, 502], 'rejected'],
+  ])('whose health is monitored, with the statuses %j, is %s', async (statuses, result) => {
+    setSpec({ ...webSpec, probe: probeOf('http://web/') });
+    const remaining = [200, ...statuses];
+    host.pages.set('http://web/', () => ({ status: remaining.shift() ?? statuses.at(-1) ?? 0 }));
+    expect((await prepareAndApply('second', { healthyForMs: 5_000 })).status).toBe(result);
   });
 
   test('is rejected if the file makes the probe fail even before the reload', async () => {

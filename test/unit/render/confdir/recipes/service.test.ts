@@ -151,7 +151,7 @@ describe('service', () => {
     const probe =
       'probe = { http = "http://127.0.0.1:\x24{PORT}/", tcp = "[::1]:80", command = ["a"], timeout = 2 }';
     const found = await resource(...MAIN, 'service = "nginx"', probe);
-    expect(found.service?.probe).toEqual({
+    expect(found.probe).toEqual({
       http: 'http://127.0.0.1:81/',
       tcp: '[::1]:80',
       command: ['a'],
@@ -197,6 +197,12 @@ describe('a problem with a service', () => {
       '4:11 error systemd needs a unit: write service = { name = "systemd", unit = "…" }',
     ],
     ['probe = { tcp = "a:1" }', /^4:9 error probe requires a service: write service = "nginx"/],
+    ['service = "nginx"\nprobe = { tcp = "a:1", status = 200 }', /error status requires http/],
+    [
+      'service = "nginx"\nprobe = { http = "http://a/", host = "http://b" }',
+      /error host is .*: expected a name/,
+    ],
+    ['service = "nginx"\nprobe = { http = "http://a/", host = "{{name}}" }', /error host has a placeholder/],
     ['service = "nginx"\nprobe = {}', /^5:9 error probe is empty: write http = "…"/],
     ['service = "nginx"\nprobe = { http = "a/b" }', /^5:18 error http is "a\/b": expected a URL such as/],
     ['service = "nginx"\nprobe = { tcp = "a:0" }', /^5:17 error tcp is "a:0": expected HOST:PORT/],

@@ -6,7 +6,6 @@ import { renderOnce } from '../../../../../src/render/once.js';
 import { firstLineOf, rejectedBy } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
 
 describe('a service', () => {
   it('takes all files of a reconcile at once, and is then in use', async () => {
@@ -57,21 +56,24 @@ describe('a service', () => {
     expect((await rig.wait(await rig.put({ '/other': '2' }), 1)).warnings).toEqual([]);
   });
 
-  it('must answer the probe of the file that has changed', async () => {
+  it('must answer the probes of the files that have changed, and all for a file that has none', async () => {
     const probeOf = (http: string): Partial<Resource> => ({
-      service: { ...SPEC, probe: { http, tcp: undefined, command: undefined, timeoutMs: 1 } },
+      ...WEB,
+      probe: { http, tcp: undefined, command: undefined, timeoutMs: 1 },
     });
     const rig = await started();
-    await rig.configure(
-      resource('x', probeOf('http://x')),
-      resource('y', probeOf('http://y')),
-      resource('z', WEB),
-    );
+    rig.template('z', 'z $/c');
+    await rig.put({ '/c': '1' });
+    await rig.configure(resource('x', probeOf('x')), resource('y', probeOf('y')), resource('z', WEB));
     await rig.renderer.idle();
-    await rig.put({ '/b': '2' });
-    expect(rig.service.spec.probe?.http).toBe('http://y');
-    await rig.put({ '/a': '2' });
-    expect(rig.service.spec.probe?.http).toBe('http://x');
+    const probedAfter = async (keys: Record<string, string>) => {
+      await rig.put(keys);
+      return rig.service.changes.at(-1)?.probes?.map(({ http }) => http);
+    };
+    expect(await probedAfter({ '/b': '2' })).toEqual(['y']);
+    expect(await probedAfter({ '/a': '2' })).toEqual(['x']);
+    expect(await probedAfter({ '/a': '3', '/b': '3' })).toEqual(['x', 'y']);
+    expect(await probedAfter({ '/c': '2' })).toEqual(['x', 'y']);
   });
 
   it('is not reloaded with the previous files if it was never notified of the new ones', async () => {

@@ -1,7 +1,8 @@
 import { basename } from 'node:path';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { DeferredCheck, REFUSED } from '../../../../../src/render/service/activation/deferred-check.js';
-import { judgeByProbe, type ProbeResult } from '../../../../../src/render/service/proof/probe.js';
+import { judgeByProbe } from '../../../../../src/render/service/proof/change-probes.js';
+import type { ProbeResult } from '../../../../../src/render/service/proof/probe.js';
 import type { ActivationContext, Preparation, Service } from '../../../../../src/render/service/service.js';
 import type {
   FileChange,
@@ -68,6 +69,7 @@ export class SimulatedService implements Service {
   endsWhenBad = false;
   refuses = (contents: Contents): boolean =>
     Object.values(contents).some((content) => content.replace(PEM_BLOCK, '').includes('bad'));
+  #hasPassedProbe = false;
   /** Undefined if it has no probe. */
   passesProbe: ((contents: Contents) => boolean) | undefined;
   obstacleIn: (content: string) => string | undefined = () => undefined;
@@ -114,9 +116,9 @@ export class SimulatedService implements Service {
     const defersCheck = this.checks !== 'first';
     const staysStopped = this.status === 'is stopped';
     const { pressure } = this;
-    const baseline = { polls: new Map(), probe: this.#probe() };
+    this.#hasPassedProbe = this.#probe()?.ok === true;
     const triesUpdate = method === 'runtime';
-    return { method, triesUpdate, pressure, conflicts, defersCheck, staysStopped, baseline };
+    return { method, triesUpdate, pressure, conflicts, defersCheck, staysStopped };
   }
 
   #probe(): ProbeResult | undefined {
@@ -155,7 +157,7 @@ export class SimulatedService implements Service {
     if (result.status !== 'active') return result;
     const probed = this.#probe();
     if (probed?.ok === false && purpose === 'change')
-      return judgeByProbe(result, probed, { change, hasProbeFailedBefore: false });
+      return judgeByProbe(result, { ...probed, before: this.#hasPassedProbe ? 'passed' : undefined }, change);
     const ignored = files.filter((file) => this.#isIgnored(file));
     return { ...result, notInEffect: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
   }

@@ -10,11 +10,11 @@ const run = (host: SimulatedHost, parts: Partial<Probe>, signal = new AbortContr
 test('all parts must succeed, and those that fail are reported', async () => {
   const host = new SimulatedHost();
   host.listen(host.start('web'), 80);
-  host.pages.set('http://web/', () => ({ status: 302 }));
+  host.pages.set('http://web/', () => ({ status: 204 }));
   host.commands.set('ask web', () => ({ output: 'fine\n' }));
   expect(await run(host, { http: 'http://web/', tcp: '[::1]:80', command: 'ask web' })).toEqual({
     ok: true,
-    text: 'http://web/: status 302; [::1]:80: accepts connections; ask web: exit 0',
+    text: 'http://web/: status 204; [::1]:80: accepts connections; ask web: exit 0',
     output: 'fine\n',
   });
   host.commands.set('ask web', () => ({ ok: false, exit: { type: 'exited', code: 2 }, output: 'no\n' }));

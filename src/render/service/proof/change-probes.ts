@@ -1,0 +1,136 @@
+/** Runs the probes of a change before and after its swap, and says what their results mean, for every kind of service. */
+import { mapConcurrently } from '../../../lib/index.js';
+import { withDeadline } from '../../../lib/io/index.js';
+import type { StepRecorder } from '../report/steps.js';
+import type { Probe, ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
+import { type ProbeDeps, type ProbeResult, probe } from './probe.js';
+
+const CONCURRENCY = 64;
+/**
+ * Attempts of a probe before a change, which take about a second. If all of them fail, a failure after the change isn't
+ * attributed to the new files.
+ */
+export const BASELINE_ATTEMPTS = 5;
+/** Limits the delay of a change of thousands of sites. A probe that hasn't had its turn by then counts as failed. */
+const BASELINE_QUEUE_MS = 30_000;
+
+/** By {@link probeKey}, whether each probe has passed before the swap. */
+export type ProbeBaseline = ReadonlyMap<string, boolean>;
+
+export interface PlannedProbe extends Probe {
+  /** Its result with the previous files; undefined if that is unknown. */
+  readonly before: 'passed' | 'failed' | undefined;
+}
+
+export type ProbeOutcome = ProbeResult & Pick<PlannedProbe, 'before'>;
+
+export function probeKey({ http, host, status, tcp, command, timeoutMs }: Probe): string {
+  return JSON.stringify([http, host, status, tcp, command, timeoutMs]);
+}
+
+/** See `ServiceChange.probes`. */
+export function defaultProbes(spec: ServiceSpec): readonly Probe[] {
+  return spec.probe === undefined ? [] : [spec.probe];
+}
+
+/** The longest time that one run of the probes can take. */
+export function probesTimeoutMs(probes: readonly Probe[]): number {
+  return Math.ceil(probes.length / CONCURRENCY) * longestTimeoutMs(probes);
+}
+
+function longestTimeoutMs(probes: readonly Probe[]): number {
+  return probes.reduce((longest, { timeoutMs }) => Math.max(longest, timeoutMs), 0);
+}
+
+export async function probeBaseline(probes: readonly Probe[], deps: ProbeDeps): Promise<ProbeBaseline> {
+  if (probes.length === 0) return new Map();
+  const timeoutMs = BASELINE_QUEUE_MS + longestTimeoutMs(probes);
+  const entries = await withDeadline(deps.clock, timeoutMs, undefined, (deadline) =>
+    mapConcurrently(probes, CONCURRENCY, async (one) => {
+      const { ok } = await probe(one, deps, deadline, BASELINE_ATTEMPTS);
+      return [probeKey(one), ok] as const;
+    }),
+  );
+  return new Map(entries);
+}
+
+export function planProbes(
+  spec: ServiceSpec,
+  { probes = defaultProbes(spec), purpose, isResumed }: ServiceChange,
+  baseline: ProbeBaseline | undefined,
+): readonly PlannedProbe[] {
+  // Before a rollback or a resumed change, a probe may have failed with other files than the previous ones.
+  const failed = purpose === 'change' && isResumed !== true ? 'failed' : undefined;
+  return probes.map((one) => {
+    const hasPassed = baseline?.get(probeKey(one));
+    return { ...one, before: hasPassed === true ? 'passed' : hasPassed === false ? failed : undefined };
+  });
+}
+
+/** Returns the worst outcome, and starts no further probe after a new failure. Never rejects. */
+export async function runProbes(
+  probes: readonly PlannedProbe[],
+  deps: ProbeDeps,
+  signal: AbortSignal,
+  attemptsIfFailedBefore?: number,
+): Promise<ProbeOutcome> {
+  let worst: ProbeOutcome = {
+    ok: true,
+    text: `${probes.length} probes have passed`,
+    output: '',
+    before: undefined,
+  };
+  await mapConcurrently(probes, CONCURRENCY, async (one) => {
+    if (!worst.ok && worst.before !== 'failed') return;
+    const { before } = one;
+    const attempts = before === 'failed' ? attemptsIfFailedBefore : undefined;
+    const outcome = { ...(await probe(one, deps, signal, attempts)), before };
+    if (probes.length === 1 || severity(outcome) > severity(worst)) worst = outcome;
+  });
+  return worst;
+}
+
+function severity({ ok, redirect, before }: ProbeOutcome): number {
+  if (ok) return redirect === undefined ? 0 : 1;
+  return before === 'failed' ? 2 : 3;
+}
+
+/** Runs the probes as a step of a change. The step has succeeded only if they show that the service works. */
+export async function recordProbes(
+  steps: StepRecorder,
+  run: () => Promise<ProbeOutcome>,
+): Promise<ProbeOutcome> {
+  const step = await steps.record('probe', async () => {
+    const outcome = await run();
+    return { ok: severity(outcome) === 0, text: outcome.text, outcome };
+  });
+  return step.outcome;
+}
+
+/**
+ * Says what the probes mean for the `result` of a reload. A failure rejects the files, unless that probe has already
+ * failed before the change. An unexpected redirect leaves them unverified.
+ */
+export function judgeByProbe(
+  result: ServiceResult,
+  { ok, text, output, redirect, before }: ProbeOutcome,
+  { requiresProbe }: Pick<ServiceChange, 'requiresProbe'>,
+): ServiceResult {
+  if (ok && redirect === undefined) return result;
+  if (ok)
+    return { ...result, status: 'unverified', reason: `the probe was redirected: ${text}. ${redirect}` };
+  if (before === 'failed' && requiresProbe !== true) {
+    // The new files aren't the cause, but nothing shows that the service is healthy with them.
+    const reason = `${result.reason}, but the probe fails as it did before: ${text}`;
+    return { ...result, status: 'unverified', reason };
+  }
+  return {
+    ...result,
+    status: 'rejected',
+    reason: `the probe failed: ${text}`,
+    output: result.output + output,
+    hasFailedProbe: true,
+    ...(before === 'passed' && { hasPassedProbeBefore: true }),
+    ...(before === 'failed' && { mayHeal: true }),
+  };
+}
