@@ -5,7 +5,12 @@ import { confdirOptions, type PreviewCommandLine, type RENDER_FLAGS } from '../.
 import { blockingDisk } from '../../lib/fs/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
-import { type Resource, readsStandardInput, resourcesFromArguments } from '../../render/confdir/index.js';
+import {
+  envsubstPlaceholder,
+  type Resource,
+  readsStandardInput,
+  resourcesFromArguments,
+} from '../../render/confdir/index.js';
 import { type RenderDeps, Templates, TextDisk } from '../../render/index.js';
 import type { TemplateDisk } from '../../render/template/index.js';
 
@@ -55,7 +60,13 @@ async function readInput(): Promise<Buffer> {
   }
   // This is what a failed command leaves in a pipe.
   if (size === 0) throw new ConfetdError('usage', '--template: standard input is empty: expected a template');
-  return Buffer.concat(chunks);
+  const input = Buffer.concat(chunks);
+  const found = envsubstPlaceholder(String(input));
+  if (found === undefined) return input;
+  throw new ConfetdError(
+    'usage',
+    `--template: confetd doesn't replace ${found.text}: write {{${found.name}}}`,
+  );
 }
 
 /** Adds a template that exists only in memory. */

@@ -1,3 +1,4 @@
+import { fstatSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { OnetimeProgress } from '../../cli/index.js';
 import {
@@ -126,6 +127,9 @@ export async function runRender(
     if (!needsResources || args.length > 0) return configuration;
     const alternative =
       '; to render standard input with environment variables, run: confetd render env --template -';
+    // A pipe proves nothing, because most programs start their children with one.
+    if (backendNames(flags) === 'env' && fstatSync(0).isFile())
+      throw new ConfetdError('usage', `standard input is a file, which would be ignored${alternative}`);
     return { ...configuration, problems: requireDefinitions(flags.confdir, configuration, alternative) };
   };
   const isFromArguments = commandFlags.template.length > 0;

@@ -39,7 +39,12 @@ export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';
 export { BLIND_CHECK, MAX_OUTPUT_BYTES } from './resource.js';
 export { checkUserOf, inRole } from './roles.js';
 export { confdSchema } from './schema/schema.js';
-export { isPrinted, readsStandardInput, resourcesFromArguments } from './template-argument.js';
+export {
+  envsubstPlaceholder,
+  isPrinted,
+  readsStandardInput,
+  resourcesFromArguments,
+} from './template-argument.js';
 export { areDelimiters, type TemplateSpec, templateId } from './template-spec.js';
 export { Fields, openDocument } from './toml/fields.js';
 export { parseToml, type TomlTable } from './toml/parse.js';

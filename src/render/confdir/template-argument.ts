@@ -131,13 +131,21 @@ async function rejectEnvsubst(path: string): Promise<void> {
   if (!path.endsWith('.template') || inspect(path)?.isFile() !== true) return;
   // Loading the template reports why it can't be read.
   const text = await readFile(path, 'latin1').catch(() => '');
-  const [placeholder, name] = /\$\{?([A-Z][A-Z\d_]*)\b\}?/.exec(text) ?? [];
-  if (name === undefined || text.includes('{{')) return;
+  const found = envsubstPlaceholder(text);
+  if (found === undefined) return;
   const renamed = basename(path).replace(EXTENSION, '.hbs');
   throw invalid(
     path,
-    `confetd doesn't replace ${placeholder}: rename the file to ${renamed}, and write {{${name}}}`,
+    `confetd doesn't replace ${found.text}: rename the file to ${renamed}, and write {{${found.name}}}`,
   );
+}
+
+/** Returns the first placeholder such as `$PORT`, unless the template also has confetd's own. */
+export function envsubstPlaceholder(
+  template: string,
+): { readonly text: string; readonly name: string } | undefined {
+  const [text = '', name] = /\$\{?([A-Z][A-Z\d_]*)\b\}?/.exec(template) ?? [];
+  return name === undefined || template.includes('{{') ? undefined : { text, name };
 }
 
 async function rejectOverlaps(resources: readonly Resource[]): Promise<void> {

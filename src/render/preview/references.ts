@@ -1,7 +1,14 @@
+import { basename } from 'node:path';
 import { compileGlob, messageOf } from '../../lib/index.js';
-import { inSubtrees } from '../backends/index.js';
+import { inSubtrees, keyOfVariable } from '../backends/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
-import { bracesInKey, type KeyPath, keyArgument, recursivePattern } from '../template/index.js';
+import {
+  bracesInKey,
+  type KeyPath,
+  keyArgument,
+  looksLikeVariable,
+  recursivePattern,
+} from '../template/index.js';
 
 /** A call that looks up a literal key, glob or directory in the store. Lines and columns start at 1. */
 export interface KeyReference {
@@ -40,7 +47,7 @@ export function checkReference(
     return { severity: 'warning', message };
   }
   const fullKey = `${prefix}${literal.length > 1 ? literal.replace(/\/$/, '') : ''}` || '/';
-  if (inSubtrees(subtrees, fullKey)) return undefined;
+  if (isVisible(subtrees, fullKey)) return undefined;
   // The visible keys may begin deeper: below a listed directory, or where a glob continues.
   const searchPrefix = kind === 'directory' ? prefix + literal.replace(/\/*$/, '/') : prefix + literal;
   const matchesBelow = kind === 'directory' || literal !== key;
@@ -56,8 +63,16 @@ export function checkKeyPath(
   { prefix, subtrees, name }: Pick<Resource, 'prefix' | 'subtrees' | 'name'>,
 ): readonly Problem[] {
   const fullKey = prefix + key;
-  if (inSubtrees(subtrees, fullKey) || subtrees.some((subtree) => subtree.startsWith(`${fullKey}/`)))
+  if (isVisible(subtrees, fullKey) || subtrees.some((subtree) => subtree.startsWith(`${fullKey}/`)))
     return [];
   const message = `${text} can't match any key: ${fullKey} lies outside the keys that ${name} sees (${subtrees.join(', ')})`;
   return [{ severity: 'warning', file, line, column, message }];
+}
+
+/** The variable `APP_PORT` is visible wherever the key `/app/port` is. */
+function isVisible(subtrees: Resource['subtrees'], key: string): boolean {
+  return (
+    inSubtrees(subtrees, key) ||
+    (looksLikeVariable(basename(key)) && inSubtrees(subtrees, keyOfVariable(key)))
+  );
 }

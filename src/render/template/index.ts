@@ -48,3 +48,4 @@ export type {
   Template,
   TemplateDisk,
 } from './types.js';
+export { looksLikeVariable } from './variable-names.js';

@@ -39,6 +39,8 @@ export interface KeyView {
   has(path: string): boolean;
   /** Whether only environment variables make up a directory, as `APP_DB_URL` does for `/app/db`. */
   isVariableGroup(directory: string): boolean;
+  /** The variables that were read by a name such as `APP_PORT`, although another layer decides the value of their key. */
+  bypassedKeys?(): readonly { readonly variable: string; readonly key: string }[];
   /** Whether the template would see this key or one below it, if that existed. */
   canExist(key: string): boolean;
   /**

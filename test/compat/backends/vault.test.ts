@@ -75,6 +75,8 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
     expect(existsSync(join(directory, 'app.out'))).toBe(false);
     expect(await confetd(directory, args, env)).toMatchObject({ code: 0, stderr: warning });
     expect((await confetd(directory, args, { ...env, VAULT_TOKEN: 'wrong' })).code).toBe(1);
+    const forOtherEngine = await createReadToken('one/app');
+    expect((await confetd(directory, args, { ...env, ...forOtherEngine })).code).toBe(1);
     expect(rendered(directory)).toBe('80 80 2');
   });
 

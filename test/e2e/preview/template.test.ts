@@ -203,3 +203,14 @@ test('a backend warns of a value that YAML converts, whereas --mock keeps its te
     stderr: '',
   });
 });
+
+test('a template on standard input is neither ignored nor copied with the placeholders of envsubst', async () => {
+  const { cwd, sh } = workspace();
+  writeFiles(cwd, {
+    'conf.d/a.toml': '[template]\nsrc = "a.hbs"\ndest = "out"\n',
+    'templates/a.hbs': 'a',
+    'in.conf': 'listen $PORT;',
+  });
+  expect(await sh('render env --confdir . < b.tmpl')).toMatchObject({ code: 1, stdout: '' });
+  expect(await sh('render env --template - < in.conf')).toMatchObject({ code: 1, stdout: '' });
+});

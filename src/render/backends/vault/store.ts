@@ -29,6 +29,8 @@ const MOUNTS_RESPONSE = v.object({
   data: v.object({ secret: v.record(v.string(), v.object({ type: v.string() })) }),
 });
 const KV_TYPES: readonly unknown[] = ['kv', 'generic'];
+/** The customary paths of KV engines. They count as Vault's even if it hides them, so that a missing policy is an error. */
+const USUAL_MOUNTS = ['/secret', '/kv'];
 const LIST_RESPONSE = v.object({ data: v.object({ keys: v.array(lenient(v.string())) }) });
 /** Not `v.record`, which drops fields with names such as `constructor`. */
 const SECRET = v.custom<Readonly<Record<string, unknown>>>(isRecord);
@@ -160,7 +162,7 @@ export class VaultStore implements KeyStore {
       .filter(([, { type }]) => KV_TYPES.includes(type))
       .map(([path]) => cleanKey(path));
     if (mounts.length === 0) return subtrees;
-    const own = [...mounts, ...this.#known.keys()];
+    const own = [...mounts, ...USUAL_MOUNTS, ...this.#known.keys()];
     return subtrees.filter(
       (subtree) => isWithin(own, subtree) || own.some((path) => inSubtree(subtree, path)),
     );

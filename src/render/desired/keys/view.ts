@@ -18,6 +18,7 @@ import {
   type KeyEntry,
   type KeyView,
   type ListLookup,
+  looksLikeVariable,
   pathBase,
 } from '../../template/index.js';
 
@@ -202,6 +203,31 @@ export class MirrorView implements KeyView {
     return !others.some((layer) => hasKeysBelow(layer, name));
   }
 
+  bypassedKeys(): readonly { readonly variable: string; readonly key: string }[] {
+    if (this.#mirror.layers.length === 1) return [];
+    return [...this.#lookups.keys].flatMap((name) => {
+      const variable = name.slice(this.#prefix.length + 1);
+      if (!looksLikeVariable(variable) || this.#environmentFor(name) === undefined) return [];
+      const pair = this.#findByLetters(this.#prefix, lettersOf(variable));
+      if (pair === undefined || pair.value === this.#pair(name)?.value || this.#lookups.keys.has(pair.key))
+        return [];
+      const { key } = this.#trimmed(pair);
+      return this.variableOf(key) === undefined ? { variable, key } : [];
+    });
+  }
+
+  /** Finds a key below a directory by its path without case or separators, such as `apploglevel`. */
+  #findByLetters(directory: string, letters: string): Pair | undefined {
+    for (const { name, value, isDirectory } of this.#contents(directory).entries) {
+      const [key, start] = [`${directory}/${name}`, lettersOf(name)];
+      if (start === letters && value !== undefined) return this.#mirror.get(key);
+      if (!isDirectory || start === '' || !letters.startsWith(start)) continue;
+      const pair = this.#findByLetters(key, letters.slice(start.length));
+      if (pair !== undefined) return pair;
+    }
+    return undefined;
+  }
+
   canExist(key: string): boolean {
     const name = this.#prefix + key;
     const isAbove = this.#subtrees.some((subtree) => subtree.startsWith(`${name}/`));
@@ -343,6 +369,10 @@ export class MirrorView implements KeyView {
 }
 
 const SLASH = 47;
+
+function lettersOf(name: string): string {
+  return name.toLowerCase().replace(/[_.-]/g, '');
+}
 
 function hasKeysBelow(layer: LayerKeys, directory: string): boolean {
   let isFound = false;

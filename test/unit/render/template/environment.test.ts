@@ -1,4 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import { EnvSource } from '../../../../src/render/backends/env/source.js';
+import { LayeredSource } from '../../../../src/render/backends/layered/source.js';
+import { Mirror } from '../../../../src/render/backends/mirror.js';
+import { MirrorView } from '../../../../src/render/desired/keys/view.js';
+import { checkKeyPath, checkReference } from '../../../../src/render/preview/references.js';
+import { sourceOf } from '../scenarios/support/rig.js';
 import * as go from './engines/gotemplate/support.js';
 import { compile, render, renderContext, renderError } from './support.js';
 
@@ -21,7 +27,9 @@ describe('a variable with a longer name', () => {
     '{{#unless APP_DEBUG}}unset{{/unless}}',
     '{{#app.debug}}set{{else}}unset{{/app.debug}}',
     '{{#with app.debug}}{{this}}{{else}}unset{{/with}}',
-    '{{#each app as |x|}}{{#unless x}}unset{{/unless}}{{/each}}',
+    '{{#each app as |x|}}{{#unless x}}{{#if x.port}}unset{{/if}}{{/unless}}{{/each}}',
+    '{{#if (or app.debug APP_DEBUG)}}{{else}}unset{{/if}}',
+    '{{#with APP_DEBUG}}{{toJson this}}{{else}}unset{{/with}}',
     '{{default "unset" (lookup app "debug")}}',
     '{{toYAML (ifAbsent "unset" app.debug)}}',
     '{{#if (empty app.debug)}}unset{{/if}}',
@@ -46,6 +54,10 @@ describe('a variable with a longer name', () => {
     ['{{#app.debug}}{{port}}{{/app.debug}} {{toJson app}}', '9229 {"debug":{"port":"9229"}}'],
     ['{{toJson redis}}', '{"port":"6379","port_6379_tcp":"tcp"}'],
     ['{{#each redis}}{{@key}}={{this}};{{/each}}', 'port=6379;port_6379_tcp=tcp;'],
+    ['{{#each redis}}{{@key}}={{toJson this}};{{/each}}', 'port="6379";port_6379_tcp="tcp";'],
+    ['{{#each app}}{{#if this}}{{@key}}{{/if}}{{/each}}', 'debug_port'],
+    ['{{#if HOSTS}}{{#each HOSTS}}{{this}}{{/each}} {{join HOSTS ","}}{{/if}}', 'ab a,b'],
+    ['{{#with APP_DEBUG}}{{PORT}}{{/with}} {{#each app_debug}}{{@key}}{{else}}{{/each}}', '9229 port'],
     ['{{#*inline "p"}}{{debug.port}} {{x}}{{/inline}}{{> p app x=redis.port}}', '9229 6379'],
   ])('is no conflict, and forms a group: %s', async (source, text) => {
     expect(await render(source, setup)).toBe(text);
@@ -72,4 +84,44 @@ describe('an error names all missing variables that the template is sure to reac
       '{{$a := getv "/a"}}{{if $a}}{{else}}{{getv "/no"}}{{end}}{{getv "/b" | atoi}}{{getv "/c"}}';
     await expect(go.render(source, setup)).rejects.toThrow(/variable A; also missing: B, C$/);
   });
+});
+
+test.each([
+  ['{{default 1 env.REDIS_PORT}}', 'write REDIS_PORT'],
+  ['{{#if process.env.REDIS_PORT}}{{/if}}', 'write REDIS_PORT'],
+  ['{{default 1 $PORT}}', 'write PORT'],
+  ['{{PORT:-80}}', 'write {{default "80" PORT}}'],
+  ['{{#each (split "a" ",")}}{{PORT}}{{/each}}', 'write @root.PORT'],
+])('the error for %s shows how to read a variable', async (source, advice) => {
+  expect(await renderError(source, setup)).toContain(advice);
+});
+
+test('the error for a variable in a Go template names the extension of Handlebars', async () => {
+  await expect(go.render('{{PORT}}', setup)).rejects.toThrow('.hbs');
+});
+
+test("an unrelated variable doesn't make an optional field a mistake", async () => {
+  const template = await compile('{{#with db}}{{default "app" user}}{{/with}}');
+  const keys = { '/db/host': 'a', '/user': 'root' };
+  expect(template.render(renderContext({ origin: 'env', keys })).mistakes).toBeUndefined();
+});
+
+test("validate accepts a variable whose key is among the resource's keys", () => {
+  const resource = { name: 'a', prefix: '', subtrees: ['/app'] };
+  const place = { file: 'a.hbs', line: 1, column: 1, text: '', name: 'getv' };
+  expect(checkKeyPath({ ...place, key: '/APP_PORT' }, resource)).toEqual([]);
+  expect(checkReference({ ...place, key: '/APP_PORT' }, resource)).toBeUndefined();
+  expect(checkKeyPath({ ...place, key: '/DB_PORT' }, resource)).toHaveLength(1);
+});
+
+test.each([
+  ['{{#if APP_TLS}}{{/if}}', [expect.stringContaining('"/app/tls"')]],
+  ['{{default "" APP_LOG_LEVEL}}', [expect.stringContaining('"/app/logLevel"')]],
+  ['{{APP_PORT}}{{default app.tls APP_TLS}}{{default "" APP_OTHER}}', undefined],
+])("a variable's name causes a warning only if it ignores another layer: %s", async (source, mistakes) => {
+  const defaults = sourceOf({ '/app/tls': 'on', '/app/logLevel': 'info', '/app/port': '80' }, 1);
+  const layers = new LayeredSource([defaults, new EnvSource({ APP_PORT: '81' })], undefined);
+  const mirror = new Mirror(await layers.load([''], new AbortController().signal));
+  const keys = new MirrorView(mirror, { prefix: '', subtrees: [''], missingKey: 'error' });
+  expect((await compile(source)).render({ ...renderContext({}), keys }).mistakes).toEqual(mistakes);
 });

@@ -10,6 +10,7 @@ import type { Expression } from './sites.js';
 const TAKES_DATA = /^(to(Pretty)?Json|toYaml|len|index|slice|dig|sortBy|dict|map|list|append)$/i;
 /** Functions that return one of their arguments. */
 const CHOOSES = /^(default|ifAbsent|coalesce|ternary)$/;
+export const IS_OPERATOR = /^(and|or|not)$/;
 export const READS_VARIABLE = /^(getenv|env|mustEnv|envOrDefault)$/;
 
 /** Returns undefined if the node is no literal. */
@@ -24,6 +25,7 @@ export function needOfArgument(
   params: readonly hbs.AST.Expression[],
   need: Need,
 ): Need {
+  if (need === 'condition' && IS_OPERATOR.test(fn.name)) return need;
   const type = fn.param(index);
   const isData = type === 'list' || type === 'map' || (type === 'any' && takesData(fn.name, params, need));
   if (fn.acceptsAbsent) return isData ? 'optional data' : 'optional value';

@@ -4,7 +4,7 @@ import { isFalseWord } from '../../switches.js';
 import { describeValue, isAbsent, isList, isMap, KeyValue, type Value } from '../../values.js';
 import type { Condition } from './conditions.js';
 import { type Data, Scope, singleValue, toValue, WithArguments } from './data.js';
-import { Directory } from './directory.js';
+import { Directory, type FlattenedGroups } from './directory.js';
 import { Handlebars } from './parse.js';
 import type { HandlebarsRun, Options } from './run.js';
 import type { Usage } from './usage.js';
@@ -43,25 +43,23 @@ function usesEntries(body: Usage, id: string | undefined): boolean {
   return body.has('field', id) || body.has('whole', id);
 }
 
-/** `{{#each}}`. A loop that prints its items gets each variable of a group, so that `DB` doesn't hide `DB_USER`. */
+/** `{{#each}}`. A loop that prints or tests its items gets each variable of a group, so that `DB` doesn't hide `DB_USER`. */
 export function eachBlock(body: Usage, itemId: string | undefined): Block {
   return (run, data, options) => {
-    const isFlat =
-      data instanceof Directory &&
-      body.has('print', itemId) &&
-      body.has('single', itemId) &&
-      !usesEntries(body, itemId);
-    return loop(run, data, options, isFlat);
+    if (body.has('field', itemId) || body.has('list', itemId)) return loop(run, data, options);
+    if (body.has('whole', itemId))
+      return loop(run, data, options, body.has('print', itemId) ? 'with a value' : undefined);
+    return loop(run, data, options, body.has('single', itemId) ? 'all' : undefined);
   };
 }
 
 /** The loop's output is flattened as soon as it is complete, because keeping it as a rope would cost more. */
-function loop(run: HandlebarsRun, collection: Data, options: Options, isFlat = false): string {
+function loop(run: HandlebarsRun, collection: Data, options: Options, flatten?: FlattenedGroups): string {
   const { scope } = run;
   const data = Handlebars.createFrame(options.data) as Record<'key' | 'index' | 'first' | 'last', Value>;
   const texts: string[] = [];
   let size = 0;
-  forEachItem(run, collection, isFlat, (key, item, count, source) => {
+  forEachItem(run, collection, flatten, (key, item, count, source) => {
     data.key = key;
     data.index = texts.length;
     data.first = texts.length === 0;
@@ -79,10 +77,15 @@ function loop(run: HandlebarsRun, collection: Data, options: Options, isFlat = f
 /** `count` is the number of items. If `source` is a pair, an error in this iteration names its key. */
 type Visit = (key: string | number, item: Data, count: number, source: Value) => void;
 
-function forEachItem(run: HandlebarsRun, data: Data, isFlat: boolean, visit: Visit): void {
+function forEachItem(
+  run: HandlebarsRun,
+  data: Data,
+  flatten: FlattenedGroups | undefined,
+  visit: Visit,
+): void {
   if (data instanceof Directory) {
     const { entries: own, isList: isNumbered } = data.list();
-    const entries = isFlat && !isNumbered ? data.flatEntries() : own;
+    const entries = flatten && !isNumbered ? data.flatEntries(flatten) : own;
     entries.forEach((entry, index) => {
       const source = new KeyValue(entry.key, entry.value ?? '');
       visit(isNumbered ? index : entry.name, data.dataOf(entry), entries.length, source);

@@ -7,6 +7,9 @@ import { newMap, type Value } from '../../values.js';
 /** The names of a list's items. */
 const INDEX = /^(0|[1-9]\d{0,14})$/;
 
+/** An entry can't be both a value and a map, so a group `with a value` would hide its longer variables. */
+export type FlattenedGroups = 'all' | 'with a value';
+
 /** What a directory contains: numbers in their order first, as in a JavaScript object, and then the other names. */
 export interface Listing {
   readonly entries: readonly KeyEntry[];
@@ -47,6 +50,13 @@ export class Directory {
     return this.child(name);
   }
 
+  /** Returns the group for a name such as `APP_HOSTS`, whose variables are listed below `app/hosts`. */
+  groupOfVariables(name: string): VariableGroup | undefined {
+    if (this.keys.variableOf?.(`${this.path}/${name}`) === undefined) return undefined;
+    const listed = `${this.path}/${name}`.toLowerCase().replace(/[_.-]/g, '/');
+    return this.keys.isVariableGroup(listed) ? new VariableGroup(this.keys, listed, undefined) : undefined;
+  }
+
   dataOf({ key, value, isDirectory }: KeyEntry): string | Directory | undefined {
     if (!isDirectory) return value;
     if (this.keys.isVariableGroup(key)) return new VariableGroup(this.keys, key, value);
@@ -62,13 +72,14 @@ export class Directory {
     return this.#listing;
   }
 
-  /** Returns the entries, with each group of variables replaced by its variables, under names such as `db_user`. */
-  flatEntries(): readonly KeyEntry[] {
+  /** Returns the entries, with groups of variables replaced by their variables, under names such as `db_user`. */
+  flatEntries(groups: FlattenedGroups = 'all'): readonly KeyEntry[] {
     const { entries } = this.list();
     if (!entries.some(({ isDirectory }) => isDirectory)) return entries;
     return entries.flatMap((entry) => {
       const data = this.dataOf(entry);
-      if (!(data instanceof VariableGroup)) return entry;
+      if (!(data instanceof VariableGroup) || (groups === 'with a value' && data.value === undefined))
+        return entry;
       const longer = data.flatEntries().map((inner) => ({ ...inner, name: `${entry.name}_${inner.name}` }));
       return data.value === undefined ? longer : [entry, ...longer];
     });
@@ -107,14 +118,10 @@ export class Directory {
     const { entries, isList } = this.list();
     if (wanted === 'list' ? entries.every(({ name }) => INDEX.test(name)) : isList && wanted !== 'map')
       return entries.map((entry) => this.#valueOf(this.dataOf(entry), tick));
-    const fields: [string, Value][] = [];
-    for (const entry of entries) {
-      const data = this.dataOf(entry);
-      fields.push([entry.name, this.#valueOf(data, tick)]);
-      // A field can't be both a value and a map, so the variables `DB` and `DB_USER` become `db` and `db_user`.
-      if (data instanceof VariableGroup && data.value !== undefined)
-        for (const { name, value } of data.flatEntries()) fields.push([`${entry.name}_${name}`, value]);
-    }
+    const fields = this.flatEntries('with a value').map((entry): [string, Value] => [
+      entry.name,
+      this.#valueOf(this.dataOf(entry), tick),
+    ]);
     return newMap(fields);
   }
 

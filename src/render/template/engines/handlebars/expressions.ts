@@ -1,8 +1,10 @@
 import type { PlainCall, TemplateFunction } from '../../function.js';
 import { bracesInKey, keyArgument } from '../../functions/key-arguments.js';
 import { suggestFunction } from '../../functions/suggestions.js';
+import { looksLikeVariable } from '../../variable-names.js';
 import {
   argumentsInResult,
+  IS_OPERATOR,
   idOfCall,
   literalOf,
   needOfArgument,
@@ -114,7 +116,7 @@ export class Expressions {
       text: callText(fn.name, args),
       known: { type: fn.resultType, id },
       sources: [id, ...argumentsInResult(fn, args).flatMap(({ sources = [] }) => sources)],
-      ...(/^(and|or|not)$/.test(fn.name) && { operator: { fn, args } }),
+      ...(IS_OPERATOR.test(fn.name) && { operator: { fn, args } }),
       params: args.map((arg) => this.#sites.node(arg)),
       evaluate: (run, values) => {
         if ((fn.name === 'or' || fn.name === 'ternary') && frame.usage.has('print', id))
@@ -203,6 +205,8 @@ export class Expressions {
     )
       this.#sites.fail(name, `${text} is absent here: it exists only inside {{#each}}`);
     const param = isImplicit ? frame.params.get(first) : undefined;
+    const shellMistake = param === undefined && shellSyntaxIn(text);
+    if (shellMistake) this.#sites.fail(name, shellMistake);
     const isNamed = name.data || param !== undefined;
     const fields = isNamed ? rest : parts;
     if (!isNamed && depth >= frame.contexts.length && frame.contexts.at(-1) === ROOT)
@@ -234,7 +238,8 @@ export class Expressions {
       need,
       alternatives,
       isLiteralKey: known.key !== undefined,
-      ...(!isRequired(need) && { overridesOuter }),
+      needsEntries: () => frame.usage.has('list', id) || frame.usage.has('field', id),
+      ...(!isRequired(need) && { overridesOuter, isUnusedOutside: () => isUnusedOutside(first, frame) }),
     };
     const expression = { node: name, text, known: { ...known, id }, sources: id === undefined ? [] : [id] };
     if (!isNamed && depth === 0)
@@ -335,13 +340,29 @@ function mistakeIn(literal: string, { name }: TemplateFunction, index: number): 
   return 'quotes have no escapes, so \\n and \\t would stay as they are: write @nl or @tab, as in {{{join list @nl}}}; for the two characters write (replace … @nl "\\n" -1)';
 }
 
+/** Whether there are enclosing contexts, and the file reads this field of none of them. */
+function isUnusedOutside(field: string, { contexts: [, ...outer], usage }: Frame): boolean {
+  const isUsed = (id: string) => usage.ofFile.has('single', id) || usage.ofFile.has('whole', id);
+  return outer.length > 0 && !outer.some(({ id }) => isUsed(`${id}/${field}`));
+}
+
+/** Returns the error for a name such as `$PORT` or `PORT:-80`. */
+function shellSyntaxIn(text: string): string | undefined {
+  const [, variable = '', fallback] = /^\$?(\w+)(?::-(.*))?$/.exec(text) ?? [];
+  if (variable === text || !looksLikeVariable(variable)) return undefined;
+  const form = fallback === undefined ? variable : `{{default "${fallback}" ${variable}}}`;
+  return `${text} is the syntax of a shell: write ${form}`;
+}
+
 /** Returns the advice for a name that only an enclosing block has, or ''. */
 function outerHint(name: hbs.AST.PathExpression, { contexts, params }: Frame): string {
   const [first = ''] = name.parts;
   if (isScoped(name) || params.has(first)) return '';
   const levels = contexts.findIndex(({ type }) => TRAITS[type]?.fields?.includes(first));
   if (levels > 0) return `: for that of the enclosing block write ${'../'.repeat(levels)}${name.original}`;
-  return levels < 0 && name.parts.length > 1 ? `: for a key write @root.${name.original}` : '';
+  return levels < 0 && (name.parts.length > 1 || looksLikeVariable(first))
+    ? `: for a key write @root.${name.original}`
+    : '';
 }
 
 function callText(name: string, args: readonly Expression[]): string {

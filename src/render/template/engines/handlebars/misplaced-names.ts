@@ -1,3 +1,4 @@
+import { quotedKey } from '../../skipped-keys.js';
 import { type Data, fieldOf, holderOf, type Scope } from './data.js';
 import { Directory } from './directory.js';
 import { describeLocation, type SourceLocation } from './locations.js';
@@ -14,6 +15,8 @@ export interface Name {
    * outside, as in `default ../port port`, which shows that the author knows the difference.
    */
   readonly overridesOuter?: (() => boolean) | undefined;
+  /** Whether the file never reads the same name in an enclosing block or at the top level. */
+  readonly isUnusedOutside?: () => boolean;
 }
 
 /** A place at which the data lacked the first field of a name. */
@@ -42,8 +45,7 @@ export class MisplacedNames {
     const [first = ''] = path.fields;
     const isCorrect =
       holderOf(start, first) === this.#root ||
-      // A single word is an ordinary optional field, even if an enclosing block has a field of the same name.
-      (canHaveFields(start) && !this.#looksLikeKey(path)) ||
+      (canHaveFields(start) && !this.#looksLikeKey(path) && !namesUnusedKey(path, scope)) ||
       exists(start, [first]);
     this.#names.set(path, isCorrect ? 'correct' : (state ?? { start, scope, location }));
   }
@@ -59,6 +61,11 @@ export class MisplacedNames {
       const problem = `${path.text} is never found, because it is looked up in the item of a block`;
       mistakes.push(`${describeLocation(miss.location)}: ${problem}: write ${start}${name}${own}`);
     }
+    const { keys } = this.#root;
+    for (const { variable, key } of keys.bypassedKeys?.() ?? [])
+      mistakes.push(
+        `${variable} reads only the environment, and ignores ${quotedKey(keys, key)} of another layer: write (getv "${key}") for all layers, or (getenv "${variable}") for the variable alone`,
+      );
     return mistakes.slice(0, MAX_MISTAKES);
   }
 
@@ -78,6 +85,22 @@ export class MisplacedNames {
   #looksLikeKey({ fields }: Name): boolean {
     return fields.length > 1 || this.#root.keys.variableOf?.(`/${fields[0]}`) === fields[0];
   }
+}
+
+/**
+ * A single word is an ordinary optional field, unless an enclosing block has such a key that nothing else reads.
+ * Variables don't count, because the environment is full of unrelated names such as `USER` and `PATH`.
+ */
+function namesUnusedKey({ fields, isUnusedOutside }: Name, scope: Scope): boolean {
+  for (let outer = scope.outer; outer !== undefined; outer = outer.outer) {
+    if (!(outer.data instanceof Directory && exists(outer.data, fields))) continue;
+    const { keys, path } = outer.data;
+    const key = `${path}/${fields[0]}`;
+    return (
+      isUnusedOutside?.() === true && keys.variableOf?.(key) === undefined && keys.names(key).length === 0
+    );
+  }
+  return false;
 }
 
 function canHaveFields(data: Data): boolean {

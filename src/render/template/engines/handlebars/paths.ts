@@ -4,6 +4,7 @@ import { FunctionError } from '../../function.js';
 import { type Phrase, phrase, plain } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
 import { describeValue, isAbsent, isList } from '../../values.js';
+import { looksLikeVariable } from '../../variable-names.js';
 import { type Data, fieldNames, fieldOf, holderOf, type Scope, singleValue, WithArguments } from './data.js';
 import { Directory } from './directory.js';
 import type { Name } from './misplaced-names.js';
@@ -32,6 +33,8 @@ export interface Path extends Name {
   readonly need: Need;
   /** Whether the name stands for the same key in every render. */
   readonly isLiteralKey?: boolean;
+  /** Whether the template loops over the value, or reads its fields. */
+  readonly needsEntries?: () => boolean;
   /** Functions, variables and block parameters that may have been meant. */
   readonly alternatives?: () => readonly string[];
 }
@@ -53,7 +56,7 @@ export function follow(run: HandlebarsRun, start: Data, path: Path): Data {
     if (!(holder instanceof Directory)) data = strictField(holder, name);
     else if (!isLast && (index < fields.length - 2 || fields.at(-1) !== 'length')) data = holder.child(name);
     else if (name === 'length' && isLast) data = lengthOf(holder, index === 0 ? path.start : 'named');
-    else data = holder.get(name);
+    else data = holder.get(name) ?? (path.needsEntries?.() ? holder.groupOfVariables(name) : undefined);
     if (data === undefined && holder instanceof Directory)
       return missingKey(run, start, path, holder.child(name), index);
   }
@@ -92,6 +95,10 @@ function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directo
   const isLiteral = namesLiteralKey(start, path);
   const quoted = quotedKey(keys, absent.path);
   const key = isLiteral ? plain(quoted) : quoted;
+  const [, variable = ''] = /^(?:process\.)?env\.(\w+)$/i.exec(path.text) ?? [];
+  // Other template languages have the variables in an object `env`.
+  if (path.isLiteralKey && looksLikeVariable(variable) && keys.isEnvironment && keys.has(`/${variable}`))
+    throw new FunctionError(plain(`${path.text} doesn't read the variable ${variable}: write ${variable}`));
   // A single name in a partial may be an argument that this call leaves out.
   const mayBeArgument = run.isInPartial && path.fields.length === 1;
   if (!mayBeArgument && path.start !== 'lookup' && !keys.canExist(absent.path)) {

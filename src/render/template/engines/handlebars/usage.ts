@@ -35,6 +35,10 @@ export class Usage {
     this.#outer = outer;
   }
 
+  get ofFile(): Usage {
+    return this.#outer?.ofFile ?? this;
+  }
+
   add(use: Use, id: string | undefined): void {
     if (id === undefined) return;
     this.#uses.add(`${use} ${id}`);

@@ -1,5 +1,6 @@
 import { goQuote, unquote } from '../../../../../lib/text/index.js';
 import { suggestFunction } from '../../../functions/suggestions.js';
+import { looksLikeVariable } from '../../../variable-names.js';
 import { findFunction, goFunctions } from '../functions.js';
 import { VariableScope } from '../scope.js';
 import { type CommandNode, formatNode, type OperandNode, type PipeNode, type VariableNode } from './nodes.js';
@@ -116,9 +117,10 @@ export class PipelineParser {
       case 'identifier': {
         const { functions } = tokens.source;
         if (findFunction(value, functions) !== undefined) return { type: 'identifier', offset, name: value };
-        return tokens.fail(
-          `function ${goQuote(value)} not defined${suggestFunction(value, (functions ?? goFunctions).keys())}`,
-        );
+        const advice = looksLikeVariable(value)
+          ? `: for a variable write (getenv "${value}"), or give the file the extension .hbs for Handlebars`
+          : suggestFunction(value, (functions ?? goFunctions).keys());
+        return tokens.fail(`function ${goQuote(value)} not defined${advice}`);
       }
       case '.':
         return { type: 'dot', offset };

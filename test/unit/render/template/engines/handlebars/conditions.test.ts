@@ -14,6 +14,8 @@ describe.each(['false', 'Off', 'NO', '0'])('the value %s', (word) => {
     '{{#if none}}T{{else if (getv "/x")}}T{{else}}F{{/if}}',
     '{{#x}}T{{/x}}{{^x}}F{{/x}}',
     '{{#if (or x (and x on))}}T{{else if (not x)}}F{{/if}}',
+    '{{#if (or x none)}}T{{else if (and on (not none))}}F{{/if}}',
+    '{{#or x none}}T{{else}}F{{/or}}',
     '{{#and on x}}T{{else}}F{{/and}}',
     '{{ternary "T" "F" x}}',
     '{{ternary "T" "F" (or x off)}}',

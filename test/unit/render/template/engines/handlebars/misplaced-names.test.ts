@@ -37,6 +37,7 @@ test.each([
   ['{{#each web}}{{default 1000 app.maxconn}}{{/each}}', 'write @root.app.maxconn'],
   ['{{#each web}}{{#if lb.maintenance}}{{/if}}{{/each}}', 'write @root.lb.maintenance'],
   ['{{#each web}}{{ifAbsent 1 port}}{{/each}}', 'write @root.port'],
+  ['{{#each sites}}{{default 80 port}}{{/each}}', 'write @root.port'],
   ['{{#each sites}}{{> p}}{{/each}}', 'write @root.app.maxconn'],
   ['{{#with tls}}{{#each sites.a}}{{else}}{{/each}}{{/with}}', 'write @root.sites.a'],
   ['{{#with app}}{{#each ../web}}{{default 1 maxconn}}{{/each}}{{/with}}', 'write ../maxconn'],
@@ -50,7 +51,7 @@ test.each([
 
 test.each([
   '{{default port ""}}{{default port app.maxconn}}{{coalesce port 80}}{{default 1 app.none}}',
-  '{{#each sites}}{{default 80 port}}{{#if tls}}{{/if}}{{default 1 log.level}}{{/each}}',
+  '{{port}}{{#each sites}}{{default 80 port}}{{#if tls}}{{/if}}{{default 1 log.level}}{{/each}}',
   '{{#each sites}}{{default "" tls.cert}}{{/each}}',
   '{{#each sites}}{{default @root.app.maxconn app.maxconn}}{{/each}}',
   '{{#each sites as |site|}}{{default 1 this.app.maxconn}}{{default 1 site.app.maxconn}}{{/each}}',
