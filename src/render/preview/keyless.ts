@@ -6,6 +6,13 @@ import type { RenderDeps } from '../wiring.js';
 const NO_KEYS: Snapshot = { origin: 'none', revision: 0, pairs: [] };
 /** The members of a `KeyView` that don't come from the store. */
 const SETTINGS: ReadonlySet<PropertyKey> = new Set<keyof KeyView>(['prefix', 'missingKey']);
+/** The members that only errors and warnings use before a key has been read. They are no reason to contact a store. */
+const DIAGNOSTICS: Partial<KeyView> = {
+  keysWithValue: () => [],
+  bypassedKeys: () => [],
+  has: () => false,
+  variableOf: () => undefined,
+};
 
 /**
  * Renders templates without a store. A template that asks for anything of the store fails, in whatever way it asks: it
@@ -48,8 +55,7 @@ export class Keyless {
       const keys = new Proxy(context.keys, {
         get: (view, name) => {
           if (SETTINGS.has(name)) return Reflect.get(view, name);
-          // An error asks which key has caused it, and none has been read.
-          if (name === 'keysWithValue') return () => [];
+          if (Object.hasOwn(DIAGNOSTICS, name)) return Reflect.get(DIAGNOSTICS, name);
           if (name !== 'revision') return () => this.#refuse();
           hasRevision = true;
           return revision;

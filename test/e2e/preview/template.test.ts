@@ -214,3 +214,9 @@ test('a template on standard input is neither ignored nor copied with the placeh
   expect(await sh('render env --confdir . < b.tmpl')).toMatchObject({ code: 1, stdout: '' });
   expect(await sh('render env --template - < in.conf')).toMatchObject({ code: 1, stdout: '' });
 });
+
+test('an optional field is no reason to contact a store', async () => {
+  const { cwd, sh } = workspace();
+  writeFiles(cwd, { 'field.hbs': '{{#with (dict "host" "a")}}{{default 80 port}}{{/with}}' });
+  expect(await sh('render --template field.hbs')).toMatchObject({ code: 0, stdout: '80' });
+});
