@@ -1,11 +1,11 @@
 /** Runs the probes of a change before and after its swap, and says what their results mean, for every kind of service. */
 import { mapConcurrently } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
+import { longestTimeoutMs, PROBE_CONCURRENCY, probeKey } from '../recipe/probe-settings.js';
 import type { StepRecorder } from '../report/steps.js';
 import type { Probe, ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
 import { type ProbeDeps, type ProbeResult, probe } from './probe.js';
 
-const CONCURRENCY = 64;
 /**
  * Attempts of a probe before a change, which take about a second. If all of them fail, a failure after the change isn't
  * attributed to the new files.
@@ -24,29 +24,16 @@ export interface PlannedProbe extends Probe {
 
 export type ProbeOutcome = ProbeResult & Pick<PlannedProbe, 'before'>;
 
-export function probeKey({ http, host, status, tcp, command, timeoutMs }: Probe): string {
-  return JSON.stringify([http, host, status, tcp, command, timeoutMs]);
-}
-
 /** See `ServiceChange.probes`. */
 export function defaultProbes(spec: ServiceSpec): readonly Probe[] {
   return spec.probe === undefined ? [] : [spec.probe];
-}
-
-/** The longest time that one run of the probes can take. */
-export function probesTimeoutMs(probes: readonly Probe[]): number {
-  return Math.ceil(probes.length / CONCURRENCY) * longestTimeoutMs(probes);
-}
-
-function longestTimeoutMs(probes: readonly Probe[]): number {
-  return probes.reduce((longest, { timeoutMs }) => Math.max(longest, timeoutMs), 0);
 }
 
 export async function probeBaseline(probes: readonly Probe[], deps: ProbeDeps): Promise<ProbeBaseline> {
   if (probes.length === 0) return new Map();
   const timeoutMs = BASELINE_QUEUE_MS + longestTimeoutMs(probes);
   const entries = await withDeadline(deps.clock, timeoutMs, undefined, (deadline) =>
-    mapConcurrently(probes, CONCURRENCY, async (one) => {
+    mapConcurrently(probes, PROBE_CONCURRENCY, async (one) => {
       const { ok } = await probe(one, deps, deadline, BASELINE_ATTEMPTS);
       return [probeKey(one), ok] as const;
     }),
@@ -80,7 +67,7 @@ export async function runProbes(
     output: '',
     before: undefined,
   };
-  await mapConcurrently(probes, CONCURRENCY, async (one) => {
+  await mapConcurrently(probes, PROBE_CONCURRENCY, async (one) => {
     if (!worst.ok && worst.before !== 'failed') return;
     const { before } = one;
     const attempts = before === 'failed' ? attemptsIfFailedBefore : undefined;

@@ -13,11 +13,11 @@ import {
   type ProbeOutcome,
   planProbes,
   probeBaseline,
-  probesTimeoutMs,
   recordProbes,
   runProbes,
 } from '../proof/change-probes.js';
 import { describeObservationError, STOPPING } from '../proof/prove.js';
+import { probesTimeoutMs } from '../recipe/probe-settings.js';
 import { StepRecorder } from '../report/steps.js';
 import type { ActivationContext, Preparation, Service } from '../service.js';
 import type {
