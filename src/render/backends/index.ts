@@ -17,7 +17,14 @@ export { denialOf, subtreesToRequest } from './denials.js';
 export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js';
 export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';
-export { ENVIRONMENT, keyOfVariable, listedVariable, variableFor, variableOfKey } from './env/names.js';
+export {
+  ENVIRONMENT,
+  keyOfVariable,
+  listedVariable,
+  overrides,
+  variableFor,
+  variableOfKey,
+} from './env/names.js';
 export type { ClusterClient } from './etcdv3/client.js';
 export { RelayedClient, type RelayMethods, RelayServer, type WatchNotice } from './etcdv3/relay.js';
 export { formatKeysFile } from './file/format.js';

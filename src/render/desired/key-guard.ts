@@ -1,4 +1,4 @@
-import { ENVIRONMENT, type History, Mirror, variableFor } from '../backends/index.js';
+import { ENVIRONMENT, type History, Mirror, overrides, variableFor } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { type FileNow, sha256 } from '../disk/index.js';
 import {
@@ -234,7 +234,10 @@ export class KeyGuard {
     const [store, ...higher] = index < 0 ? [] : keys.layers.slice(index);
     if (store === undefined || store === keys) return use;
     const isSupplied = (name: string): boolean =>
-      higher.some((layer) => hasKeys(layer, name) || variableFor(layer, name) !== undefined);
+      higher.some((layer) => {
+        const variable = variableFor(layer, name);
+        return variable === undefined ? hasKeys(layer, name) : overrides(layer, variable);
+      });
     const needed = [...use.named, ...use.listed].filter((name) => !isSupplied(name));
     return needed.length === 0 || countKeys(store, needed, 1) > 0 ? use : { ...use, found: false };
   }

@@ -10,8 +10,6 @@ export interface KeyView {
   /** Whether `get` and `getv` return '' for a missing key or, by default, throw an error. */
   readonly missingKey?: 'error' | 'zero';
   get(key: string): Pair | undefined;
-  /** Like `get`, but as if an empty environment variable weren't set. */
-  getIgnoringEmptyVariable(key: string): Pair | undefined;
   /** Called with the keys of a list whose values have passed a validation. */
   onValid?(pattern: string, keys: readonly string[]): void;
   /** Whether all keys come from the environment, so that nobody can write one. */

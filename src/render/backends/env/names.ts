@@ -32,3 +32,11 @@ export function variableFor(layer: LayerKeys, key: string): Pair | undefined {
   const pair = listedVariable(layer, key);
   return pair && { ...pair, key };
 }
+
+/**
+ * Whether a layer's pair replaces the values of lower layers. An empty variable doesn't, because that is what Compose and
+ * shells pass for one that isn't defined.
+ */
+export function overrides(layer: LayerKeys, pair: Pair | undefined): boolean {
+  return pair !== undefined && (pair.value !== '' || layer.origin !== ENVIRONMENT);
+}

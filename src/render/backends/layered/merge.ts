@@ -1,6 +1,6 @@
 // What several layers, lowest first, amount to: each key has the value of the highest layer that has it.
 
-import { ENVIRONMENT, listedVariable, variableFor } from '../env/names.js';
+import { ENVIRONMENT, listedVariable, overrides, variableFor } from '../env/names.js';
 import { isHiddenKey } from '../mirror.js';
 import type { KeyUpdate, LayerKeys, Pair, Subtree } from '../source.js';
 import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../subtree.js';
@@ -45,7 +45,7 @@ export function mergeChanges(
     if (lastChanges.get(key) !== change) pairs[index] = change.type === 'put' ? change.pair : undefined;
     const found = highest(layers, key, pairs);
     if (found === undefined) return { type: 'delete', key, modRevision };
-    if (pairs.some((pair, other) => other > index && pair !== undefined)) return [];
+    if (layers.some((layer, other) => other > index && overrides(layer, pairs[other]))) return [];
     return { type: 'put', pair: { ...found, key, modRevision } };
   });
   const last = named.at(-1);
@@ -97,7 +97,7 @@ function highest(
   pairs: readonly (Pair | undefined)[] = layers.map((layer) => layer.get(key)),
 ): Pair | undefined {
   if (pairs.every((pair) => pair === undefined)) return undefined;
-  return layers
-    .map((layer, index) => pairs[index] ?? variableFor(layer, key))
-    .findLast((pair) => pair !== undefined);
+  const candidates = layers.map((layer, index) => pairs[index] ?? variableFor(layer, key));
+  const winner = layers.findLastIndex((layer, index) => overrides(layer, candidates[index]));
+  return candidates[winner] ?? candidates.find((pair) => pair !== undefined);
 }

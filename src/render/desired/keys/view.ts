@@ -8,6 +8,7 @@ import {
   type LayerKeys,
   listedVariable,
   type Mirror,
+  overrides,
   type Pair,
   textPrefix,
   variableFor,
@@ -87,16 +88,6 @@ export class MirrorView implements KeyView {
     return this.#trimmed(pair);
   }
 
-  getIgnoringEmptyVariable(key: string): Pair | undefined {
-    const pair = this.get(key);
-    if (pair?.value !== '' || this.variableOf(key) === undefined) return pair;
-    const name = this.#prefix + key;
-    const lower = this.#mirror.layers
-      .findLast((layer) => layer.origin !== ENVIRONMENT && layer.get(name))
-      ?.get(name);
-    return lower && this.#trimmed(lower);
-  }
-
   onValid(pattern: string, keys: readonly string[]): void {
     this.validKeys.set(pattern, keys);
   }
@@ -112,7 +103,9 @@ export class MirrorView implements KeyView {
   variableOf(key: string): string | undefined {
     const name = this.#full(key);
     if (name === undefined || this.#environmentFor(name) === undefined) return undefined;
-    const source = this.#mirror.layers.findLast((layer) => layer.get(name) ?? variableFor(layer, name));
+    const source = this.#mirror.layers.findLast((layer) =>
+      overrides(layer, layer.get(name) ?? variableFor(layer, name)),
+    );
     const listed = source === undefined ? name : listedVariable(source, name)?.key;
     return listed && variableOfKey(listed);
   }

@@ -42,8 +42,8 @@ export const validationFunctions = [
   define('validGetv', ['string', 'string', 'string?'], 'string', (context, key, type, fallback) => {
     const check = explainingWhiteSpace(parseValueType(type));
     const { keys } = context;
-    const value = keys.getIgnoringEmptyVariable(key)?.value;
-    if (value === undefined) {
+    const value = keys.get(key)?.value;
+    if (value === undefined || (value === '' && keys.variableOf?.(key) !== undefined)) {
       if (fallback === undefined) throw missingKeyError(context, key);
       checkKeyPath(context, key, 'key');
       return fallback;

@@ -124,6 +124,16 @@ describe('a variable that overrides a key', () => {
     ]);
   });
 
+  it.each(['/a/b', '/a_b'])('leaves %s alone if it is empty', (key) => {
+    const [store, env] = [sourceOf({}, 5), Object.assign(local({ '/a/b': '' }), { origin: 'env' })];
+    const events = follow([store, env], store);
+    connect(env, store);
+    store.put({ [key]: 'first' });
+    events();
+    store.put({ [key]: 'second' });
+    expect(events()).toEqual([`7: ${key}=second@7`]);
+  });
+
   it('is a key of its own only while the other key is missing', () => {
     const [store, env] = [sourceOf({}, 5), Object.assign(local({ '/a/b': 'env' }), { origin: 'env' })];
     const events = follow([store, env], store);

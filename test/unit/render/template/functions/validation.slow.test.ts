@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { mergeLayers } from '../../../../../src/render/backends/layered/merge.js';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
 import type { RenderResult } from '../../../../../src/render/template/types.js';
@@ -111,7 +112,9 @@ describe.each([
     const environment = new Mirror(snapshot('env', ''));
     expect(textWith(environment)).toBe('80');
     const layers = [new Mirror(snapshot('file:a', '81')), environment];
-    expect(textWith(new Mirror({ ...snapshot('file:a', ''), layers }))).toBe('81');
+    expect(
+      textWith(new Mirror({ ...snapshot('file:a', ''), pairs: mergeLayers(layers, ['']), layers })),
+    ).toBe('81');
   });
 
   test.each([
