@@ -1,0 +1,109 @@
+// This list was written before any of its slips was tried. Don't remove or change a slip because of its result.
+
+export type Tool = 'confetd' | 'confd';
+
+/** Replaces the first match in a file. */
+export type Replacement = readonly [from: string | RegExp, to: string];
+
+/**
+ * Something that an operator does. The web servers are 127.0.1.1 and 127.0.1.2, and the API's server is 127.0.2.1.
+ * 127.0.1.3 and 127.0.2.2 are their spares. All listen on $PORT, and nothing listens on $WRONG_PORT.
+ */
+export type Step =
+  /** Arguments of confetctl or etcdctl, as they are typed in a shell. */
+  | { readonly command: string }
+  | ({ readonly edit: 'template' | 'resource' } & Readonly<Record<Tool, Replacement>>)
+  /** Copies the resource for a second site, and changes only its `src`. */
+  | { readonly copyResourceTo: string }
+  | { readonly stopServer: string };
+
+export interface ServiceSlip {
+  readonly name: string;
+  readonly steps: readonly Step[];
+}
+
+export interface VariableSlip {
+  readonly name: string;
+  /** Differences from the correct environment. `undefined` removes a variable. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+}
+
+const slip = (name: string, ...steps: Step[]): ServiceSlip => ({ name, steps });
+const ctl = (command: string): Step => ({ command });
+const template = (confetd: Replacement, confd = confetd): Step => ({ edit: 'template', confetd, confd });
+const resource = (confetd: Replacement, confd = confetd): Step => ({ edit: 'resource', confetd, confd });
+
+const STOP_OLD_API: Step = { stopServer: '127.0.2.1' };
+/** A correct change, which shows whether changes still arrive after a slip. */
+const MOVE_API = [ctl('put /api/a 127.0.2.2:$PORT'), STOP_OLD_API];
+
+export const NGINX_SLIPS: readonly ServiceSlip[] = [
+  slip('key: a new server begins with `http://`', ctl('put /shop/servers/c http://127.0.1.3:$PORT')),
+  slip('key: a new server has the wrong port', ctl('put /shop/servers/c 127.0.1.3:$WRONG_PORT')),
+  slip('key: the site’s name is misspelled', ctl('put /shop/host shop.exmaple.com')),
+  slip('key: the site’s name is pasted as a URL', ctl('put /shop/host https://shop.example.com/')),
+  slip('key: the upload limit is `20` instead of `20m`', ctl('put /shop/max_body 20')),
+  slip('key: the upload limit is `20MB` instead of `20m`', ctl('put /shop/max_body 20MB')),
+  slip('key: the office’s network ends in `/2` instead of `/24`', ctl('put /shop/office 127.0.9.0/2')),
+  slip('key: `del --prefix /shop/servers/$NAME` without `NAME`', ctl('del --prefix /shop/servers/$NAME')),
+  slip('template: a semicolon is missing after `server_name`', template([/(server_name .*);/, '$1'])),
+  slip('template: a loop isn’t closed', template(['{{/each}}', ''], ['{{end}}', ''])),
+  slip('template: a key that has a default is misspelled', template(['/shop/max_body', '/shop/maxbody'])),
+  slip('template: the file is saved empty', template([/.*/s, ''])),
+  slip('resource: a copy for another site keeps its `dest`', { copyResourceTo: 'wiki' }),
+  slip('resource: `prefix` repeats the start of the keys', resource(['\n', '\nprefix = "/shop"\n'])),
+];
+
+export const HAPROXY_SLIPS: readonly ServiceSlip[] = [
+  slip('key: the API’s new address has no port', ctl('put /api/a 127.0.2.2')),
+  slip('key: the API’s new address has the wrong port', ctl('put /api/a 127.0.2.2:$WRONG_PORT')),
+  slip('key: the API’s new address is `$IP:$PORT` without `IP`', ctl('put /api/a $IP:$PORT')),
+  slip('key: the API’s new address ends in a space', ctl('put /api/a "127.0.2.2:$PORT "')),
+  slip('key: the API moves, but the key is `/apis/a`', ctl('put /apis/a 127.0.2.2:$PORT'), STOP_OLD_API),
+  slip('key: a server of the API is added to the web servers', ctl('put /web/c 127.0.2.2:$PORT')),
+  slip('key: a timeout is `60` instead of `60s`', ctl('put /lb/timeout 60')),
+  slip('template: a copied loop still reads the other list', template(['"/api/*"', '"/web/*"'])),
+  slip(
+    'template: a placeholder has single braces',
+    template(['{{value}}', '{value}'], ['{{.Value}}', '{.Value}']),
+  ),
+  slip('template: a function is misspelled', template(['{{base ', '{{bsae '])),
+  slip(
+    'resource: `src` is misspelled, and the API moves',
+    resource(['src = "haproxy', 'src = "haprxy']),
+    ...MOVE_API,
+  ),
+  slip(
+    'resource: `dest` ends in `.conf` instead of `.cfg`, and the API moves',
+    resource([/(dest = .*)\.cfg/, '$1.conf']),
+    ...MOVE_API,
+  ),
+  slip(
+    'resource: the setting that reloads is misspelled, and the API moves',
+    resource(['service =', 'servcie ='], ['reload_cmd =', 'relaod_cmd =']),
+    ...MOVE_API,
+  ),
+];
+
+export const VARIABLE_SLIPS: readonly VariableSlip[] = [
+  {
+    name: 'variable: a required name is misspelled',
+    variables: { APP_DB_URL: undefined, APP_DB_URI: 'postgres://db/shop' },
+  },
+  {
+    name: 'variable: an optional name is misspelled',
+    variables: { APP_WORKERS: undefined, APP_WORKER: '16' },
+  },
+  { name: 'variable: a required value is empty', variables: { APP_DB_URL: '' } },
+  {
+    name: 'variable: a URL contains an unexpanded `$DB_HOST`',
+    variables: { APP_DB_URL: 'postgres://$DB_HOST/shop' },
+  },
+  { name: 'variable: a port keeps its quotes from an env file', variables: { APP_PORT: '"9000"' } },
+  { name: 'variable: a switch is `True` instead of `true`', variables: { APP_TLS: 'True' } },
+  { name: 'variable: a switch is `ture` instead of `true`', variables: { APP_TLS: 'ture' } },
+  {
+    name: 'variable: a list has semicolons instead of commas',
+    variables: { APP_PEERS: 'a.internal;b.internal' },
+  },
+];
