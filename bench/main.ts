@@ -10,6 +10,7 @@ import type { PartName } from './page/sections.js';
 import { quick } from './quick.js';
 import { latency } from './reloads/latency/latency.js';
 import { badChanges, longRequests } from './reloads/reloads.js';
+import { slips } from './reloads/slips/slips.js';
 import { describeMachine, save } from './results.js';
 import { Bench, type Options } from './runner.js';
 import { hooks } from './scenarios/hooks.js';
@@ -33,6 +34,7 @@ type Scenario = (bench: Bench) => Promise<void>;
 
 const PARTS: Readonly<Record<PartName, Scenario>> = {
   'bad-changes': badChanges,
+  slips,
   reloads: latency,
   'long-requests': longRequests,
   deployment,

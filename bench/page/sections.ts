@@ -14,6 +14,10 @@ Next we imitate a reboot: we stop the service, restart the program with the bad 
 
 confetd uses its built-in support for both services. confd checks the new file with \`haproxy -c\` or \`nginx -t\` and then reloads the service, as its documentation suggests. consul-template has no check, so it only reloads. The reload commands come from Debian’s systemd units. confetd reads the keys from its own store, confd from etcd, and consul-template from Consul.`,
   },
+  slips: {
+    title: 'Ordinary slips',
+    about: `TODO`,
+  },
   reloads: {
     title: 'From a put to the clients',
     about: `We measure from writing a key until a client of HAProxy or nginx sees the change. confetd and confd have the same templates, and each manages its own instance of the service, without systemd. confetd uses its own store, and [changes HAProxy without a reload](reference/services.md#haproxy-without-a-reload) where it can. confd uses etcd; it runs \`haproxy -c\` or \`nginx -t\` once and then reloads the service: nginx with a signal, and HAProxy through its master socket. The columns “reloads” and “failed requests” show the totals of all rounds, first for confetd and then for confd.

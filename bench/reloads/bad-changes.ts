@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { Load } from '../../test/e2e/services/load.js';
-import { sleep } from '../timeout.js';
+import { sleep, until } from '../timeout.js';
 import type { Program, RunningProgram } from './programs.js';
 import { Service, type ServiceKind } from './services.js';
 import { Upstreams } from './upstreams.js';
@@ -10,7 +10,6 @@ import { Upstreams } from './upstreams.js';
 const REQUESTS_PER_SECOND = 50;
 /** Longer than services need to give up on a port (2.5 s), and programs to notice that and roll back. */
 const WATCH_MS = 15_000;
-const READY_TIMEOUT_MS = 60_000;
 const START_MS = 4_000;
 /** Matches an error in the log of confetd, confd or consul-template. */
 const ERROR = /"level":"error"|\bERR(?:OR)?\b/;
@@ -45,7 +44,10 @@ export async function tryBadChange(
     renderer = await program.start(service, new Map([['/web/a', upstreams.address(1)]]));
     // The program is ready once it has made a good change.
     await renderer.put('/web/a', upstreams.address(2));
-    await waitForContent(service, (text) => text.includes(upstreams.address(2)));
+    const { path } = service;
+    await until(`a change of ${path}`, async () =>
+      (await readFile(path, 'utf8')).includes(upstreams.address(2)),
+    );
     await sleep(3_000);
     return await observeBadChange(service, renderer, lines, WATCH_MS);
   } finally {
@@ -87,10 +89,4 @@ export async function observeBadChange(
     reported: ERROR.test(output.slice(length)),
     exited: !running,
   };
-}
-
-async function waitForContent({ path }: Service, condition: (text: string) => boolean): Promise<void> {
-  for (const deadline = performance.now() + READY_TIMEOUT_MS; performance.now() < deadline; await sleep(50))
-    if (condition(await readFile(path, 'utf8'))) return;
-  throw new Error(`${path} doesn't change`);
 }

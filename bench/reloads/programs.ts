@@ -111,7 +111,7 @@ export async function configureConfd(service: Service, files?: readonly Rendered
   await writeConfdir(service, settings, files);
 }
 
-async function fill(endpoint: string, keys: ReadonlyMap<string, string>): Promise<void> {
+export async function fill(endpoint: string, keys: ReadonlyMap<string, string>): Promise<void> {
   const client = await LoadClient.connect(endpoint);
   // A request has to fit into one window of HTTP/2, even if all values are certificates.
   await client.loadAll(keys, 50).finally(() => client.close());

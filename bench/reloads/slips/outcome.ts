@@ -1,0 +1,43 @@
+import { execa } from 'execa';
+import type { Command } from '../../distributions.js';
+
+const COMMAND_TIMEOUT_MS = 90_000;
+
+/** What an operator can see of a step. */
+export interface Feedback {
+  readonly failed: boolean;
+  readonly output: string;
+}
+
+export interface Outcome {
+  /** What went wrong for the clients, or for the program. */
+  readonly harm: string | undefined;
+  readonly feedback: readonly Feedback[];
+}
+
+/** How the operator was told of a problem, if at all. */
+export function notice({ feedback }: Outcome): 'error' | 'warning' | undefined {
+  if (feedback.some(({ failed }) => failed)) return 'error';
+  return feedback.some(({ output }) => /\bwarn(?:ing)?\b/i.test(output)) ? 'warning' : undefined;
+}
+
+export function isSilentHarm(outcome: Outcome): boolean {
+  return outcome.harm !== undefined && notice(outcome) === undefined;
+}
+
+/** Runs a command with only these variables and PATH. */
+export async function runCommand(
+  [program, ...args]: Command,
+  variables: Readonly<Record<string, string | undefined>>,
+): Promise<Feedback & { readonly stdout: string }> {
+  const { exitCode, all, stdout, shortMessage } = await execa(program, args, {
+    env: { PATH: process.env.PATH, ...variables },
+    extendEnv: false,
+    stdin: 'ignore',
+    all: true,
+    reject: false,
+    timeout: COMMAND_TIMEOUT_MS,
+  });
+  if (exitCode === undefined) throw new Error(shortMessage);
+  return { failed: exitCode !== 0, output: all, stdout };
+}
