@@ -120,7 +120,7 @@ export const HAPROXY_SITE: Site = {
   templates: (port) => ({
     confetd: haproxyText(
       port,
-      '{{validGetv "/lb/timeout" "name"}}',
+      '{{validGetv "/lb/timeout" "duration"}}',
       (pattern) => `{{#each (validGets "${pattern}" "ip:port")}}
     server {{base key}} {{value}} check
     {{/each}}`,

@@ -35,6 +35,7 @@ const TYPES: ReadonlyMap<string, StringFormat> = new Map([
   ['name', NAME],
   ['number', { expected: 'a decimal number without leading zeros', accepts: isNumber }],
   ['size', { expected: 'a size, such as 512, 64k, 10m or 1g', accepts: isSize }],
+  ['duration', { expected: 'a duration with its unit, such as 500ms, 30s or 5m', accepts: isDuration }],
   ['bool', { expected: SWITCH_WORDS, accepts: (text) => parseSwitch(text) !== undefined }],
   ['json', { expected: 'a JSON object', accepts: (text) => isMap(tryParseJson(text)) }],
   ['jsonArray', { expected: 'a JSON array', accepts: (text) => isList(tryParseJson(text)) }],
@@ -143,6 +144,11 @@ function isNumber(text: string): boolean {
 /** Has the units that nginx and HAProxy have in common. */
 function isSize(text: string): boolean {
   return /^(0|[1-9]\d{0,14})[kmg]?$/i.test(text);
+}
+
+/** Requires a unit, because a bare number means seconds to nginx and milliseconds to HAProxy. */
+function isDuration(text: string): boolean {
+  return text === '0' || /^(0|[1-9]\d{0,14})(ms|[smhd])$/.test(text);
 }
 
 function isCidr(text: string): boolean {
