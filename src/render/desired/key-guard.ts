@@ -13,7 +13,8 @@ import {
 import type { EntryWarning, FileRecord, GuardReason, MissingKeys, Warning } from '../model/index.js';
 import type { Dependencies, SkippedKey } from '../template/index.js';
 import { absentKeys, type KeyUse, keysMissing, overlaps, sourceBehind, sourceChanged } from './guards.js';
-import { emptyLists, type KeyLookups, listsOf, lostItems, lostLists } from './lists.js';
+import { emptiedDirectories, emptyLists, type KeyLookups, listsOf, lostItems, lostLists } from './lists.js';
+import { misspelledKey } from './misspelled-key.js';
 
 /** Matches a pattern from its first segment with a wildcard. The part before is the directory in which it searches. */
 const FROM_FIRST_WILDCARD = /\/[^/]*[*?[].*/;
@@ -36,7 +37,7 @@ export interface KeyGuardDeps {
 }
 
 /**
- * Protects one file from keys that are older than it, or have been lost, and from edits that lose a list.
+ * Protects one file from keys that are older than it, or have been lost, and from edits that lose a list or a value.
  * `guards.ts` and `lists.ts` decide; this class remembers what those decisions need. It changes no record:
  * `model/record.ts` derives from its verdicts what has to survive a restart.
  */
@@ -128,14 +129,16 @@ export class KeyGuard {
     return { absent: this.#absent, populated: populatedIn(keys, read) };
   }
 
-  /** Warns if a file is about to be replaced after the last of its keys, or of one entry of `keys`, was deleted. */
-  deletionWarning(
-    { applied }: FileRecord,
-    { resource, keys, dependencies }: KeyLookups,
-    exists: boolean,
-  ): Warning | undefined {
+  /** Warns if a file is about to be replaced after the last of its keys, of an entry of `keys` or of a list was deleted. */
+  deletionWarning({ applied }: FileRecord, lookups: KeyLookups, exists: boolean): Warning | undefined {
+    const { resource, keys, dependencies } = lookups;
     if (this.#upToDateAt === undefined && isEnvironmentWithFiles(keys)) return undefined;
     const warning = { code: 'KeysDeleted', backend: backendOf(keys.origin) } as const;
+    // A list may be emptied on purpose, so a one-shot, which any warning fails with `--strict`, doesn't look at lists.
+    if (applied !== undefined && resource.service !== undefined && this.#upToDateAt !== undefined) {
+      const list = emptiedDirectories(applied, lookups).find((directory) => !hasKeys(keys, directory));
+      if (list !== undefined) return { ...warning, keys: [list], isList: true };
+    }
     if (foundNone(dependencies))
       return exists && applied?.foundKeys !== false ? { ...warning, keys: [] } : undefined;
     const emptied = resource.subtrees.find(
@@ -169,7 +172,9 @@ export class KeyGuard {
   ): MissingKeys | undefined {
     if (applied === undefined || applied.origin === '' || this.#acceptsSource) return undefined;
     if (lookups.resource.absent) return lostItems(applied, lookups);
-    return wasRedefined ? lostLists(applied, lookups, skipped) : undefined;
+    return wasRedefined
+      ? (lostLists(applied, lookups, skipped) ?? misspelledKey(applied, lookups))
+      : undefined;
   }
 
   /**

@@ -84,6 +84,12 @@ export function lostItems(applied: FileVersion, { resource, keys }: KeyLookups):
   return isEmpty ? { kind: 'edited', keys: [forEach], lost: [applied.forEach] } : undefined;
 }
 
+/** The directories of the lists that had entries in the `applied` version, and have none in this render. */
+export function emptiedDirectories(applied: FileVersion, { dependencies }: KeyLookups): readonly string[] {
+  const emptyIds = idsOf([...(dependencies?.lists ?? [])].filter(({ size }) => size === 0));
+  return applied.lists.filter((list) => !list.isEmpty && emptyIds.has(idOf(list))).map(directoryOf);
+}
+
 /** The full names of a list's current entries, as far as the resource can see them. */
 function entriesOf(
   { kind, path }: ListName,

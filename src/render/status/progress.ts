@@ -242,6 +242,7 @@ export class Progress {
     const notices = [
       ...errors.filter((error) => !mayRead(error)).map(invalid),
       ...loader.warnings.filter(mayRead).map(ignored),
+      ...(request.includesEarlier === true ? [] : deletionsOf(report)),
       ...files.flatMap((file) =>
         this.#noticesOf(
           file,
@@ -372,6 +373,15 @@ export class Progress {
       ...warnings.map((warning) => ({ dest, warning })),
     ];
   }
+}
+
+/** The warnings about lists that a change has emptied. Deleting a single setting only restores its default. */
+function deletionsOf({ affected, change }: RevisionReport): readonly Notice[] {
+  const isOfChange = (warning: Warning): boolean =>
+    warning.code === 'KeysDeleted' && warning.isList === true && warning.keys.every(change.hasKeyIn);
+  return [...affected]
+    .filter(({ reason }) => reason === undefined)
+    .flatMap(({ dest, warnings }) => warnings.filter(isOfChange).map((warning) => ({ dest, warning })));
 }
 
 /** `ConfigIgnored` without a file is the warning of a `for_each`. */

@@ -87,8 +87,8 @@ export const WARNINGS = {
       `there is no key under ${keys.join(', ')} yet: ${dest} is written with the defaults of its template`,
   }),
 
-  /** The last key of these entries of `keys` was deleted; without any, the last key that the template reads. */
-  KeysDeleted: entry<{ keys: readonly string[]; backend?: string | undefined }>({
+  /** The last key of these lists or entries of `keys` was deleted; without any, the last key that the template reads. */
+  KeysDeleted: entry<{ keys: readonly string[]; isList?: true; backend?: string | undefined }>({
     summary: 'its last key was deleted',
     quotes: 'names',
     message({ keys, backend }, dest) {

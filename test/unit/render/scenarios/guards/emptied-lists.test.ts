@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { Rig, resource, sourceOf } from '../support/rig.js';
+import { WEB } from '../support/service-pair.js';
+
+function started(more = {}): Promise<Rig> {
+  return new Rig({ source: sourceOf({ '/s/a': '1', '/s/b': '2', '/name': 'n' }) })
+    .template('x', '?/name */s/* */spare/*')
+    .start(resource('x', { ...WEB, ...more }));
+}
+
+async function warningsOf(rig: Rig, keys: Record<string, string | null>, options = {}) {
+  const { problems, notices } = await rig.renderer.wait(await rig.put(keys), 1_000, options);
+  expect(problems).toEqual([]);
+  return notices.map(({ reason }) => reason?.code);
+}
+
+it.each([[['']], [['/name', '/s', '/spare']]])(
+  'only the change that empties a list of a service gets a warning, with keys = %j',
+  async (subtrees) => {
+    const rig = await started({ subtrees });
+    expect(await warningsOf(rig, { '/s/a': null })).toEqual([]);
+    expect(await warningsOf(rig, { '/s/b': null })).toEqual(['KeysDeleted']);
+    expect(await warningsOf(rig, { '/name': 'm' })).toEqual([]);
+    expect(await warningsOf(rig, { '/name': null })).toEqual([]);
+  },
+);
+
+it('a wait for all files has no such warning, which would fail it with --strict', async () => {
+  expect(
+    await warningsOf(await started(), { '/s/a': null, '/s/b': null }, { includesEarlier: true }),
+  ).toEqual([]);
+});
+
+it('a file without a service has no such warning', async () => {
+  expect(await warningsOf(await started({ service: undefined }), { '/s/a': null, '/s/b': null })).toEqual([]);
+});
