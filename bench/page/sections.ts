@@ -16,7 +16,18 @@ confetd uses its built-in support for both services. confd checks the new file w
   },
   slips: {
     title: 'Ordinary slips',
-    about: `TODO`,
+    about: `Most bad changes are slips, such as a misspelled name or a forgotten unit, and many of them pass the service’s check. We make slips in keys, templates, resources and environment variables, each in a fresh setup that we have just seen working. **The list is our own,** and another list would give another ratio. We wrote [the list](../bench/reloads/slips/list.ts) before we tried any of it, and publish every row. In the first run, 10 slips did silent harm with confetd and 19 with confd, a ratio of 0.53. We then changed confetd for three of them: the deletion of all servers, the misspelled key with a default, and the timeout without a unit, for which the template now uses the new type \`duration\`.
+
+[The setups](../bench/reloads/slips/sites.ts) extend the examples of our README and guides. confetd has a \`service\`, and reads values with the [validating functions](reference/templates.md#untrusted-keys). It has no \`probe\` or \`min_entries\`, and its commands have neither \`--check\` nor \`--strict\`. confd watches etcd, reads values with \`getv\`, \`gets\` and \`getvs\`, and has \`nginx -t\` or \`haproxy -c\` as its \`check_cmd\`. Both read a switch with \`parseBool\`.
+
+The first half of a cell says whether clients were harmed. After the slip, we send real requests, which must all get the right answer. Among them are an upload of 2 MB and a page that takes 200 ms. Where “the API moves”, we store its new address and stop the old server. The starting program must get the intended settings; it refuses an empty value or a malformed number by itself. A program that doesn’t start counts as harm.
+
+The second half says whether the operator was told:
+- For confetd, only the command counts: \`confetctl put --wait\` or \`del --wait\`, or \`confetctl render wait\` after an edit. *Error* means an exit code other than 0, and *warning* a printed warning with exit code 0.
+- confd has no command that waits, so we count every error or warning that it logs at its default level, as if the operator read the log after each change. We restart confd after each edit.
+- For the starting program, the exit code and the output of the whole entrypoint count.
+
+*Silent harm*, in bold, is harm with neither an error nor a warning. Each bold cell of confetd is a loss: the value or template is valid, but isn’t what the operator meant. confetd also loses the rows in which only its own clients are harmed. It writes a list without the deleted or invalid servers, even if none is left, where confd’s check rejects the file or HAProxy tolerates the value. [\`min_entries\`](reference/conf.d.md#min_entries), [\`probe\`](reference/conf.d.md#probe) and \`put --check\` exist for such cases. If two resources have the same \`dest\`, confd’s result depends on which it writes last.`,
   },
   reloads: {
     title: 'From a put to the clients',
