@@ -25,9 +25,10 @@ type ListName = Pick<KeyList, 'kind' | 'path'>;
 /** The lists that a render has read. A list with only `skipped` entries is empty. */
 export function listsOf(lookups: KeyLookups, skipped: Skipped): readonly KeyList[] {
   const isSkipped = (entry: string): boolean => skipped.has(entry) || skipped.has(`${entry}/`);
-  return [...(lookups.dependencies?.lists ?? [])].map(({ kind, path, size }) => ({
+  return [...(lookups.dependencies?.lists ?? [])].map(({ kind, path, size, reads }) => ({
     kind,
     path,
+    reads,
     isEmpty: size === 0 || (size <= skipped.size && entriesOf({ kind, path }, lookups).every(isSkipped)),
   }));
 }
@@ -43,6 +44,7 @@ export function emptyLists(lists: readonly KeyList[]): readonly KeyList[] {
 /**
  * Compares the render of an edited template or resource with the `applied` version. A typing mistake has two effects:
  * the entries of one list are no longer read, and another list is new and empty. Either alone is an ordinary edit.
+ * A template may read the same keys in a condition and in several loops, so only a new read makes up for a lost one.
  */
 export function lostLists(
   applied: FileVersion,
@@ -54,17 +56,16 @@ export function lostLists(
   const empty = emptyLists(lists);
   if (empty.length === 0) return undefined;
 
-  const filled = lists.filter(({ isEmpty }) => !isEmpty);
-  const [currentIds, filledIds] = [idsOf(lists), idsOf(filled)];
-  const read = withAncestors([
-    ...filled.flatMap((list) => entriesOf(list, lookups)),
-    ...[...(dependencies?.keys ?? [])].filter((key) => !skipped.has(key)),
+  const currentIds = idsOf(lists);
+  const previousKeys = new Set(applied.readSet?.keys);
+  const newlyRead = withAncestors([
+    ...readMoreOften(lists, applied.lists).flatMap((list) => entriesOf(list, lookups)),
+    ...[...(dependencies?.keys ?? [])].filter((key) => !skipped.has(key) && !previousKeys.has(key)),
   ]);
   const hasNewScope = applied.scope !== scopeOf(resource);
-  const lost = applied.lists.filter((list) => {
-    if (list.isEmpty || filledIds.has(idOf(list))) return false;
+  const lost = readMoreOften(applied.lists, lists).filter((list) => {
     const entries = entriesOf(list, lookups);
-    if (entries.length > 0) return entries.some((entry) => !read.has(entry));
+    if (entries.length > 0) return entries.some((entry) => !newlyRead.has(entry));
     // If the template still reads the list, its keys were deleted, unless the resource's `keys` now hide them.
     return !currentIds.has(idOf(list)) || (hasNewScope && !inSubtrees(resource.subtrees, directoryOf(list)));
   });
@@ -88,6 +89,12 @@ export function lostItems(applied: FileVersion, { resource, keys }: KeyLookups):
 export function emptiedDirectories(applied: FileVersion, { dependencies }: KeyLookups): readonly string[] {
   const emptyIds = idsOf([...(dependencies?.lists ?? [])].filter(({ size }) => size === 0));
   return applied.lists.filter((list) => !list.isEmpty && emptyIds.has(idOf(list))).map(directoryOf);
+}
+
+/** The lists whose entries one render has read more often than the `other` render. */
+function readMoreOften(lists: readonly KeyList[], other: readonly KeyList[]): readonly KeyList[] {
+  const reads = new Map(other.map((list) => [idOf(list), list.isEmpty ? 0 : list.reads]));
+  return lists.filter((list) => !list.isEmpty && list.reads > (reads.get(idOf(list)) ?? 0));
 }
 
 /** The full names of a list's current entries, as far as the resource can see them. */

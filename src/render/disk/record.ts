@@ -106,8 +106,8 @@ export const VERSION = {
     v.fallback(
       v.optional(
         v.variant('kind', [
-          v.object({ kind: v.literal('glob'), path: pattern, isEmpty: flag }),
-          v.object({ kind: v.picklist(['ls', 'lsdir']), path: text, isEmpty: flag }),
+          v.object({ kind: v.literal('glob'), path: pattern, reads: number, isEmpty: flag }),
+          v.object({ kind: v.picklist(['ls', 'lsdir']), path: text, reads: number, isEmpty: flag }),
         ]),
       ),
       undefined,

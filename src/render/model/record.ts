@@ -103,6 +103,7 @@ export interface FileVersion {
 export interface KeyList {
   readonly kind: 'glob' | 'ls' | 'lsdir';
   readonly path: string;
+  readonly reads: number;
   /** The list had no valid entry. */
   readonly isEmpty: boolean;
 }

@@ -239,6 +239,12 @@ export class Progress {
     const { revision, since = revision } = request;
     const isOfChange = (warning: ShownWarning): boolean =>
       request.includesEarlier === true || mayHaveCaused(warning, change.names, since <= revision);
+    // This warning stays until the file is next written, but a command that has stored nothing isn't its cause.
+    const isEarlierOverwrite = (notice: Notice): boolean =>
+      since > revision &&
+      request.includesEarlier !== true &&
+      'warning' in notice &&
+      notice.warning.code === 'EditOverwritten';
     const notices = [
       ...errors.filter((error) => !mayRead(error)).map(invalid),
       ...loader.warnings.filter(mayRead).map(ignored),
@@ -251,7 +257,9 @@ export class Progress {
           isOfChange,
         ),
       ),
-    ].filter((notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)));
+    ].filter(
+      (notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)) && !isEarlierOverwrite(notice),
+    );
     // What has failed on a key may well read it.
     const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
     return {

@@ -65,6 +65,8 @@ export interface ListLookup {
   readonly path: string;
   /** The number of entries, including invalid ones. */
   readonly size: number;
+  /** How many times the render has read the list. */
+  readonly reads: number;
 }
 
 /** The keys that a render has read. A change that affects none of them can't change the output. */

@@ -147,6 +147,15 @@ describe('a daemon', () => {
     expect(await run('put --check --wait --strict /plain/v new')).toMatchObject({ code: 0 });
   });
 
+  test('a change that has overwritten an edit fails --strict, but a later apply of the same keys passes', async () => {
+    await run('put --wait /plain/v before');
+    writeFileSync(join(directory, 'plain.out'), 'by hand\n');
+    expect(await run('put --wait --strict /plain/v after')).toMatchObject({ code: 1 });
+    const keys = join(directory, 'same.yaml');
+    writeFileSync(keys, 'plain: {v: after}');
+    expect(await run(`apply --wait --strict ${keys}`)).toMatchObject({ code: 0 });
+  });
+
   test('put --check keeps a lease if asked to, and writes nothing after a concurrent write to its key', async () => {
     await run('put --ttl 600 /plain/leased 1');
     expect(await run('put --check --ignore-lease /plain/leased 2')).toMatchObject({ code: 0 });

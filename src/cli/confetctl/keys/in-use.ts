@@ -1,7 +1,8 @@
 import type { Client } from '../../../client/index.js';
 import { mayReadElsewhere } from '../../../fleet/index.js';
 import { byteText } from '../../../lib/text/index.js';
-import { cleanKey, inSubtrees } from '../../../render/backends/index.js';
+import { cleanKey } from '../../../render/backends/index.js';
+import { prefixRange } from '../arguments.js';
 import { hostAt } from '../hosts/endpoint.js';
 import { readHostResources } from './masking.js';
 
@@ -9,34 +10,38 @@ import { readHostResources } from './masking.js';
 const WAIT_MS = 500;
 
 /**
- * Those of the keys, written at `revision`, that the endpoint's host reads, or that another host may read according to
- * its report. Never rejects: a host that can't be asked reads nothing.
+ * Those of the keys, written at `revision`, that a host is known or likely to read.
+ * Never rejects: a host that can't be asked reads nothing.
  */
 export async function keysInUse(
   client: Client,
   keys: Buffer[],
   revision: number,
 ): Promise<readonly Buffer[]> {
-  const [local, isReadLocally, hosts = []] = await Promise.all([
+  const [local, wait, hosts = []] = await Promise.all([
     hostAt(client).catch(() => undefined),
-    askEndpoint(client, keys, revision).catch(() => undefined),
+    client.renderWait(revision, WAIT_MS, { keys, skipsHooks: true }).catch(() => undefined),
     readHostResources(client).catch(() => undefined),
   ]);
   const described = hosts.filter(({ resources }) => resources !== undefined);
-  return keys.filter((key) => {
+  // Only a wait that succeeds knows what the templates read. What a host may read is by default every key, including
+  // those of other applications.
+  const isKnown = wait?.timedOut === false && wait.problems.length === 0;
+  const inUse: Buffer[] = [];
+  for (const key of keys) {
     const name = cleanKey(byteText(key));
-    return isReadLocally?.(name) === true || mayReadElsewhere(described, local?.name ?? '', name);
-  });
+    const mayReadLocally = wait !== undefined && !wait.unreadKeys.includes(name);
+    if (!mayReadLocally && !mayReadElsewhere(described, local?.name ?? '', name)) continue;
+    if ((mayReadLocally && isKnown) || (await hasTopDirectory(client, key))) inUse.push(key);
+  }
+  return inUse;
 }
 
-/** Only a wait that ends knows what the templates read. Otherwise, the `keys` of the resources decide. */
-async function askEndpoint(
-  client: Client,
-  keys: Buffer[],
-  revision: number,
-): Promise<(name: string) => boolean> {
-  const { timedOut, unreadKeys } = await client.renderWait(revision, WAIT_MS, { keys, skipsHooks: true });
-  if (!timedOut) return (name) => !unreadKeys.includes(name);
-  const { resources } = await client.renderStatus();
-  return (name) => resources.some(({ subtrees }) => inSubtrees(subtrees, name));
+/** For a key such as `web/servers/a`, whether the store has keys in `/web/`. */
+async function hasTopDirectory(client: Client, key: Buffer): Promise<boolean> {
+  const end = key.indexOf('/');
+  if (end < 0) return false;
+  const range = prefixRange(Buffer.concat([Buffer.from('/'), key.subarray(0, end + 1)]));
+  const found = await client.range({ ...range, countOnly: true, serializable: true }).catch(() => undefined);
+  return found !== undefined && found.count > 0;
 }

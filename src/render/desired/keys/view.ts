@@ -410,7 +410,8 @@ class RecordedLookups implements Dependencies {
   }
 
   listed(kind: ListLookup['kind'], path: string, size: number): void {
-    this.#lists.set(`${kind} ${path}`, { kind, path, size });
+    const id = `${kind} ${path}`;
+    this.#lists.set(id, { kind, path, size, reads: (this.#lists.get(id)?.reads ?? 0) + 1 });
     this.found ||= size > 0;
   }
 

@@ -166,6 +166,7 @@ export const WARNINGS = {
 
   EditOverwritten: entry<{ path: string }>({
     summary: 'an edit by hand was overwritten',
+    caveat: 'warned',
     quotes: 'names',
     message: ({ path }, dest) =>
       `${dest} had been edited by hand, and was overwritten: the edit is kept as ${path}`,

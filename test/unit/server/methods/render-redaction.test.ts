@@ -53,7 +53,9 @@ describe('for a user who may read only /web', () => {
     expect(noticesFor('/etc/web', { code: 'EditOverwritten', path: '/state/copy' })).toMatchObject([
       { reason: { message: expect.stringContaining('/state/copy') } },
     ]);
-    expect(noticesFor('/etc/db', { code: 'EditOverwritten', path: '/state/copy' })).toEqual([]);
+    expect(noticesFor('/etc/db', { code: 'OtherWriter' })).toEqual([]);
+    const hidden = noticesFor('/etc/db', { code: 'EditOverwritten', path: '/state/copy' });
+    expect(JSON.stringify(hidden)).not.toContain('/state/copy');
   });
 
   test('the writer of a key learns that the service of a hidden file is stopped, and no more', () => {

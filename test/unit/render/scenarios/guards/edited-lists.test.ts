@@ -77,6 +77,22 @@ it.each([
   expect([...stateOf(rig), rig.status('x').warning]).toEqual(['up_to_date', content, '']);
 });
 
+it.each([
+  ['the same pattern', '*/s/*'],
+  ['a listing of names', '%/s'],
+  ['a single key', '$/s/a'],
+])('a misspelt list blocks the file although %s still reads its keys', async (_what, other) => {
+  const rig = await started();
+  await edit(rig, `${other} */s/*`);
+  const content = rig.out('x');
+  await edit(rig, `${other} */z/*`);
+  expect(stateOf(rig)).toEqual(['blocked', content]);
+  const next = await restarted(rig);
+  expect(stateOf(next)).toEqual(['blocked', content]);
+  await edit(next, other);
+  expect(next.status('x').state).toBe('up_to_date');
+});
+
 it('the deletion of a list’s keys is applied together with an unrelated edit', async () => {
   const rig = await started();
   await rig.renderer.pause('/out/x', 0);

@@ -1,0 +1,26 @@
+import { expect, it, vi } from 'vitest';
+import { keysInUse } from '../../../../../src/cli/confetctl/keys/in-use.js';
+import type { Client } from '../../../../../src/client/index.js';
+
+vi.mock('../../../../../src/cli/confetctl/keys/masking.js', () => ({
+  readHostResources: async () => [
+    { host: { name: 'other' }, resources: { files: [{ dest: '/out', subtrees: [''] }], hooks: [] } },
+  ],
+}));
+
+it.each([
+  ['another host', () => Promise.reject(new Error('not a confetd'))],
+  ['a file with a problem', async () => ({ timedOut: false, problems: [{}], unreadKeys: [] })],
+  ['a slow file', async () => ({ timedOut: true, problems: [], unreadKeys: [] })],
+])('assumes that %s reads a key only if its top directory exists with a slash', async (_who, renderWait) => {
+  const stored = Buffer.from('/web/servers/a');
+  const store = {
+    renderHost: () => Promise.reject(new Error('not a confetd')),
+    renderWait,
+    range: async ({ key, rangeEnd }: { key: Buffer; rangeEnd: Buffer }) => ({
+      count: Number(key.compare(stored) <= 0 && stored.compare(rangeEnd) < 0),
+    }),
+  } as unknown as Client;
+  const keys = ['foo', 'we', 'locks/a', 'web/servers/b'].map((key) => Buffer.from(key));
+  expect((await keysInUse(store, keys, 2)).map(String)).toEqual(['web/servers/b']);
+});
