@@ -39,6 +39,8 @@ export interface Daemon {
   readonly confdir: SimulatedConfdir;
   readonly slots: SimulatedSlots;
   phase: 'starting' | 'running' | 'stopping';
+  /** When the last load of conf.d ended; infinite during one. */
+  loadEndedAtMs?: number;
 }
 
 /** Runs one process of confetd after another, as systemd does: daemons, and one-shots as cron does. */
@@ -194,6 +196,7 @@ export class Host {
     );
     wrap(renderer, 'setConfiguration', (setConfiguration) => async (configuration) => {
       trace.add('host', 'loads conf.d');
+      daemon.loadEndedAtMs = Number.POSITIVE_INFINITY;
       checks.rejections.onInput();
       checks.rates.onStimulus();
       const failures = diskFaults.count;
@@ -203,6 +206,8 @@ export class Host {
         if (diskFaults.count === failures) onError(error);
         trace.add('host', `conf.d can't be applied: ${messageOf(error)}`);
         throw error;
+      } finally {
+        daemon.loadEndedAtMs = this.#world.clock.monotonicMs();
       }
       this.#endMoves(daemon).catch(onError);
     });

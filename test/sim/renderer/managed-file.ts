@@ -130,6 +130,8 @@ export class ManagedFile implements Destination {
     this.movedAtMs = this.#world.clock.monotonicMs();
     this.mayLackReloads = !hasReloads(this.treatment);
     if (this.isUnproven) this.load(this.text);
+    // The previous service may have finished a reload during the move. A program without reloads reads the disk.
+    else if (this.mayLackReloads && this.loaded !== this.text) this.load(this.text, true);
   }
 }
 

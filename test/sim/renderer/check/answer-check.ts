@@ -121,7 +121,8 @@ export class AnswerCheck {
   }
 
   /** Waits for a revision as `put --wait` does, and checks each file that the revision changes. */
-  async wait({ process, session }: Daemon, revision: number): Promise<RenderWaitResponse> {
+  async wait(daemon: Daemon, revision: number): Promise<RenderWaitResponse> {
+    const { process, session } = daemon;
     const world = this.#world;
     const { clock, keys, destinations, trace } = world;
     const askedAtMs = clock.monotonicMs();
@@ -138,7 +139,7 @@ export class AnswerCheck {
     const isComparable = (): boolean => keys.snapshotRevision < revision && destinations.every(isStable);
     const timers: Timer[] = OVERDUE_MS.map((delayMs) =>
       process.clock.schedule(delayMs, () => {
-        const { resources, sourceRevision, filesKnown } = session.renderer.status();
+        const { resources, sourceRevision, sourceState, filesKnown } = session.renderer.status();
         if (!isComparable() || !filesKnown || sourceRevision < revision) return;
         // The items of a `for_each` share their keys.
         const related = resources.filter(
@@ -146,10 +147,14 @@ export class AnswerCheck {
         );
         const isOpen = related.some(({ status }) => stateName(status) !== 'up_to_date');
         const sinceMs = askedAtMs + (delayMs - MOUNT_TIMEOUT_MS);
+        const isDelayedByLoad =
+          (daemon.loadEndedAtMs ?? 0) > askedAtMs &&
+          (sourceState === 'lost' || destinations.some(({ hungAtMs }) => hungAtMs >= sinceMs));
         const check = () =>
           world.check('an unrelated file delays no wait', isOpen, `revision ${revision} is still waited for`);
         if (!isOpen && related.some(({ dest }) => world.file(dest).hungAtMs >= sinceMs))
           world.countLimit('a wait gives a mount one second');
+        else if (!isOpen && isDelayedByLoad) world.countLimit('a wait first loads an edit of conf.d');
         else if (skipsHooks) timers.push(process.clock.schedule(HOOK_GRACE_MS + 1, check));
         else check();
       }),

@@ -67,6 +67,7 @@ export type Limit =
   /** "Needless reloads" in life-of-a-file.md. */
   | 'a doubt costs one reload'
   /** "Good changes that are delayed or blamed" in life-of-a-file.md. */
+  | 'a wait first loads an edit of conf.d'
   | 'an unrendered item may read any key'
   | 'a failed wait also names a deleted item'
   /** "Up to date" in guarantees.md. */
