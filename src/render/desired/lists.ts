@@ -91,6 +91,12 @@ export function emptiedDirectories(applied: FileVersion, { dependencies }: KeyLo
   return applied.lists.filter((list) => !list.isEmpty && emptyIds.has(idOf(list))).map(directoryOf);
 }
 
+/** The directories of the `previous` lists in which a render lists nothing any more. */
+export function unreadDirectories(previous: readonly KeyList[], { lists }: Dependencies): readonly string[] {
+  const listed = new Set([...lists].map(directoryOf));
+  return previous.map(directoryOf).filter((directory) => !listed.has(directory));
+}
+
 /** The lists whose entries one render has read more often than the `other` render. */
 function readMoreOften(lists: readonly KeyList[], other: readonly KeyList[]): readonly KeyList[] {
   const reads = new Map(other.map((list) => [idOf(list), list.isEmpty ? 0 : list.reads]));

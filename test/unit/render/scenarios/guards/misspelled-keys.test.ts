@@ -42,3 +42,9 @@ it.each([
 ])('an edit is applied if it %s', async (_what, template, content, before) => {
   expect(stateOf(await edited(template, before))).toEqual(['up_to_date', content]);
 });
+
+// That is what a render of `{{#if shpo}}{{#each shop}}…{{/each}}{{/if}}` reads.
+it('an edit is blocked if a misspelled condition skips a loop', async () => {
+  expect((await edited('?/shpo', '*/shop/*')).status('x').state).toBe('blocked');
+  expect((await edited('?/maintenance', '*/shop/*')).status('x').state).toBe('up_to_date');
+});
