@@ -13,7 +13,8 @@ export const FINDINGS = [
   // A file is written, but its service is stopped, doesn't include it, or shows no proof that it has loaded it.
   'unconfirmed',
   // A service accepts the change, but has a warning that it didn't have before; DNS hasn't answered a template; an
-  // invalid or shadowed certificate or revocation list is written; or a check can't see the new file.
+  // invalid or shadowed certificate or revocation list is written; a check can't see the new file; a template has a
+  // mistake or reads a converted value; or every account can read a new secret.
   'warned',
   // No file or hook reads a key of the change.
   'unread',

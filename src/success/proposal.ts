@@ -8,6 +8,7 @@ export interface ProposedFileResult {
   readonly effect: PreviewedFile_Effect;
   readonly skipped: object | undefined;
   readonly overwritesEdit?: boolean;
+  readonly warnings?: readonly string[];
   readonly check: Pick<FileCheck, 'result' | 'detail' | 'unavailable'> | undefined;
 }
 
@@ -16,6 +17,7 @@ export function findingOfProposal({
   effect,
   skipped,
   overwritesEdit,
+  warnings = [],
   check,
 }: ProposedFileResult): Finding | undefined {
   const { FAILED, BLOCKED } = PreviewedFile_Effect;
@@ -23,5 +25,6 @@ export function findingOfProposal({
   if (skipped !== undefined) return 'skipped';
   if (check?.unavailable === true) return 'unchecked';
   if (overwritesEdit === true) return 'edited';
+  if (warnings.length > 0) return 'warned';
   return check?.result === FileCheck_Result.PASSED && check.detail !== '' ? 'warned' : undefined;
 }

@@ -82,7 +82,7 @@ const CLAUSES: Readonly<Record<Finding, string>> = {
   unchecked: 'a check could not run',
   edited: 'an edit by hand would be overwritten',
   unconfirmed: 'a service is stopped, is unverified, or doesn’t include its file',
-  warned: 'a file or its service has a new warning',
+  warned: 'a file has a warning, or its service has a new warning',
   unread: 'a key is read by no file or hook',
   unmatched: 'a deletion has found no key',
   warning: 'there are warnings',

@@ -621,6 +621,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"skipped","number":11,"type":"message","typeName":"confetdpb.Reason"},
     {"name":"overwrites_edit","jsonName":"overwritesEdit","number":12,"type":"bool"},
     {"name":"diff_is_foreign","jsonName":"diffIsForeign","number":13,"type":"bool"},
+    {"name":"warnings","number":14,"type":"string","repeated":true},
   ],
   "confetdpb.FileCheck": [
     {"name":"result","number":1,"type":"enum","typeName":"confetdpb.FileCheck.Result"},

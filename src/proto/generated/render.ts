@@ -206,6 +206,8 @@ export interface PreviewedFile {
   overwritesEdit: boolean;
   /** The diff may have lines that weren't rendered from the file's keys, so only a user who may read all keys gets it. */
   diffIsForeign: boolean;
+  /** The warnings of its render that fail --strict, such as a mistake in its template. */
+  warnings: string[];
 }
 
 export enum PreviewedFile_Effect {
@@ -215,7 +217,7 @@ export enum PreviewedFile_Effect {
   REMOVED = 3,
   BLOCKED = 4,
   FAILED = 5,
-  /** UNCHANGED - It is only listed because of `skipped`. */
+  /** UNCHANGED - It is only listed because of `skipped` or `warnings`. */
   UNCHANGED = 6,
 }
 
@@ -1676,6 +1678,7 @@ function createBasePreviewedFile(): PreviewedFile {
     skipped: undefined,
     overwritesEdit: false,
     diffIsForeign: false,
+    warnings: [],
   };
 }
 
@@ -1713,6 +1716,9 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     }
     if (message.diffIsForeign !== false) {
       writer.uint32(104).bool(message.diffIsForeign);
+    }
+    for (const v of message.warnings) {
+      writer.uint32(114).string(v!);
     }
     return writer;
   },
@@ -1796,6 +1802,12 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             message.diffIsForeign = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 114) throw wrongWireType(tag);
+
+            message.warnings.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1828,6 +1840,7 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
       : undefined;
     message.overwritesEdit = object.overwritesEdit ?? false;
     message.diffIsForeign = object.diffIsForeign ?? false;
+    message.warnings = object.warnings?.map((e) => e) || [];
     return message;
   },
 };

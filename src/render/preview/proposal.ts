@@ -14,7 +14,7 @@ import {
 } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { skippedItem, skippedOfChange } from '../desired/index.js';
-import type { Reason } from '../model/index.js';
+import { REASONS, type Reason } from '../model/index.js';
 import { encodeReason, unifiedDiff } from '../status/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
 import { findReplacedFiles, type ReadProvenance, type ReplacedFile } from './replaced-files.js';
@@ -152,8 +152,8 @@ export function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snap
 }
 
 /**
- * Returns undefined if the file stays as it is, and skips none of the `written` names. The diff begins with the `replaced`
- * file if there is one, and otherwise with the render `before` the change.
+ * Returns undefined if the file stays as it is, unless it skips one of the `written` names, or reads one and has a warning.
+ * The diff begins with the `replaced` file if there is one, and otherwise with the render `before` the change.
  */
 export function compareFiles(
   before: PreviewFile | undefined,
@@ -171,6 +171,9 @@ export function compareFiles(
   const sensitive = file.isSensitive || replaced?.isSensitive === true;
   const warning = after && skippedOfChange(after.skipped, written);
   const skipped = warning && encodeReason(warning, { dest });
+  const warnings = (after?.warnings ?? []).flatMap(({ code, message }) =>
+    REASONS[code].caveat === undefined ? [] : message,
+  );
   const common = {
     dest,
     subtrees,
@@ -179,6 +182,7 @@ export function compareFiles(
     overwritesEdit: false,
     sensitive,
     skipped,
+    warnings,
     check: undefined,
   };
   const { failure, blocked, content } = after ?? {};
@@ -187,8 +191,12 @@ export function compareFiles(
   const overwritesEdit = replaced?.hasEdit === true;
   const isSame =
     before?.content === undefined ? content === undefined : content?.equals(before.content) === true;
-  if (isKnown && isSame && !overwritesEdit)
-    return skipped && { ...common, effect: Effect.UNCHANGED, problem: undefined, diff: '' };
+  if (isKnown && isSame && !overwritesEdit) {
+    const isListed =
+      skipped !== undefined ||
+      (warnings.length > 0 && written.some((name) => file.dependencies?.reads(name)));
+    return isListed ? { ...common, effect: Effect.UNCHANGED, problem: undefined, diff: '' } : undefined;
+  }
   const oldContent = (replaced ?? before)?.content;
   const diff =
     (isKnown || replaced !== undefined) && !sensitive ? unifiedDiff(dest, oldContent, content) : '';

@@ -21,6 +21,7 @@ import {
 import type { FilesVerdict } from '../hooks/index.js';
 import {
   mayHaveCaused,
+  REASONS,
   type RenderOptions,
   reasonOfFile,
   type ShownWarning,
@@ -58,16 +59,10 @@ const MAX_SKIPPED = 100;
 /** After this, a hook that waits for files asks again, with its newer changes. */
 const VERDICT_TIMEOUT_MS = 5_000;
 
-/** The warnings that a wait reports only for the files that it concerns. */
-const OF_CHANGE: ReadonlySet<Warning['code']> = new Set([
-  'EditOverwritten',
-  'Unverified',
-  'CertificateProblem',
-  'CertificateNamesLost',
-  'CertificateShadowed',
-  'LookupUnanswered',
-  'NotIncluded',
-]);
+/** Whether a wait reports a warning for the files that it concerns. One with a caveat fails `--strict`. */
+function isForAffectedFiles({ code }: Warning): boolean {
+  return REASONS[code].caveat !== undefined || code === 'EditOverwritten' || code === 'CertificateNamesLost';
+}
 
 /** Follows how far a daemon has got, and answers those who ask for its status or wait for a revision. */
 export class Progress {
@@ -370,7 +365,7 @@ export class Progress {
     const reason = reasonOfFile(factsOf(file, schedule));
     const warnings = [
       ...file.warnings.filter((warning) =>
-        OF_CHANGE.has(warning.code) ? isAffected : isRead && isKeyWarning(warning),
+        isForAffectedFiles(warning) ? isAffected : isRead && isKeyWarning(warning),
       ),
       ...(isAffected ? changeWarnings(file, schedule.health, options, isOfChange) : []),
     ];

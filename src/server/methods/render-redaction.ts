@@ -276,6 +276,7 @@ export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): R
             code: file.skipped.code,
             message: `${file.skipped.summary}: ${PRIVATE}`,
           }),
+        warnings: file.warnings.map(() => PRIVATE),
         check: file.check && { ...file.check, detail: file.check.detail && PRIVATE },
       };
     });

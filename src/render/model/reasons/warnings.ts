@@ -121,12 +121,14 @@ export const WARNINGS = {
   TemplateMistake: entry<{ detail: string }>({
     summary: 'its template has a mistake',
     quotes: 'ownFile',
+    caveat: 'warned',
     message: detailOf,
   }),
 
   ValuesConverted: entry<{ keys: readonly string[] }>({
     summary: 'YAML has converted a value that it reads',
     quotes: 'ownFile',
+    caveat: 'warned',
     message: ({ keys }) =>
       `the unquoted YAML value of ${keys.map((key) => goQuote(key)).join(', ')} was converted, as on is to true, 0777 to 511 and 1.10 to 1.1: put it in quotes`,
   }),
@@ -135,6 +137,7 @@ export const WARNINGS = {
   SecretReadable: entry({
     summary: 'every account can read its secrets',
     quotes: 'names',
+    caveat: 'warned',
     message: (_, dest) =>
       `${dest} is sensitive, but has no mode, so every account can read it: write mode = "0600" in its resource, or "0644" if it has no secrets`,
   }),

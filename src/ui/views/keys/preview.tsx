@@ -205,7 +205,9 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
         : undefined;
   const shownDiff = notice === undefined && !isUnchanged ? (diff ?? '') : '';
   const verdict = effect === 'UNCHANGED' ? undefined : check?.detail;
-  const output = [problem?.message ?? verdict, skipped?.message].filter((text) => text).join('\n');
+  const output = [problem?.message ?? verdict, skipped?.message, ...(file.warnings ?? [])]
+    .filter((text) => text)
+    .join('\n');
   // Errors may quote values, as the diff does. Those of a sensitive file arrive redacted.
   const details = (
     <>

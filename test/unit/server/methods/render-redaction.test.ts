@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import {
+  RenderPreviewResponse,
   RenderStatusResponse,
   RenderWaitResponse,
   Status,
@@ -7,7 +8,7 @@ import {
 } from '../../../../src/proto/generated/render.js';
 import type { Warning } from '../../../../src/render/model/index.js';
 import { encodeReason } from '../../../../src/render/status/encode.js';
-import { Redactor, redactStatus } from '../../../../src/server/methods/render-redaction.js';
+import { Redactor, redactPreview, redactStatus } from '../../../../src/server/methods/render-redaction.js';
 
 test('a public status keeps its state and codes, but no text of a reason or a warning', () => {
   const cause = { code: 'CheckFailed', message: 'secret', output: 'secret', exit: { program: 'secret' } };
@@ -91,4 +92,18 @@ describe('for a user who may read only /web', () => {
       declared: [{ dest: '/etc/web' }],
     });
   });
+});
+
+test('the preview of a private file keeps the number of its warnings, but not their text', () => {
+  const viewer = {
+    mayRead: () => true,
+    isUser: false,
+    isOperator: false,
+    hasPageToken: false,
+    asksForSecrets: false,
+  };
+  const preview = RenderPreviewResponse.fromPartial({
+    files: [{ diffIsPrivate: true, warnings: ['hunter2'] }],
+  });
+  expect(redactPreview(viewer, preview).files[0]?.warnings).toEqual([expect.not.stringContaining('hunter2')]);
 });

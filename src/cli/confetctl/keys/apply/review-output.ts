@@ -59,10 +59,11 @@ export function checkText(outcome: CheckOutcome): string {
 export function problemsText(outcome: CheckOutcome): string {
   if (outcome.type !== 'checked') return outcome.type === 'disabled' ? '' : checkText(outcome);
   const { files, errors, unreadKeys, host, hidden } = outcome.response;
-  const problems = files.flatMap(({ dest, problem, skipped, overwritesEdit, check }) =>
+  const problems = files.flatMap(({ dest, problem, skipped, warnings, overwritesEdit, check }) =>
     [
       problem?.message,
       skipped?.message,
+      ...warnings,
       overwritesEdit && OVERWRITES_EDIT,
       check?.detail &&
         check.result !== Result.PASSED &&
@@ -93,6 +94,7 @@ function fileLines({
   effect,
   problem,
   skipped,
+  warnings,
   check,
   diff,
   diffIsPrivate,
@@ -111,6 +113,7 @@ function fileLines({
     problem?.message ?? '',
     effect === Effect.FAILED || effect === Effect.UNCHANGED ? '' : verdict,
     skipped?.message ?? '',
+    ...warnings.map((warning) => `warning: ${warning}`),
     overwritesEdit ? OVERWRITES_EDIT : '',
   ];
   return [
@@ -169,6 +172,7 @@ function fileJson({
   overwritesEdit,
   problem,
   skipped,
+  warnings,
   check,
 }: PreviewedFile): GoJson {
   return {
@@ -179,6 +183,7 @@ function fileJson({
     overwrites_edit: overwritesEdit,
     reason: reasonJson(problem),
     skipped: reasonJson(skipped),
+    warnings,
     result: enumJson(Result, check?.result ?? Result.UNCHECKED),
     detail: check?.detail ?? '',
   };

@@ -62,7 +62,7 @@ export async function review(
     if (finding === 'skipped') return `nothing was written, because ${clause}${where}: correct the value`;
     if (finding === 'edited')
       return `nothing was written, because ${clause}${where}: move the edit into the template, or omit --strict to overwrite it`;
-    const advice = finding === 'unchecked' ? 'see why above' : 'correct the keys';
+    const advice = finding === 'unchecked' || finding === 'warned' ? 'see why above' : 'correct the keys';
     return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
   });
 }

@@ -1,0 +1,72 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { NodeDisk } from '../../../../src/lib/fs/disk.js';
+import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
+import { checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
+import { Previewer } from '../../../../src/render/preview/previewer.js';
+import { GoTemplateEngine } from '../../../../src/render/template/engines/gotemplate/engine.js';
+import { findingOfProposal } from '../../../../src/success/proposal.js';
+import { outcomeOfChange, outcomeOfRevision } from '../../../../src/success/wait-outcome.js';
+import { scratch } from '../../../support/daemon.js';
+import { MemoryFiles } from '../scenarios/support/memory-files.js';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+
+/** Go takes `off` for true, so that value is a mistake which doesn't change the file. */
+const TEMPLATE = '{{getv "/name"}}{{if getv "/debug"}} debug{{end}}';
+
+async function started(debug: string) {
+  const templates = scratch();
+  const srcPath = join(templates, 't.tmpl');
+  writeFileSync(srcPath, TEMPLATE);
+  const files = new MemoryFiles([templates, '/out', '/state']);
+  files.put(srcPath, TEMPLATE);
+  const deps = { engine: async () => new GoTemplateEngine(new NodeDisk()) };
+  const rig = new Rig({ source: sourceOf({ '/name': 'a', '/debug': debug }), files, templates, deps });
+  const file = resource('x', { srcPath, src: 't.tmpl' });
+  await rig.start(file);
+  return { rig, file };
+}
+
+test.each([
+  ['causes the mistake', 'on', '/debug', 'off', ['warned']],
+  ['changes a file with a mistake', 'off', '/name', 'b', ['warned']],
+  ['ends the mistake', 'off', '/debug', 'on', []],
+  ["doesn't concern the file", 'off', '/other', '1', []],
+])('the check and the wait agree about a put that %s', async (_, debug, key, value, findings) => {
+  const { rig, file } = await started(debug);
+  const { signal } = new AbortController();
+  const { files } = await checkProposedKeys(
+    {
+      previewer: new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal }),
+      load: () => rig.source.load(),
+      mayRead: async (all) => all.map(() => true),
+      provenance: (dests) => rig.renderer.provenance(dests),
+      outdated: [],
+      options: {},
+    },
+    [file],
+    [{ key, value }],
+  );
+  const response = await rig.renderer.wait(await rig.put({ [key]: value }), 1_000);
+  expect([files.map(findingOfProposal), outcomeOfChange(response).findings]).toEqual([findings, findings]);
+});
+
+test('a wait for all files reports an earlier mistake', async () => {
+  const { rig } = await started('off');
+  const revision = await rig.put({ '/other': '1' });
+  const response = await rig.renderer.wait(revision, 1_000, { includesEarlier: true });
+  expect(outcomeOfRevision(revision, response, RenderStatusResponse.fromPartial({}))).toMatchObject({
+    findings: ['warned'],
+    warnings: [{ reason: { code: 'TemplateMistake' } }],
+  });
+});
+
+test('a wait reports that its change has created a secret which every account can read', async () => {
+  const rig = new Rig({ source: sourceOf({ '/other': '1' }) }).template('x', '$/password');
+  await rig.start(resource('x', { sensitive: true, mode: undefined }));
+  expect(outcomeOfChange(await rig.renderer.wait(await rig.put({ '/password': 'p' }), 1_000))).toMatchObject({
+    findings: ['warned'],
+    warnings: [{ reason: { code: 'SecretReadable' } }],
+  });
+});
