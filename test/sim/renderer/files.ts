@@ -6,7 +6,7 @@ import type { Disk } from './disk.js';
 import type { Process } from './process.js';
 import type { World } from './world.js';
 
-const HANG_TIMEOUT_MS = 10_000;
+export const HANG_TIMEOUT_MS = 10_000;
 /** Longer than the backoff after a file operation has failed. */
 export const MAX_RETRY_MS = 90_000;
 /** Longer than the few system calls with which confetd looks at a file or a service. */

@@ -9,6 +9,7 @@ import { stateName } from '../../../../src/proto/render-status.js';
 import type { OnceResult, RenderEvent } from '../../../../src/render/index.js';
 import { HOOK_GRACE_MS } from '../../../../src/render/session.js';
 import { SHARED_KEY } from '../content.js';
+import { HANG_TIMEOUT_MS } from '../files.js';
 import type { Daemon } from '../host.js';
 import type { ManagedFile, Text } from '../managed-file.js';
 import type { World } from '../world.js';
@@ -149,7 +150,8 @@ export class AnswerCheck {
         const sinceMs = askedAtMs + (delayMs - MOUNT_TIMEOUT_MS);
         const isDelayedByLoad =
           (daemon.loadEndedAtMs ?? 0) > askedAtMs &&
-          (sourceState === 'lost' || destinations.some(({ hungAtMs }) => hungAtMs >= sinceMs));
+          (sourceState === 'lost' ||
+            destinations.some(({ hungAtMs }) => hungAtMs + HANG_TIMEOUT_MS >= sinceMs));
         const check = () =>
           world.check('an unrelated file delays no wait', isOpen, `revision ${revision} is still waited for`);
         if (!isOpen && related.some(({ dest }) => world.file(dest).hungAtMs >= sinceMs))
