@@ -17,11 +17,12 @@ export async function keysInUse(
   client: Client,
   keys: Buffer[],
   revision: number,
+  readHosts = readHostResources,
 ): Promise<readonly Buffer[]> {
   const [local, wait, hosts = []] = await Promise.all([
     hostAt(client).catch(() => undefined),
     client.renderWait(revision, WAIT_MS, { keys, skipsHooks: true }).catch(() => undefined),
-    readHostResources(client).catch(() => undefined),
+    readHosts(client).catch(() => undefined),
   ]);
   const described = hosts.filter(({ resources }) => resources !== undefined);
   // Only a wait that succeeds knows what the templates read. What a host may read is by default every key, including

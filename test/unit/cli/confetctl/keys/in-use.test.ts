@@ -1,18 +1,18 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { keysInUse } from '../../../../../src/cli/confetctl/keys/in-use.js';
 import type { Client } from '../../../../../src/client/index.js';
+import type { HostWithResources } from '../../../../../src/fleet/index.js';
 
-vi.mock('../../../../../src/cli/confetctl/keys/masking.js', () => ({
-  readHostResources: async () => [
-    { host: { name: 'other' }, resources: { files: [{ dest: '/out', subtrees: [''] }], hooks: [] } },
-  ],
-}));
+const OTHER = {
+  host: { name: 'other' },
+  resources: { files: [{ dest: '/out', subtrees: [''] }], hooks: [] },
+} as unknown as HostWithResources;
 
 it.each([
   ['another host', () => Promise.reject(new Error('not a confetd'))],
   ['a file with a problem', async () => ({ timedOut: false, problems: [{}], unreadKeys: [] })],
   ['a slow file', async () => ({ timedOut: true, problems: [], unreadKeys: [] })],
-])('assumes that %s reads a key only if its top directory exists with a slash', async (_who, renderWait) => {
+])('assumes that %s reads a key only if its top directory exists with a slash', async (who, renderWait) => {
   const stored = Buffer.from('/web/servers/a');
   const store = {
     renderHost: () => Promise.reject(new Error('not a confetd')),
@@ -22,5 +22,6 @@ it.each([
     }),
   } as unknown as Client;
   const keys = ['foo', 'we', 'locks/a', 'web/servers/b'].map((key) => Buffer.from(key));
-  expect((await keysInUse(store, keys, 2)).map(String)).toEqual(['web/servers/b']);
+  const readHosts = async () => (who === 'another host' ? [OTHER] : []);
+  expect((await keysInUse(store, keys, 2, readHosts)).map(String)).toEqual(['web/servers/b']);
 });
