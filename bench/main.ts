@@ -1,4 +1,5 @@
 import { etcdVersion } from '../test/support/peers.js';
+import { makeDirectory } from './cleanup.js';
 import { failures } from './cluster/failures.js';
 import { puts } from './cluster/puts.js';
 import { deployment } from './deployment/deployment.js';
@@ -175,5 +176,7 @@ async function main(args: readonly string[]): Promise<void> {
 
 // Node.js 20 would read these certificates at each start, which takes it 55 ms, and no program here needs them.
 delete process.env.NODE_EXTRA_CA_CERTS;
+// A daemon that is killed leaves its socket behind.
+process.env.CONFETD_RUNTIME_DIR = await makeDirectory('sockets');
 await main(process.argv.slice(2));
 process.exit();
