@@ -11,7 +11,7 @@ const VAULT = hashicorp('vault');
 async function start(layer = ['--backend', 'command=sh keys.sh']) {
   const cwd = scratch();
   const resource = (name: string): string =>
-    `[template]\nsrc = "${name}.tmpl"\ndest = "${cwd}/${name}.out"\nkeys = ["/secret"]\ncheck_cmd = "sleep 0.1; ! grep -q bad {{.src}}"\n`;
+    `[template]\nmode = "0600"\nsrc = "${name}.tmpl"\ndest = "${cwd}/${name}.out"\nkeys = ["/secret"]\ncheck_cmd = "sleep 0.1; ! grep -q bad {{.src}}"\n`;
   const change = (value: string): void =>
     writeFiles(cwd, { 'keys.json': JSON.stringify({ '/secret/app/a': value }), input: value });
   change('0');
