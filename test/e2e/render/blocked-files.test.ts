@@ -71,7 +71,7 @@ test('a host that lost its data directory blocks its files, reports that everywh
   await daemon.confetctl('del', '--prefix', '/s');
   await eventually(() => expect(file()).toBe('\n'));
   await eventually(() =>
-    expect(daemon.process.output).toMatch(reasonPattern({ code: 'KeysDeleted', keys: [] })),
+    expect(daemon.process.output).toMatch(reasonPattern({ code: 'KeysDeleted', keys: ['/s'] })),
   );
   await daemon.stop();
 });
