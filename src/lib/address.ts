@@ -11,7 +11,7 @@ export interface ServerAddress {
 
 const MAX_PORT = 65_535;
 const MAX_LENGTH = 270;
-/** Its last label isn't a number, so that neither `12:30` nor a mistyped IP address passes for an address. */
+/** The last label of a host name isn't a number, so that neither `12:30` nor a mistyped IP address passes for an address. */
 const HOST_NAME = /^(?:\w[\w-]*\.)*(?!\d+\.?$)\w[\w-]*\.?$/;
 
 /** The shortest spelling of a valid IPv6 address, in hexadecimal groups only. A zone is dropped. */

@@ -217,7 +217,7 @@ export enum PreviewedFile_Effect {
   REMOVED = 3,
   BLOCKED = 4,
   FAILED = 5,
-  /** UNCHANGED - It is only listed because of `skipped` or `warnings`. */
+  /** UNCHANGED - The file is only listed because of `skipped` or `warnings`. */
   UNCHANGED = 6,
 }
 

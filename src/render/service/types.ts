@@ -73,8 +73,10 @@ export interface ServiceSpec {
    */
   readonly listen: readonly string[];
   readonly proof: Proof;
-  /** Must succeed after each change, unless it already failed before the change. */
-  /** That of the recipe, or of the supervised command. A resource may have its own. */
+  /**
+   * The probe of the recipe, or of the supervised command; a resource may have its own. A probe must succeed after a
+   * change, unless it already failed before.
+   */
   readonly probe: Probe | undefined;
   /** Timeout of the reload or start command. */
   readonly reloadTimeoutMs: number;

@@ -18,7 +18,7 @@ const BASELINE_QUEUE_MS = 30_000;
 export type ProbeBaseline = ReadonlyMap<string, boolean>;
 
 export interface PlannedProbe extends Probe {
-  /** Its result with the previous files; undefined if that is unknown. */
+  /** The probe's result with the previous files; undefined if that is unknown. */
   readonly before: 'passed' | 'failed' | undefined;
 }
 

@@ -11,7 +11,7 @@ export type Data = Value | Directory | WithArguments;
  */
 export class Scope {
   readonly data: Data;
-  /** That of the enclosing block, for messages. */
+  /** The scope of the enclosing block, for messages. */
   readonly outer: Scope | undefined;
 
   constructor(data: Data, outer?: Scope) {

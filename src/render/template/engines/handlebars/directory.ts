@@ -136,7 +136,7 @@ export class Directory {
  * environment is flat, so the group says nothing about `APP_DB`, which is meant wherever a single value is expected.
  */
 export class VariableGroup extends Directory {
-  /** That of the variable with the group's own name, if it is set. */
+  /** The value of the variable with the group's own name, if it is set. */
   readonly value: string | undefined;
 
   constructor(keys: KeyView, path: string, value: string | undefined) {
