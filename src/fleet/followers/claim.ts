@@ -1,11 +1,12 @@
+import { codeOf } from '../../lib/index.js';
 import { bytesOf, byteText, truncated } from '../../lib/text/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import { type Compare, RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { putOp } from '../../proto/index.js';
-import { type FleetApi, withPrefix } from '../api.js';
+import { type FleetApi, singleKey, withPrefix } from '../api.js';
 import { FOLLOWERS_PREFIX, followerKey } from '../keys.js';
 import { OnDemandLease } from '../leases/lease.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
-import { notPutAfter } from '../queue/txn.js';
+import { hasLease, notPutAfter } from '../queue/txn.js';
 import { readKey } from '../records/single-key.js';
 
 /** A follower on another host takes over this long after the holder has died. */
@@ -27,6 +28,12 @@ export class PrefixClaim {
     this.#key = followerKey(prefix);
     this.#account = account;
     this.#lease = new OnDemandLease(CLAIM_TTL_MS / 1_000, { api, leases });
+  }
+
+  /** The condition for a write, which holds in the store only while the claim does. Undefined without a lease. */
+  get guard(): Compare | undefined {
+    const { id } = this.#lease;
+    return id === undefined ? undefined : hasLease(singleKey(this.#key), id);
   }
 
   /** Acquires or renews the claim. Returns who prevents that, if anybody does. */
@@ -56,7 +63,10 @@ export class PrefixClaim {
   }
 
   async release(): Promise<void> {
-    await this.#lease.revoke();
+    await this.#lease.revoke().catch((error: unknown) => {
+      if (codeOf(error) !== 'not_found') throw error;
+    });
+    this.#lease.forget();
   }
 }
 

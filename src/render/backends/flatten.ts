@@ -8,8 +8,8 @@ const MAX_DEPTH = 200;
 /** Receives the keys, as a Map does. */
 interface KeySink {
   set(key: string, value: string): void;
-  /** Gets each name as it is written, before `..` and repeated slashes are resolved, and may throw. */
-  readonly checkName?: ((name: string) => void) | undefined;
+  /** Gets each name as it is written, before `..` and repeated slashes are resolved. False skips the entry. */
+  readonly acceptsName?: ((name: string) => boolean) | undefined;
 }
 
 /**
@@ -32,7 +32,7 @@ function walk(value: unknown, key: string, depth: number, into: KeySink): void {
     for (const [name, child] of children) {
       const text = segmentName(name);
       // The name of a directory may end with a slash.
-      into.checkName?.(typeof child === 'object' ? text.replace(/\/$/, '') : text);
+      if (into.acceptsName?.(typeof child === 'object' ? text.replace(/\/$/, '') : text) === false) continue;
       walk(child, posix.join(key, text), depth + 1, into);
     }
     return;

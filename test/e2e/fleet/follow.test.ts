@@ -104,18 +104,48 @@ describe('apply follows a source', () => {
     expect(kvs).toMatchObject([{ version: 1 }, { version: 1 }]);
   });
 
-  test('the last good list outlasts refused lists, the loss of its lease and an outage', async () => {
+  test.each(eachStore())(
+    'a follower writes only with a working source and the claim, on $name',
+    async (kind) => {
+      const store = await kind.start();
+      onTestFinished(async () => void (await store.stop()));
+      const values = async (prefix: string) =>
+        (await store.confetctl('get', '--prefix', prefix, '--print-value-only')).stdout;
+      const [a, b] = [follower(store, '--follow', '-'), follower(store, '--follow', '-')];
+      send(a, { '/web/a': 'old' });
+      await a.printed('1 added');
+      send(b, { '/web/b': 'new' });
+      await b.printed('already followed');
+      a.write('error\n');
+      await b.printed('(+ /web/b, - /web/a)');
+      b.write('error\n');
+      await eventually(async () => expect(await values('/_confetd/followers/web/')).toBe(''));
+      await store.confetctl('put', '/web/c', 'repair');
+      await store.confetctl('put', '--ttl=600', '/web/d', 'leased');
+      expect(await values('/web/')).toBe('new\nrepair\nleased\n');
+
+      send(a, { '/web/a': 'old', '/web/d': 'listed' });
+      await a.printed('(+ /web/a, - /web/b, - /web/c)');
+      await a.printed('another program has leased (~ /web/d)');
+      // The follower doesn't notice the loss of its claim before the next renewal.
+      await store.confetctl('put', '--ttl=600', '/_confetd/followers/web/', 'other');
+      send(a, {});
+      await a.printed(/lost its claim|followed by another host/);
+      expect(await values('/web/')).toBe('old\nleased\n');
+    },
+  );
+
+  test('a list is stored although the check rejects it, and outlasts the loss of its lease and an outage', async () => {
     const { daemon, shows } = await checkedFile('/web/*');
     const child = follower(daemon, '--ttl=4', '--follow', '-');
     send(child, { '/web/a': 'secret' });
     await shows('secret;');
     send(child, { '/web/a': 'bad' });
-    await child.printed('check FAILED');
+    await child.printed('1 changed');
     for (const lease of (await daemon.confetctl('lease', 'list')).stdout.match(/^[\da-f]+$/gm) ?? [])
       await daemon.confetctl('lease', 'revoke', lease);
-    await child.printed(/1 added.*\n.*1 added/);
-    await shows('secret;');
-    expect(child.stderr.match(/check FAILED/g)).toHaveLength(1);
+    await child.printed(/1 changed.*\n.*1 added/);
+    expect((await daemon.confetctl('get', '/web/a')).stdout).toContain('bad');
     send(child, Object.fromEntries(Array.from({ length: 100_000 }, (_, at) => [`/web/${at}`, 'x'])));
     await child.printed('--batches');
     await daemon.stop();

@@ -33,7 +33,8 @@ export function limited(addresses: readonly string[]): readonly string[] {
 
 /** The addresses in the value of a key: in JSON, or among the first words of its lines, which commas may separate. */
 export function addressesInValue(value: string): readonly string[] {
-  const json = parseJson(value);
+  // JSON.parse is slow to throw, which matters for a list of thousands of plain addresses.
+  const json = /^\s*[[{"]/.test(value) ? parseJson(value) : undefined;
   return (json === undefined ? inText(value) : [json].flat().flatMap(inJson)).map(formatServerAddress);
 }
 
@@ -44,8 +45,10 @@ export function addressesInValue(value: string): readonly string[] {
 export function compareAddresses(
   previous: readonly KeyValue[],
   list: ReadonlyMap<string, string> = new Map(),
+  addressesInListed = addressesInValue,
 ) {
-  const listed = new Set([...list.values()].flatMap(addressesInValue));
+  const listed = new Set<string>();
+  for (const value of list.values()) for (const address of addressesInListed(value)) listed.add(address);
   const before = [...new Set(previous.flatMap(({ value }) => addressesInValue(byteText(value))))];
   return {
     listed,

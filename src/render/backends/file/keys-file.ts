@@ -28,8 +28,11 @@ export interface KeysFileOptions {
    * then be `{}` or `[]`, because a failed command leaves nothing in a pipe, and jq prints `null` for a missing field.
    */
   readonly isList?: boolean;
-  /** Gets each name or key as it is written, and throws to reject the file. */
-  readonly checkName?: (name: string) => void;
+  /**
+   * For names that others have chosen, of which one must not invalidate the rest. Gets each name or key as it is written,
+   * and returns false to skip the entry. A value beside children is then allowed.
+   */
+  readonly acceptsName?: (name: string) => boolean;
 }
 
 export type KeysFile =
@@ -52,15 +55,17 @@ export type KeysFile =
 /** Never throws. An error has the form `name:line:column: message` or `name: message`, and never quotes a value. */
 export async function parseKeysFile(
   text: string,
-  { name, isJson, strict = false, isList = false, checkName }: KeysFileOptions,
+  { name, isJson, strict = false, isList = false, acceptsName }: KeysFileOptions,
 ): Promise<KeysFile> {
   const { value: root, literal, error } = await parseText(text, isJson, strict);
   if (error !== undefined)
     return { error: `${name}${error.line === 0 ? '' : `:${error.line}:${error.column}`}: ${error.message}` };
   try {
-    const keys = keysOf(root, strict, checkName);
-    if (isList && keys.size === 0 && !isEmptyCollection(root))
+    const keys = keysOf(root, strict, acceptsName);
+    if (isList && keys.size === 0 && !isEmptyCollection(root)) {
+      if (keysOf(root, false).size > 0) return { error: `${name} has no entry with a valid name` };
       return { error: `${name} has no values: if you mean no keys, write {}` };
+    }
     const hasDocument = root !== null && root !== undefined;
     if (literal === undefined) return { keys, hasDocument };
     const written = keysOf(literal, strict);
@@ -74,7 +79,7 @@ export async function parseKeysFile(
 function keysOf(
   root: unknown,
   strict: boolean,
-  checkName?: KeysFileOptions['checkName'],
+  acceptsName?: KeysFileOptions['acceptsName'],
 ): ReadonlyMap<string, string> {
   const keys = new Map<string, string>();
   const set = (key: string, value: string): void => {
@@ -82,11 +87,13 @@ function keysOf(
     keys.set(key, value);
   };
   if (Array.isArray(root)) {
-    for (const [index, item] of root.entries()) set(...flatEntry(item, `item ${index + 1} of the list`));
-    for (const key of keys.keys()) checkName?.(key);
+    for (const [index, item] of root.entries()) {
+      const [key, value] = flatEntry(item, `item ${index + 1} of the list`);
+      if (acceptsName?.(key) !== false) set(key, value);
+    }
   } else {
-    flatten(root, { set, checkName });
-    if (strict) rejectValueBesideChildren(keys);
+    flatten(root, { set, acceptsName });
+    if (strict && acceptsName === undefined) rejectValueBesideChildren(keys);
   }
   return keys;
 }

@@ -8,6 +8,7 @@ import { revisionsText } from '../bulk.js';
 import { prepareWait, validateWaitFlags } from '../wait-flags.js';
 import { APPLY_FLAGS } from './flags.js';
 import { readInput } from './input.js';
+import { rejectLeased } from './plan.js';
 import { changeOf, checkPlan, countsText, planList, writeWithProgress } from './steps.js';
 import { undoAdvice } from './undo.js';
 
@@ -15,7 +16,7 @@ export const apply = command({
   synopsis: 'PATH… [--prefix P [--prune]] [--dry-run [--exit-code]] [--wait] [--strict]',
   description:
     'PATH is a YAML or JSON file of keys, a directory of such files, or - for standard input. apply shows how the keys and the rendered files would change, and runs the services’ checks on the endpoint’s host. Nothing is stored if a check fails, or if somebody changes one of the keys meanwhile.\n\n' +
-    'With --interval or --follow, write `-- COMMAND` instead of PATH. apply then stores each list of keys that COMMAND prints. If COMMAND fails, the keys stay as they are, and COMMAND is run again.',
+    'With --interval or --follow, write `-- COMMAND` instead of PATH. apply then stores each list of keys that COMMAND prints, without checking it first. If COMMAND fails, the keys stay as they are, and COMMAND is run again.',
   examples: [['confetctl apply keys.yaml --wait', 'check and store the keys, and wait for the files']],
   flags: APPLY_FLAGS,
   async run(invocation, flags, origins) {
@@ -28,7 +29,7 @@ export const apply = command({
     const strictness = { strict: flags.strict, check: flags.check && origins.check === 'flag' };
     if (flags.follow || origins.interval !== 'default') {
       const { followSource } = await import('./follow/follow.js');
-      return await followSource(invocation, { flags, origins, strictness });
+      return await followSource(invocation, { flags, origins });
     }
     if (origins.ttl !== 'default')
       throw badArguments('--ttl needs --interval or --follow, which keep the keys alive');
@@ -42,6 +43,7 @@ export const apply = command({
     textOrJson(globals['write-out'], 'text', 'json');
     const desired = await readInput(deps, paths, flags.prefix);
     const plan = await planList(invocation, flags, desired);
+    rejectLeased(plan.changes, 'remove it from the file, or delete it first');
     const previous = async () => plan.changes.flatMap(({ before }) => before ?? []);
     const waitFor = await prepareWait(invocation, { ...waitFlags, list: desired }, origins, previous);
 

@@ -36,16 +36,22 @@ export interface KeyOwner {
 
 const UNLEASED: KeyOwner = { lease: 0n, owns: (lease) => lease === 0n };
 
-/** Compares the desired keys with the store. If `pruned` has any range, the ranges must contain all desired keys. */
+/**
+ * Compares the desired keys with the store. If `pruned` has any range, the ranges must contain all desired keys.
+ * Otherwise only the keys in `removed` are deleted. The caller must refuse or skip changes for which {@link isForeign} holds.
+ */
 export async function planChanges(
   client: Pick<Client, 'range' | 'txn'>,
   desired: ReadonlyMap<string, string>,
   pruned: readonly RangeSelector[],
   limits: TransactionLimits,
   { lease, owns }: KeyOwner = UNLEASED,
+  removed: readonly string[] = [],
 ): Promise<Plan> {
   const { pairs, revision } =
-    pruned.length > 0 ? await readRanges(client, pruned) : await readKeys(client, desired.keys(), limits);
+    pruned.length > 0
+      ? await readRanges(client, pruned)
+      : await readKeys(client, [...desired.keys(), ...removed], limits);
   const current = new Map(pairs.map((pair) => [byteText(pair.key), pair]));
   const changes: KeyChange[] = [];
   const unchanged: KeyValue[] = [];
@@ -55,7 +61,6 @@ export async function planChanges(
       unchanged.push(before);
     else changes.push({ key: bytesOf(key), before, value });
   }
-  rejectLeased(changes, 'remove it from the file, or delete it first', owns);
   for (const [key, before] of current) {
     if (!desired.has(key) && owns(before.lease)) changes.push({ key: before.key, before, value: undefined });
   }
@@ -79,8 +84,12 @@ async function readKeys(client: Pick<Client, 'txn'>, keys: Iterable<string>, lim
 }
 
 /** A leased key belongs to the program that keeps it alive. A put would detach it, and it would never expire. */
-export function rejectLeased(changes: readonly KeyChange[], advice: string, owns = UNLEASED.owns): void {
-  const leased = changes.filter(({ before }) => before !== undefined && !owns(before.lease));
+export function isForeign({ before }: KeyChange, { owns }: KeyOwner): boolean {
+  return before !== undefined && !owns(before.lease);
+}
+
+export function rejectLeased(changes: readonly KeyChange[], advice: string): void {
+  const leased = changes.filter((change) => isForeign(change, UNLEASED));
   if (leased.length === 0) return;
   const names = leased.map(({ key }) => goQuote(byteText(key)));
   throw failure(

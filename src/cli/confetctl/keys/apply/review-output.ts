@@ -55,27 +55,6 @@ export function checkText(outcome: CheckOutcome): string {
   return sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
 }
 
-/** Like {@link checkText}, but only with what has failed or wasn't checked. */
-export function problemsText(outcome: CheckOutcome): string {
-  if (outcome.type !== 'checked') return outcome.type === 'disabled' ? '' : checkText(outcome);
-  const { files, errors, unreadKeys, host, hidden } = outcome.response;
-  const problems = files.flatMap(({ dest, problem, skipped, warnings, overwritesEdit, check }) =>
-    [
-      problem?.message,
-      skipped?.message,
-      ...warnings,
-      overwritesEdit && OVERWRITES_EDIT,
-      check?.detail &&
-        check.result !== Result.PASSED &&
-        `${RESULTS[check.result] ?? 'not checked'}: ${check.detail}`,
-    ].flatMap((text) => (text ? `${printableLine(shortenPath(dest))}: ${text}` : [])),
-  );
-  if (hidden > 0)
-    problems.push(`not checked: ${plural(hidden, 'file')} whose other keys this user may not read`);
-  if (unreadKeys.length > 0) problems.push(unreadText(unreadKeys, `on ${host}`));
-  return asLines([...problems, ...errors]);
-}
-
 const EFFECTS: Readonly<Record<number, string>> = {
   [Effect.UNCHANGED]: 'would not change',
   [Effect.NEW]: 'would be created',

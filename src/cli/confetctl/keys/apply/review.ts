@@ -17,7 +17,6 @@ import {
   changesText,
   checkJson,
   checkText,
-  problemsText,
   type SkippedCheck,
 } from './review-output.js';
 
@@ -31,8 +30,6 @@ interface ReviewOptions {
   readonly skipped?: SkippedCheck | undefined;
   /** How to write the keys in spite of a failure; follows "or" in the error. */
   readonly bypass?: string;
-  /** Reports only problems, for a log: no keys, values or diffs. */
-  readonly brief?: boolean;
 }
 
 /** Reports the changes and the results of the checks, and fails if what they find is a failure. */
@@ -41,7 +38,7 @@ export async function review(
   report: Report,
   changes: readonly KeyChange[],
   strictness: Strictness,
-  { skipped, bypass = 'skip the checks with --check=false', brief = false }: ReviewOptions = {},
+  { skipped, bypass = 'skip the checks with --check=false' }: ReviewOptions = {},
 ): Promise<void> {
   const client = await invocation.client();
   const hosts = await readHostResources(client);
@@ -53,7 +50,7 @@ export async function review(
     ...files.flatMap((file) => (file.sensitive ? file.subtrees : [])),
   ];
   const isMasked = masking(sensitive);
-  await report(brief ? problemsText(outcome) : changesText(changes, isMasked) + checkText(outcome), {
+  await report(changesText(changes, isMasked) + checkText(outcome), {
     keys: changesJson(changes, isMasked),
     check: checkJson(outcome),
   });

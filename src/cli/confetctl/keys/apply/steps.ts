@@ -19,7 +19,7 @@ import {
   write,
 } from './write.js';
 
-function limitsOf({ globals }: Invocation, flags: ApplyFlags) {
+export function limitsOf({ globals }: Invocation, flags: ApplyFlags) {
   return transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
 }
 
@@ -42,20 +42,19 @@ export async function checkPlan(
   invocation: Invocation,
   flags: ApplyFlags,
   plan: Plan,
-  { report, strictness, brief = false }: { report: Report; strictness: Strictness; brief?: boolean },
+  { report, strictness }: { report: Report; strictness: Strictness },
 ): Promise<Transactions> {
   const limits = limitsOf(invocation, flags);
   const transactions = toTransactions(plan, limits, flags.batches);
-  const count = transactions.writes.length;
   await review(invocation, report, plan.changes, strictness, {
-    brief,
     skipped: flags.check ? tooLargeToCheck(plan.changes, limits.maxBytes) : DISABLED,
   });
-  if (count > 1)
-    await invocation.deps.stderr(
-      `warning: ${count} transactions are not atomic: hosts may render the states between them\n`,
-    );
+  if (transactions.writes.length > 1) await invocation.deps.stderr(notAtomicWarning(transactions));
   return transactions;
+}
+
+export function notAtomicWarning({ writes }: Transactions): string {
+  return `warning: ${writes.length} transactions are not atomic: hosts may render the states between them\n`;
 }
 
 export async function writeWithProgress(
@@ -74,10 +73,10 @@ export async function writeWithProgress(
   return await write({ client, onWritten, undo }, transactions).finally(() => progress.done());
 }
 
-export function countsText({ changes, unchanged }: Plan): string {
+export function countsText({ changes, unchanged }: Plan, unchangedCount = unchanged.length): string {
   const deleted = changes.filter(({ value }) => value === undefined).length;
   const added = changes.filter(({ before }) => before === undefined).length;
-  return `${added} added, ${changes.length - added - deleted} changed, ${deleted} deleted, ${unchanged.length} unchanged`;
+  return `${added} added, ${changes.length - added - deleted} changed, ${deleted} deleted, ${unchangedCount} unchanged`;
 }
 
 /** What to wait for after a plan has been written in these revisions. */

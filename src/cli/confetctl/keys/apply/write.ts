@@ -45,8 +45,16 @@ export function transactionLimits(maxOps: number, maxRequestBytes: number): Tran
   return { maxOps, maxBytes: (maxRequestBytes || DEFAULT_REQUEST_BYTES) - REQUEST_OVERHEAD_BYTES };
 }
 
-/** Converts a plan to transactions. Fails if its changes need more than one, unless `allowsBatches`. */
-export function toTransactions(plan: Plan, limits: TransactionLimits, allowsBatches: boolean): Transactions {
+/**
+ * Converts a plan to transactions, each of which also has the conditions `guards`. Fails if the changes need more than one,
+ * unless `allowsBatches`.
+ */
+export function toTransactions(
+  plan: Plan,
+  limits: TransactionLimits,
+  allowsBatches: boolean,
+  guards: readonly Compare[] = [],
+): Transactions {
   const noneAdded = plan.pruned.map(({ key, rangeEnd }) =>
     condition({ ...createdAt(key, plan.revision + 1), rangeEnd, result: Compare_CompareResult.Less }),
   );
@@ -60,8 +68,15 @@ export function toTransactions(plan: Plan, limits: TransactionLimits, allowsBatc
     throw failure(
       `the value of ${goQuote(oversized.compare.key)} exceeds the ${humanBytes(limits.maxBytes)} of a request: raise --max-request-bytes, here and on the servers`,
     );
+  const common = guards.map(condition);
+  const remaining = {
+    maxOps: limits.maxOps - common.length,
+    maxBytes: common.reduce((left, { bytes }) => left - bytes, limits.maxBytes),
+  };
   const split = (steps: readonly Step[]) =>
-    [...splitIntoTransactions(steps, limits, ({ bytes }) => bytes)].map(flatTransaction);
+    [...splitIntoTransactions(steps, remaining, ({ bytes }) => bytes)].map((batch) =>
+      flatTransaction([...common, ...batch]),
+    );
   const required = [...noneAdded, ...changes];
   const unchanged = plan.unchanged.map(({ key, modRevision }) => condition(modifiedAt(key, modRevision)));
   const all = split([...required, ...unchanged]);
@@ -72,7 +87,7 @@ export function toTransactions(plan: Plan, limits: TransactionLimits, allowsBatc
       changes,
       plan.revision,
       limits,
-      noneAdded.map(({ compare }) => compare),
+      [...common, ...noneAdded].map(({ compare }) => compare),
     );
     // Only a condition on the key itself shows that it was deleted while the change was being checked.
     const preconditions = split([...changes.map(({ compare }) => condition(compare)), ...unchanged]);

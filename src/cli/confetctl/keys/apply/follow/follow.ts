@@ -6,7 +6,6 @@ import { type Backoff, backoffMs } from '../../../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../../../lib/io/index.js';
 import { failure } from '../../../../exit-error.js';
 import type { Invocation } from '../../../command.js';
-import type { List } from './list.js';
 import { followLog } from './log.js';
 import { Ownership } from './ownership.js';
 import { type FollowSettings, sourceCommand } from './settings.js';
@@ -14,13 +13,13 @@ import { ListSource } from './source.js';
 import { Waits } from './waits.js';
 import { ListWriter } from './writer.js';
 
-/** How often the store is compared with the list, to undo the changes of others. */
+/** How often the store is compared with the whole list, to undo the changes of others. */
 const RESYNC_MS = 10_000;
 const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 const RENEWALS_PER_TTL = 4;
 const MIN_REQUEST_TIMEOUT_MS = 1_000;
 
-/** Keeps the keys of a prefix equal to the newest list of a source, until a signal stops the process. */
+/** Keeps the keys of a prefix equal to the list of a source while that source works, until a signal stops the process. */
 export async function followSource(invocation: Invocation, settings: FollowSettings): Promise<void> {
   const command = sourceCommand(invocation, settings);
   const { deps } = invocation;
@@ -37,12 +36,16 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
     if (['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'].includes(signal)) stop.abort();
   });
 
-  let newest: List | undefined;
+  let resyncAtMs = Number.NEGATIVE_INFINITY;
   let hasEnded = false;
   let changed = new AbortController();
   const wake = (): void => changed.abort();
-  const onList = (list: List): void => {
-    newest = list;
+  const resync = (): void => {
+    resyncAtMs = Number.NEGATIVE_INFINITY;
+    wake();
+  };
+  const onChange = (): void => {
+    ownership.sourceChanged();
     wake();
   };
   const log = followLog(deps);
@@ -50,32 +53,43 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
   const lease = keyLease(api, prefix, ttl, log.warn);
   const leases = new ProcessLeases(services.process, deps.random.uint32());
   const claim = new PrefixClaim(api, leases, prefix, `${await deps.account()}@${services.hostname}`);
-  const ownership = new Ownership(prefix, { claim, lease, clock, log, onAcquired: wake });
-  const mayWrite = (): boolean => ownership.isHeld && !stop.signal.aborted;
+  const source = new ListSource(settings.flags, { clock, run: services.run, log, onChange });
+  const sourceWorks = (): boolean => source.state.list !== undefined && !stop.signal.aborted;
+  const ownership = new Ownership(prefix, { claim, lease, clock, log, sourceWorks, onAcquired: resync });
   const waits = new Waits(invocation, settings, log);
-  const writer = new ListWriter(settings, { invocation, owner: lease, waits, log, mayWrite });
-  const source = new ListSource(settings.flags, { clock, run: services.run, log, onList });
+  const writer = new ListWriter(settings.flags, { invocation, owner: lease, waits, log, sourceWorks });
 
   async function writeLists(): Promise<void> {
     for (let retries = 0; !stop.signal.aborted; ) {
       changed = new AbortController();
       const isLast = hasEnded;
-      const hasFailed = newest !== undefined && mayWrite() && !(await writer.apply(newest));
-      if (isLast) return await waits.finish();
-      await sleep(clock, hasFailed ? backoffMs(retries, RETRY_BACKOFF) : RESYNC_MS, changed.signal);
+      if (clock.monotonicMs() >= resyncAtMs) {
+        resyncAtMs = clock.monotonicMs() + RESYNC_MS;
+        writer.compareAllNextTime();
+      }
+      const { list } = source.state;
+      const { guard } = ownership;
+      const hasFailed = list !== undefined && guard !== undefined && !(await writer.apply(list, guard));
+      if (isLast) return;
+      const untilResyncMs = Math.max(0, resyncAtMs - clock.monotonicMs());
+      await sleep(clock, hasFailed ? backoffMs(retries, RETRY_BACKOFF) : untilResyncMs, changed.signal);
       retries = hasFailed && !changed.signal.aborted ? retries + 1 : 0;
     }
   }
 
-  await unlessAborted(ownership.renew(), stop.signal);
   const kept = ownership.keep(renewalMs, stop.signal);
   const written = writeLists();
   try {
     if (command !== undefined) return await source.runCommand(command, stop.signal);
     await unlessAborted(source.readLines(deps.stdin), stop.signal);
+    // The last list may be the first one too, for which the claim is still to be acquired.
+    await unlessAborted(ownership.renew(), stop.signal);
     hasEnded = true;
     wake();
     await unlessAborted(written, stop.signal);
+    if (stop.signal.aborted) return;
+    source.discardList('standard input has ended');
+    await unlessAborted(waits.finish(), stop.signal);
     if (!stop.signal.aborted)
       throw failure(
         'standard input has ended, so the keys are no longer updated: to have the source restarted, use --follow -- COMMAND',

@@ -1,5 +1,4 @@
 import { isUtf8 } from 'node:buffer';
-import { goQuote, truncated } from '../../../../../lib/text/index.js';
 import { MAX_STRICT_BYTES } from '../../../../../render/backends/index.js';
 import { failure } from '../../../../exit-error.js';
 import { parseKeys } from '../input.js';
@@ -7,26 +6,31 @@ import { parseKeys } from '../input.js';
 /** Of the lines that arrive together, only the last ones are parsed, so that a flood doesn't block the process. */
 const MAX_LINES = 100;
 
+/** Whoever can name a container or a service must not be able to replace the key of another. */
+const INVALID_NAME = /\p{Cc}|\p{Cs}|(?:^|\/)\.{0,2}(?:\/|$)/u;
+
 /** All keys that a source has at one time. */
 export type List = ReadonlyMap<string, string>;
 
 /** Parses one line of a source, or the whole output of a run. An error never quotes a value. */
-export async function parseList(bytes: Buffer, prefix: string, name: 'line' | 'output'): Promise<List> {
+export async function parseList(
+  bytes: Buffer,
+  prefix: string,
+  name: 'line' | 'output',
+  onSkipped: (entry: string) => void,
+): Promise<List> {
   if (!isUtf8(bytes)) throw failure(`its ${name} isn't UTF-8 text`);
   const text = bytes.toString();
   // An indented {} is a part of a larger document, and must not count as an empty list.
   if (name === 'line' && !(text.startsWith('{') && text.trimEnd().endsWith('}')))
     throw failure("a line isn't a JSON object: print each list on one line, as jq -c does");
   const isJson = name === 'line' || /^\s*\{\s*"/.test(text);
-  return await parseKeys(text, prefix, { name: `its ${name}`, isJson, checkName });
-}
-
-/** Whoever can name a container or a service must not be able to replace the key of another. */
-function checkName(name: string): void {
-  if (!/\p{Cc}|\p{Cs}|(?:^|\/)\.{0,2}(?:\/|$)/u.test(name.replace(/^\//, ''))) return;
-  throw failure(
-    `${goQuote(truncated(name, 200))} isn't a valid key, because it has a control character, or a part that is empty, "." or "..": have the script skip or replace that name`,
-  );
+  const acceptsName = (entry: string): boolean => {
+    if (!INVALID_NAME.test(entry.startsWith('/') ? entry.slice(1) : entry)) return true;
+    onSkipped(entry);
+    return false;
+  };
+  return await parseKeys(text, prefix, { name: `its ${name}`, isJson, acceptsName });
 }
 
 /** Collects the bytes of one list. */

@@ -2,27 +2,32 @@ import { CLAIM_TTL_MS, type KeyLease, type PrefixClaim } from '../../../../../fl
 import { codeOf, messageOf } from '../../../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withTimeout } from '../../../../../lib/io/index.js';
 import { shellQuote } from '../../../../../lib/text/index.js';
+import type { Compare } from '../../../../../proto/generated/etcd_rpc.js';
 import { type FollowLog, Problem } from './log.js';
 
 const RETRY_MS = 500;
 const RELEASE_TIMEOUT_MS = 2_000;
+const STORE_WORKS = 'the store works again';
 
 interface OwnershipDeps {
   readonly claim: PrefixClaim;
   readonly lease: KeyLease;
   readonly clock: Clock;
   readonly log: FollowLog;
+  readonly sourceWorks: () => boolean;
   /** Called when the keys may differ from the list: after an outage, an expiry or a takeover. */
   readonly onAcquired: () => void;
 }
 
-/** Keeps the claim of a prefix and the lease of its keys alive, whatever the source and the checks do. */
+/** Holds the claim of a prefix while the source works, and keeps the lease of the keys alive whatever the source does. */
 export class Ownership {
   readonly #prefix: string;
   readonly #deps: OwnershipDeps;
   readonly #outage: Problem;
   readonly #conflict: Problem;
   #heldUntilMs = Number.NEGATIVE_INFINITY;
+  #interrupt = new AbortController();
+  #renewal = Promise.resolve(false);
 
   constructor(prefix: string, deps: OwnershipDeps) {
     this.#prefix = prefix;
@@ -31,34 +36,57 @@ export class Ownership {
     this.#conflict = new Problem(deps.log);
   }
 
-  get isHeld(): boolean {
+  /** The condition that each write must have; undefined while this follower may not write. */
+  get guard(): Compare | undefined {
+    return this.#isHeld && this.#deps.sourceWorks() ? this.#deps.claim.guard : undefined;
+  }
+
+  /** Acquires or releases the claim without waiting for the next renewal, if the source has begun or ceased to work. */
+  sourceChanged(): void {
+    if (!this.#isHeld || !this.#deps.sourceWorks()) this.#interrupt.abort();
+  }
+
+  get #isHeld(): boolean {
     return this.#deps.clock.monotonicMs() < this.#heldUntilMs;
   }
 
   /** Renews until the signal aborts. Then leaves the claim to a successor, and the keys for their whole TTL. */
   async keep(intervalMs: number, signal: AbortSignal): Promise<void> {
     const { claim, lease, clock } = this.#deps;
-    for (let isRenewed = this.isHeld; ; isRenewed = (await unlessAborted(this.renew(), signal)) === true) {
-      await sleep(clock, isRenewed ? intervalMs : RETRY_MS, signal);
-      if (signal.aborted) break;
+    signal.addEventListener('abort', () => this.#interrupt.abort(), { once: true });
+    while (!signal.aborted) {
+      this.#interrupt = new AbortController();
+      const hasSucceeded = await unlessAborted(this.renew(), signal);
+      await sleep(clock, hasSucceeded === true ? intervalMs : RETRY_MS, this.#interrupt.signal);
     }
     await withTimeout(clock, RELEASE_TIMEOUT_MS, Promise.allSettled([lease.renew(), claim.release()]));
   }
 
-  /** Returns whether this follower has the claim. */
-  async renew(): Promise<boolean> {
-    const { claim, lease, clock, onAcquired } = this.#deps;
+  /** Renews once, after a renewal that is under way. Returns false if the store or another follower is in the way. */
+  renew(): Promise<boolean> {
+    this.#renewal = this.#renewal.then(() => this.#renewNow());
+    return this.#renewal;
+  }
+
+  async #renewNow(): Promise<boolean> {
+    const { claim, lease, clock, sourceWorks, onAcquired } = this.#deps;
     const startMs = clock.monotonicMs();
     try {
       // The keys must also stay while a restarted follower waits for its predecessor's claim to expire.
       const isNewLease = await lease.renew();
+      if (!sourceWorks()) {
+        this.#heldUntilMs = Number.NEGATIVE_INFINITY;
+        await claim.release();
+        this.#outage.end(STORE_WORKS);
+        return true;
+      }
       const conflict = await claim.renew();
-      const hadOutage = this.#outage.end('the store works again');
-      const wasHeld = this.isHeld;
+      const hadOutage = this.#outage.end(STORE_WORKS);
+      const wasHeld = this.#isHeld;
       this.#heldUntilMs = conflict === undefined ? startMs + CLAIM_TTL_MS : Number.NEGATIVE_INFINITY;
       if (conflict !== undefined) {
         this.#conflict.report(
-          `warning: ${conflict}: this follower writes nothing until that ends. If their sources differ, give each its own --prefix`,
+          `warning: ${conflict}: this follower writes nothing until the other one ends, or its source fails. If their sources differ, give each its own --prefix`,
         );
         return false;
       }

@@ -1,5 +1,4 @@
 import type { Origin } from '../../../../../lib/flags/index.js';
-import type { Strictness } from '../../../../../success/index.js';
 import { badArguments, type Invocation } from '../../../command.js';
 import { APPLY_FLAGS, type ApplyFlags } from '../flags.js';
 
@@ -8,7 +7,6 @@ const MAX_TTL_MS = 24 * 3_600_000;
 export interface FollowSettings {
   readonly flags: ApplyFlags;
   readonly origins: Readonly<Record<keyof ApplyFlags, Origin>>;
-  readonly strictness: Strictness;
 }
 
 /** Validates the command line, and returns the command that prints the lists; undefined for standard input. */
@@ -29,6 +27,12 @@ export function sourceCommand(
     throw badArguments(
       `${mode} has no --dry-run or -w: use them with one list, as in COMMAND | confetctl apply -`,
     );
+  if (flags.check && origins.check === 'flag')
+    throw badArguments(
+      `${mode} has no --check: each list is stored, and each host then checks its own files`,
+    );
+  if (flags.strict && !flags.wait && flags.drain === '')
+    throw badArguments(`with ${mode}, --strict needs --wait or --drain`);
   if (flags.drain !== '' && flags.drain !== APPLY_FLAGS.drain.bare)
     throw badArguments(`with ${mode}, --drain takes no address: it drains the servers that leave the list`);
   if (flags.follow && args.length === 1 && args[0] === '-') return undefined;

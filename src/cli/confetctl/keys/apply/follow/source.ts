@@ -1,6 +1,7 @@
 import { backoffMs, formatDuration, messageOf } from '../../../../../lib/index.js';
 import { type Clock, sleep } from '../../../../../lib/io/index.js';
 import { describeExit, type RunCommand } from '../../../../../lib/subprocess/index.js';
+import { goQuote, truncated, truncatedList } from '../../../../../lib/text/index.js';
 import type { ApplyFlags } from '../flags.js';
 import { type List, ListBuffer, parseList } from './list.js';
 import { type FollowLog, Problem } from './log.js';
@@ -8,16 +9,22 @@ import { type FollowLog, Problem } from './log.js';
 /** The time in which a command must deliver a list, unless --interval is longer. */
 const LIST_TIMEOUT_MS = 30_000;
 const FIRST_RETRY_MS = 1_000;
-const MAX_RETRY_MS = 10_000;
+const MAX_RETRY_MS = 5_000;
 /** Of a command's standard error, at most this many chunks are logged in a minute. */
 const MAX_MESSAGES = 20;
+const MAX_NAMED_ENTRIES = 3;
+
+/** A source works from a list until its next failure. Silence is no failure, nor is a command's exit with 0 after a list. */
+export type SourceState =
+  | { readonly list: List; readonly failure?: never }
+  | { readonly list?: never; readonly failure: string };
 
 export interface SourceDeps {
   readonly clock: Clock;
   readonly run: RunCommand;
   readonly log: FollowLog;
-  /** Gets each valid list whose text differs from that of the previous one. */
-  readonly onList: (list: List) => void;
+  /** Gets each new state. A repetition of the current list or failure is none. */
+  readonly onChange: (state: SourceState) => void;
 }
 
 type SourceFlags = Pick<ApplyFlags, 'prefix' | 'follow' | 'interval'>;
@@ -28,14 +35,22 @@ export class ListSource {
   readonly #deps: SourceDeps;
   readonly #failure: Problem;
   readonly #messages: Problem;
+  readonly #skipped: Problem;
   #messageQuota = { untilMs: 0, left: 0 };
-  #previous: Buffer | undefined;
+  #state: SourceState = { failure: 'the source has printed no list yet' };
+  /** The text of the current list, so that a repetition needn't be parsed. */
+  #text: Buffer | undefined;
 
   constructor(flags: SourceFlags, deps: SourceDeps) {
     this.#flags = flags;
     this.#deps = deps;
     this.#failure = new Problem(deps.log);
     this.#messages = new Problem(deps.log);
+    this.#skipped = new Problem(deps.log);
+  }
+
+  get state(): SourceState {
+    return this.#state;
   }
 
   /** Runs the command again and again. Resolves when the signal has aborted and the command has ended. */
@@ -63,6 +78,14 @@ export class ListSource {
     } finally {
       timer.cancel();
     }
+  }
+
+  /** Marks the source as not working until its next list. */
+  discardList(failure: string): void {
+    if (this.#state.failure === failure) return;
+    this.#state = { failure };
+    this.#text = undefined;
+    this.#deps.onChange(this.#state);
   }
 
   /** Returns whether the command has delivered a list. */
@@ -112,17 +135,33 @@ export class ListSource {
 
   /** Returns whether the bytes are a list. */
   async #accept(bytes: Buffer): Promise<boolean> {
-    const { prefix, follow } = this.#flags;
+    if (this.#text?.equals(bytes) === true) return true;
     try {
-      if (this.#previous?.equals(bytes) !== true)
-        this.#deps.onList(await parseList(bytes, prefix, follow ? 'line' : 'output'));
+      this.#state = { list: await this.#parse(bytes) };
     } catch (error) {
       this.#fail(messageOf(error));
       return false;
     }
-    this.#previous = bytes;
+    this.#text = bytes;
     if (this.#failure.end('the source works again')) this.#messages.end();
+    this.#deps.onChange(this.#state);
     return true;
+  }
+
+  /** Parses a list, and warns of the entries that are skipped. */
+  async #parse(bytes: Buffer): Promise<List> {
+    const { prefix, follow } = this.#flags;
+    const skipped: string[] = [];
+    try {
+      return await parseList(bytes, prefix, follow ? 'line' : 'output', (entry) => skipped.push(entry));
+    } finally {
+      const names = skipped.slice(0, MAX_NAMED_ENTRIES).map((entry) => goQuote(truncated(entry, 200)));
+      if (skipped.length === 0) this.#skipped.end();
+      else
+        this.#skipped.report(
+          `warning: skipped ${truncatedList(names, MAX_NAMED_ENTRIES, skipped.length)}: a key can't have a control character, or a part that is empty, "." or "..". Change the name in the source or in the script`,
+        );
+    }
   }
 
   #silence(timeoutMs: number): string {
@@ -134,6 +173,7 @@ export class ListSource {
 
   #fail(reason: string): void {
     this.#failure.report(`warning: the source failed, so the keys stay as they are: ${reason}`);
+    this.discardList(reason);
   }
 
   #logMessage(chunk: Buffer): void {

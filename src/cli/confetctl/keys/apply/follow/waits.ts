@@ -3,7 +3,7 @@ import { messageOf } from '../../../../../lib/index.js';
 import { abbreviateList } from '../../../../progress.js';
 import type { RequestedChange } from '../../../change.js';
 import type { Invocation } from '../../../command.js';
-import { compareAddresses } from '../../../drain/addresses.js';
+import { addressesInValue, compareAddresses } from '../../../drain/addresses.js';
 import { chooseWait } from '../../wait-flags.js';
 import type { Plan } from '../plan.js';
 import type { List } from './list.js';
@@ -20,6 +20,8 @@ export class Waits {
   readonly #running = new Map<RequestedChange, Promise<void>>();
   /** With --drain, the addresses in the list that was written last. */
   #listed: ReadonlySet<string> = new Set();
+  /** The addresses by the values of that list, so that only new values are parsed. */
+  #parsed: ReadonlyMap<string, readonly string[]> = new Map();
 
   constructor(invocation: Invocation, settings: FollowSettings, log: FollowLog) {
     this.#invocation = invocation;
@@ -63,7 +65,13 @@ export class Waits {
 
   #removedAddresses(list: List, { changes }: Plan, change: RequestedChange): string[] {
     const previous = changes.flatMap(({ before }) => before ?? []);
-    const { listed, gone, kept } = compareAddresses(previous, list);
+    const parsed = new Map<string, readonly string[]>();
+    const { listed, gone, kept } = compareAddresses(previous, list, (value) => {
+      const addresses = this.#parsed.get(value) ?? addressesInValue(value);
+      parsed.set(value, addresses);
+      return addresses;
+    });
+    this.#parsed = parsed;
     this.#listed = listed;
     if (gone.length + kept.length === 0 && change.deleted?.length)
       this.#warn(change, "warning: drained nothing: the deleted values aren't TCP addresses");
@@ -71,9 +79,9 @@ export class Waits {
   }
 
   async #wait(change: RequestedChange, addresses: readonly string[]): Promise<void> {
-    const { flags, origins, strictness } = this.#settings;
+    const { flags, origins } = this.#settings;
     const task = this.#invocation.redirected((text) => this.#warn(change, text));
-    const waitFlags = { ...flags, ...strictness, wait: true, drain: addresses.join() };
+    const waitFlags = { ...flags, check: false, wait: true, drain: addresses.join() };
     try {
       const wait = await chooseWait(task, waitFlags, origins, async () => []);
       await wait(async (text) => this.#log.info(labeled(change, text.toString())), {

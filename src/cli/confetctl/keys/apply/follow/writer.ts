@@ -1,14 +1,16 @@
 import { messageOf } from '../../../../../lib/index.js';
 import { byteText, plural, truncatedList } from '../../../../../lib/text/index.js';
+import type { Compare } from '../../../../../proto/generated/etcd_rpc.js';
 import { quotedIfNeeded } from '../../../../output/value-change.js';
 import type { Invocation } from '../../../command.js';
 import { revisionsText } from '../../bulk.js';
-import type { KeyOwner, Plan } from '../plan.js';
+import type { ApplyFlags } from '../flags.js';
+import { isForeign, type KeyChange, type KeyOwner, type Plan, planChanges } from '../plan.js';
 import { signOf } from '../review-output.js';
-import { changeOf, checkPlan, countsText, planList, writeWithProgress } from '../steps.js';
+import { changeOf, countsText, limitsOf, notAtomicWarning, planList } from '../steps.js';
+import { toTransactions, type WriteDeps, write } from '../write.js';
 import type { List } from './list.js';
 import { type FollowLog, Problem } from './log.js';
-import type { FollowSettings } from './settings.js';
 import type { Waits } from './waits.js';
 
 const MAX_NAMED_KEYS = 5;
@@ -16,89 +18,112 @@ const MAX_NAMED_KEYS = 5;
 interface WriterDeps {
   readonly invocation: Invocation;
   readonly owner: KeyOwner;
-  readonly waits: Waits;
+  readonly waits: Pick<Waits, 'start'>;
   readonly log: FollowLog;
-  /** Whether this follower still has the claim, which it may lose during a check. */
-  readonly mayWrite: () => boolean;
+  readonly sourceWorks: () => boolean;
 }
 
-/** Takes lists through the steps of `apply`, one at a time, and logs the results. */
+/**
+ * Stores lists, one at a time, and logs the results. A list isn't checked first: refusing it would keep servers that are
+ * gone in the files of all hosts.
+ */
 export class ListWriter {
-  readonly #settings: FollowSettings;
+  readonly #flags: ApplyFlags;
   readonly #deps: WriterDeps;
   readonly #failure: Problem;
   readonly #warnings: Problem;
-  /** The last list that has been sent to the store, or was found there. */
-  #accepted: List | undefined;
+  #isFirst = true;
+  /** The list that the store is taken to have. Only the keys in which the next list differs are read. */
+  #stored: List | undefined;
   /** A write that hasn't been confirmed. The store may have all or some of it nevertheless. */
-  #unconfirmed: Plan | undefined;
+  #unconfirmed: { readonly list: List; readonly plan: Plan } | undefined;
 
-  constructor(settings: FollowSettings, deps: WriterDeps) {
-    this.#settings = settings;
+  constructor(flags: ApplyFlags, deps: WriterDeps) {
+    this.#flags = flags;
     this.#deps = deps;
     this.#failure = new Problem(deps.log);
     this.#warnings = new Problem(deps.log);
   }
 
-  /** Returns whether the store has the list now. */
-  async apply(list: List): Promise<boolean> {
-    const isFirst = this.#accepted === undefined;
-    const notes: string[] = [];
+  compareAllNextTime(): void {
+    this.#stored = undefined;
+  }
+
+  /** Returns whether the store has the list now. Each transaction has the condition `guard`. */
+  async apply(list: List, guard: Compare): Promise<boolean> {
+    const { log, sourceWorks } = this.#deps;
     try {
-      const isChanged = await this.#write(list, notes);
-      if (notes.join('') !== '') this.#warnings.report(notes.join(''));
-      if ((this.#failure.end() || isFirst) && !isChanged)
-        this.#deps.log.info(`nothing to do: ${plural(list.size, 'key')} unchanged`);
+      const plan = this.#withoutForeignKeys(await this.#plan(list));
+      if (plan.changes.length > 0) await this.#write(list, plan, guard);
+      if ((this.#failure.end() || this.#isFirst) && plan.changes.length === 0)
+        log.info(`nothing to do: ${plural(list.size, 'key')} unchanged`);
+      this.#isFirst = false;
+      this.#stored = list;
       return true;
     } catch (error) {
-      this.#failure.report(
-        `${notes.join('')}warning: the list isn't applied, and will be tried again: ${messageOf(error)}`,
-      );
-      await this.#restore(list).catch(() => undefined);
+      this.compareAllNextTime();
+      if (sourceWorks())
+        this.#failure.report(`warning: the list isn't applied, and will be tried again: ${messageOf(error)}`);
       return false;
     }
   }
 
-  /** Brings back the last good list if its keys have expired while a newer one is refused. */
-  async #restore(refused: List): Promise<void> {
+  async #plan(list: List): Promise<Plan> {
     const { invocation, owner } = this.#deps;
-    const list = this.#accepted;
-    if (owner.lease === 0n || list === undefined || list === refused) return;
-    const { changes } = await planList(invocation, this.#settings.flags, list, owner);
-    if (changes.every(({ before }) => before === undefined)) await this.#write(list, []);
+    const stored = this.#stored;
+    if (stored === undefined) {
+      const plan = await planList(invocation, this.#flags, list, owner);
+      this.#awaitUnconfirmed(plan);
+      return plan;
+    }
+    const changed = new Map<string, string>();
+    for (const [key, value] of list) if (stored.get(key) !== value) changed.set(key, value);
+    const removed = this.#flags.prune ? [...stored.keys()].filter((key) => !list.has(key)) : [];
+    const limits = limitsOf(invocation, this.#flags);
+    return await planChanges(await invocation.client(), changed, [], limits, owner, removed);
   }
 
-  /** Returns whether a key has changed. Adds what the checks say to `notes`. */
-  async #write(list: List, notes: string[]): Promise<boolean> {
-    const { invocation, owner, waits, log, mayWrite } = this.#deps;
-    const { flags, strictness } = this.#settings;
-    const task = invocation.redirected((text) => notes.push(text));
-    const plan = await planList(task, flags, list, owner);
-    this.#awaitUnconfirmed(plan);
-    if (plan.changes.length === 0) {
-      this.#accepted = list;
-      return false;
-    }
-    const transactions = await checkPlan(task, flags, plan, {
-      report: (text) => task.print(text),
-      strictness,
-      brief: true,
-    });
-    if (!mayWrite()) throw new Error(`another process may follow ${flags.prefix} by now`);
-    this.#accepted = list;
-    this.#unconfirmed = plan;
-    const revisions = await writeWithProgress(task, transactions, plan.changes.length, () => '');
+  #withoutForeignKeys(plan: Plan): Plan {
+    const { owner } = this.#deps;
+    const foreign = plan.changes.filter((change) => isForeign(change, owner));
+    if (foreign.length === 0) return plan;
+    this.#warnings.report(
+      `warning: skipped keys that another program has leased (${keysText(foreign)}): give that program other keys`,
+    );
+    return { ...plan, changes: plan.changes.filter((change) => !isForeign(change, owner)) };
+  }
+
+  async #write(list: List, plan: Plan, guard: Compare): Promise<void> {
+    const { invocation, waits, log, sourceWorks } = this.#deps;
+    // The other keys need no conditions: the next comparison of all keys undoes what has happened to them.
+    const changesOnly = { ...plan, unchanged: [], pruned: [] };
+    const limits = limitsOf(invocation, this.#flags);
+    const transactions = toTransactions(changesOnly, limits, this.#flags.batches, [guard]);
+    if (transactions.writes.length > 1) this.#warnings.report(notAtomicWarning(transactions));
+    const store = await invocation.client();
+    const client: WriteDeps['client'] = {
+      async txn(request) {
+        if (!sourceWorks()) throw new Error('the source has failed meanwhile');
+        const response = await store.txn(request);
+        if (!response.succeeded)
+          throw new Error('keys were changed meanwhile, or this follower has lost its claim');
+        return response;
+      },
+    };
+    this.#unconfirmed = { list, plan };
+    const revisions = await write({ client, onWritten: () => undefined, undo: () => '' }, transactions);
     this.#unconfirmed = undefined;
-    log.info(`${revisionsText(revisions)}: ${countsText(plan)} (${keysText(plan)})`);
+    const unchanged = list.size - plan.changes.filter(({ value }) => value !== undefined).length;
+    log.info(`${revisionsText(revisions)}: ${countsText(plan, unchanged)} (${keysText(plan.changes)})`);
     waits.start(list, plan, changeOf(plan, revisions));
-    return true;
   }
 
   /** Starts the wait for those keys of a failed write that have changed, according to the next plan. */
   #awaitUnconfirmed(next: Plan): void {
-    const [failed, list] = [this.#unconfirmed, this.#accepted];
+    if (this.#unconfirmed === undefined) return;
+    const { list, plan: failed } = this.#unconfirmed;
     this.#unconfirmed = undefined;
-    if (failed === undefined || list === undefined || next.revision <= failed.revision) return;
+    if (next.revision <= failed.revision) return;
     const pairs = [...next.unchanged, ...next.changes.flatMap(({ before }) => before ?? [])];
     const current = new Map(pairs.map(({ key, modRevision }) => [byteText(key), modRevision]));
     const changes = failed.changes.filter(
@@ -111,7 +136,7 @@ export class ListWriter {
 }
 
 /** Values are left out, because they may be secret. */
-function keysText({ changes }: Plan): string {
+function keysText(changes: readonly KeyChange[]): string {
   const names = changes
     .slice(0, MAX_NAMED_KEYS)
     .map((change) => `${signOf(change)} ${quotedIfNeeded(change.key)}`);

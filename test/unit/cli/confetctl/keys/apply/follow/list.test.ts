@@ -3,7 +3,7 @@ import { ListBuffer, parseList } from '../../../../../../../src/cli/confetctl/ke
 import { DUPLICATE_IN_LINE } from '../../../../../../support/messages.js';
 
 const parse = async (text: string, name: 'line' | 'output' = 'output') =>
-  Object.fromEntries(await parseList(Buffer.from(text), '/w/', name));
+  Object.fromEntries(await parseList(Buffer.from(text), '/w/', name, () => {}));
 
 test.each([
   ['{}\n', {}],
@@ -12,6 +12,7 @@ test.each([
   ['{"/w/a":1e-7}', { '/w/a': '1e-7' }],
   ['{"/w/a":12345678901234567890}', { '/w/a': '12345678901234567890' }],
   ['{"/w/a":80,"/w/b":true}', { '/w/a': '80', '/w/b': 'true' }],
+  ['{"/w/a":"1","/w/a/b":"2"}', { '/w/a': '1', '/w/a/b': '2' }],
   ['w:\n  a: off\n', { '/w/a': 'off' }],
 ])('%j is a list', async (text, keys) => {
   expect(await parse(text)).toEqual(keys);
@@ -24,16 +25,19 @@ test.each([
   ['{"items":[]}', 'has no values'],
   ['{"/w/a":"1"', 'not valid JSON'],
   ['{"/w/a":"1","/w/a":"2"}', `${DUPLICATE_IN_LINE} 1`],
+  ['{"/w/..":"1"}', 'no entry with a valid name'],
   ['{"/x":"1"}', 'not under --prefix'],
 ])('%j is no list', async (text, reason) => {
   await expect(parse(text)).rejects.toThrow(reason);
 });
 
 test.each(['a/../b', '..', '.', '', 'a//b', 'a\nb', '\u001b', '\ud800'])(
-  'the name %j is refused in each form',
+  'the name %j is skipped in each form',
   async (name) => {
-    for (const list of [{ [`/w/${name}`]: '1' }, { w: { [name]: '1' } }, [{ key: `/w/${name}`, value: '1' }]])
-      await expect(parse(JSON.stringify(list))).rejects.toThrow("isn't a valid key");
+    const keys = { '/w/b': '2', [`/w/${name}`]: '1' };
+    const flat = Object.entries(keys).map(([key, value]) => ({ key, value }));
+    for (const list of [keys, { w: { b: '2', [name]: '1' } }, flat])
+      expect(await parse(JSON.stringify(list))).toEqual({ '/w/b': '2' });
   },
 );
 

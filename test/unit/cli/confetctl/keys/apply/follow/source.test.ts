@@ -8,7 +8,7 @@ import { ManualClock } from '../../../../../../support/clocks.js';
 /** Plays runs for some virtual seconds, and repeats the last one. A run without an exit code hangs. */
 async function play(follow: boolean, seconds: number, ...runs: (readonly [stdout: string, code?: number])[]) {
   const clock = new ManualClock();
-  const seen = { starts: [] as number[], lists: [] as object[], log: [] as string[] };
+  const seen = { starts: [] as number[], states: [] as unknown[], log: [] as string[] };
   const startMs = clock.monotonicMs();
   const run: RunCommand = async (_command, { onStdout, signal }) => {
     const [stdout = '', code] = runs[seen.starts.length] ?? runs.at(-1) ?? [];
@@ -27,7 +27,7 @@ async function play(follow: boolean, seconds: number, ...runs: (readonly [stdout
       clock,
       run,
       log: { info: print, warn: print },
-      onList: (list) => seen.lists.push(Object.fromEntries(list)),
+      onChange: ({ list }) => seen.states.push(list === undefined ? 'failed' : Object.fromEntries(list)),
     },
   );
   const stop = new AbortController();
@@ -46,7 +46,7 @@ test('a command that fails is retried with backoff, and reported once', async ()
   const fails = ['{}', 3] as const;
   expect(await play(false, 14, fails, fails, fails, [LIST, 0])).toEqual({
     starts: [0, 1, 3, 7, 12],
-    lists: [{ '/w/a': '1' }],
+    states: ['failed', { '/w/a': '1' }],
     log: [expect.stringContaining('script: exit 3'), 'the source works again'],
   });
 });
@@ -56,23 +56,42 @@ test.each([true, false])(
   async (follow) => {
     expect(await play(follow, 35, [''])).toEqual({
       starts: [0, 31],
-      lists: [],
+      states: ['failed'],
       log: [expect.stringMatching(/was killed: .* within 30s/)],
     });
   },
 );
 
-test('a command may be silent after its first list, and garbage replaces no list', async () => {
+test('silence, a repeated list and an exit with 0 change nothing', async () => {
+  expect((await play(true, 100, [LIST, 0], [LIST + LIST])).states).toEqual([{ '/w/a': '1' }]);
+});
+
+test('after a failure, the same list is a change', async () => {
+  expect((await play(true, 5, [LIST, 1], [LIST])).states).toEqual([
+    { '/w/a': '1' },
+    'failed',
+    { '/w/a': '1' },
+  ]);
+});
+
+test('a skipped entry is reported once, and a list without any other is a failure', async () => {
+  expect(await play(true, 1, ['{"/w/a":"1","/w/..":"2"}\n{"/w/..":"2"}\n'])).toMatchObject({
+    states: [{ '/w/a': '1' }, 'failed'],
+    log: [expect.stringContaining('skipped "/w/.."'), expect.stringContaining('the source failed')],
+  });
+});
+
+test('garbage is a failure, but the command keeps running', async () => {
   expect(await play(true, 100, [`${LIST}oops\nagain\n`])).toEqual({
     starts: [0],
-    lists: [{ '/w/a': '1' }],
+    states: [{ '/w/a': '1' }, 'failed'],
     log: [expect.stringContaining("isn't a JSON object")],
   });
 });
 
 test('an unfinished line is no list', async () => {
   expect(await play(true, 5, ['{}', 0], ['\n', 0])).toMatchObject({
-    lists: [],
+    states: ['failed'],
     log: [expect.stringContaining('without a list')],
   });
 });
