@@ -90,14 +90,11 @@ function withoutFirstServer(backend: number, value: string | undefined): Change 
   };
 }
 
-/** Each change of a server has a backend of its own, so none has to be undone. */
-const large: Scenario = {
-  kind: haproxy,
-  host: siteName(0),
-  files: [
+function largeFiles(moreOfServer: string): readonly ScenarioFile[] {
+  return [
     mainFile(
       LARGE.backends,
-      ' maxconn 100',
+      ` maxconn 100${moreOfServer}`,
       (tlsPort) => `    bind 127.0.0.1:${tlsPort} ssl crt certs/
     http-request return status 200 content-type text/plain lf-string "value %[req.hdr(host),map_str_int(hosts.map)]" if { path /map }`,
     ),
@@ -107,7 +104,22 @@ const large: Scenario = {
       text: (syntax) => syntax.each('/hosts', (host, value) => `${host} ${value}\n`),
     },
     ...certificateFiles(LARGE.certificates),
-  ],
+  ];
+}
+
+function addServer(step: number, upstreams: Upstreams): Change {
+  const [backend, upstream] = [3 * step, LARGE.serversEach + 1];
+  return {
+    writes: [[serverKey(backend, 'new'), `${upstreams.address(upstream)} weight ${HIGH_WEIGHT}`]],
+    served: (client) => client.untilUpstream(siteName(backend), upstream),
+  };
+}
+
+/** Each change of a server has a backend of its own, so none has to be undone. */
+const large: Scenario = {
+  kind: haproxy,
+  host: siteName(0),
+  files: largeFiles(''),
   async initialKeys(upstreams) {
     const servers = numbers(LARGE.backends).flatMap((backend) =>
       numbers(LARGE.serversEach).map((at) => {
@@ -122,13 +134,7 @@ const large: Scenario = {
     {
       name: 'HAProxy, 5,000 servers: one is added',
       bad: badServer,
-      change(step, upstreams) {
-        const [backend, upstream] = [3 * step, LARGE.serversEach + 1];
-        return {
-          writes: [[serverKey(backend, 'new'), `${upstreams.address(upstream)} weight ${HIGH_WEIGHT}`]],
-          served: (client) => client.untilUpstream(siteName(backend), upstream),
-        };
-      },
+      change: addServer,
     },
     {
       name: 'HAProxy, 5,000 servers: one is disabled',
@@ -195,6 +201,17 @@ function small(row: Omit<LatencyRow, 'bad'>): Scenario {
 
 export const HAPROXY_SCENARIOS: readonly Scenario[] = [
   large,
+  {
+    ...large,
+    files: largeFiles(' slowstart 30s on-marked-down shutdown-sessions'),
+    rows: [
+      {
+        name: 'HAProxy, 5,000 servers with slowstart and on-marked-down: one is added',
+        bad: badServer,
+        change: addServer,
+      },
+    ],
+  },
   small({
     name: 'HAProxy, 200 servers: all are replaced, 15 a second',
     roundsFactor: 0.4,

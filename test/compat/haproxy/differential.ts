@@ -1,6 +1,13 @@
 /**
  * The differential test of HAProxy's runtime path. Two real processes go through the same versions of their files:
- * confetd activates them in one, and the other is always reloaded. After each change, they must behave alike.
+ * confetd activates them in one, and the other is always reloaded. After each change, they must behave alike, except
+ * where the update is no worse. These differences are accepted:
+ *
+ * - With `slowstart`, a server that enters service ramps up (`ACCEPTED_DIFFERENCES` in server-scenario.ts).
+ * - With `on-marked-down`, a busy server leaves by the state `drain`, instead of `maint` (server-states.test.ts).
+ * - Unchanged servers keep their health, and an added one is first checked after a whole `inter`.
+ * - A removed server stays listed until its connections have ended.
+ * - A new server without a check may serve requests that were already queued (queues.test.ts).
  */
 import { expect } from 'vitest';
 import type { ServiceResult } from '../../../src/render/service/types.js';

@@ -39,6 +39,7 @@ const CASES: Readonly<Record<string, Case>> = {
     isRelieved: true,
     method: 'runtime',
   },
+  'an added server that may fail its first check': { from: A, to: `${A}\n${B} check`, method: 'reload' },
   'an added server without a limit': { from: A, to: `${A}\n${B} maxconn 0`, method: 'reload' },
   'a removed server beside a full one': { from: `${A}\n${B}`, to: B, stuck: 'b', method: 'reload' },
   'a disabled server beside a full one': {

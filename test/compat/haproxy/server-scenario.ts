@@ -14,6 +14,12 @@ const STATE_COLUMNS = ['srv_addr', 'srv_port', 'srv_op_state', 'srv_uweight', 's
 const STAT_COLUMNS = ['weight', 'act', 'bck', 'slim', 'qlimit', 'throttle', 'cookie', 'mode'];
 const POOL_COLUMNS = ['purge_delay', 'idle_lim'];
 
+/** The columns in which an update may differ from a reload. server-states.test.ts asserts what happens instead. */
+const ACCEPTED_DIFFERENCES = [
+  // A server that enters service ramps up. After a reload, it has its full weight at once.
+  { keyword: 'slowstart', columns: ['weight', 'throttle', 'srv_op_state'] },
+];
+
 /** In srv_admin_state. It only records that the file once said `disabled`, and has no effect. */
 const CONFIGURED_MAINTENANCE = 0x04;
 /** In srv_check_state. */
@@ -194,7 +200,9 @@ async function describeServers(haproxy: Instance, files: Files): Promise<unknown
         admin: Number(state?.srv_admin_state) & ~CONFIGURED_MAINTENANCE,
         check: Number(state?.srv_check_state) & CHECK_CONFIGURED_AND_ENABLED,
       };
-      return [row.svname, description];
+      const accepted = ACCEPTED_DIFFERENCES.filter(({ keyword }) => backendOf(files).includes(keyword));
+      const isCompared = (column: string) => !accepted.some(({ columns }) => columns.includes(column));
+      return [row.svname, Object.fromEntries(Object.entries(description).filter(([one]) => isCompared(one)))];
     }),
   );
 }
@@ -214,7 +222,7 @@ export async function queued(haproxy: Instance): Promise<number> {
   return (await stats(haproxy)).reduce((sum, row) => sum + Number(row.qcur), 0);
 }
 
-async function stats(haproxy: Instance): Promise<readonly Row[]> {
+export async function stats(haproxy: Instance): Promise<readonly Row[]> {
   return parseTable(await haproxy.command('show stat'), ',').filter(({ pxname }) => pxname === 'web');
 }
 

@@ -33,9 +33,11 @@ const LISTED_OPTIONS = [
   'backup',
   'cookie NAME',
   'guid web.NAME',
-  'ssl verify none verifyhost example.com crt tls.pem alpn h2',
-  'proto h2 no-check max-reuse 100 id 1NUMBER',
+  'ssl verify none verifyhost example.com alpn h2',
+  'proto h2 no-check max-reuse 100 crt tls.pem id 1NUMBER',
   'init-addr last,libc',
+  'slowstart 1h check check-send-proxy',
+  'proto h2',
 ];
 
 /** Lines that `haproxy -c` may reject, depending on the version. */
@@ -54,6 +56,7 @@ const DOUBTFUL_LINES = [
   'server b @1 maxconn',
   'server b @1 init-addr never',
   'server b @1 maxqueue x',
+  'server b @1 proto fcgi2',
   'server b @1 guid web',
   'server b [127.0.0.1]:1',
   'server b/c @1',
@@ -130,7 +133,7 @@ const KNOWN_TRAPS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-describe.each(await haproxyPrograms())('HAProxy $version behaves as after a reload', (program) => {
+describe.each(await haproxyPrograms())('HAProxy $version behaves no worse than after a reload', (program) => {
   let upstreams: Upstreams;
   beforeAll(async () => {
     upstreams = await Upstreams.start();
@@ -142,14 +145,14 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
   });
 
   test('the samples have every keyword of the allowlist', () => {
-    const words = new Set(['disabled', ...LISTED_OPTIONS.flatMap((options) => options.split(' '))]);
+    const testedSeparately = ['disabled', 'on-marked-down', 'init-state', 'hash-key'];
+    const words = new Set([...testedSeparately, ...LISTED_OPTIONS.flatMap((options) => options.split(' '))]);
     expect([...SERVER_KEYWORDS.keys()].filter((keyword) => !words.has(keyword))).toEqual([]);
   });
 
   const { addKeywords = new Set() } = allowlistOf(parseVersion(program.version)) ?? {};
-  const listed = LISTED_OPTIONS.filter(
-    (options) => !(/^(guid|m..conn|backup)/.test(options) && program.version.startsWith('2.')),
-  );
+  const isOld = program.version.startsWith('2.');
+  const listed = LISTED_OPTIONS.filter((options) => !(/^(guid|m..conn|backup)/.test(options) && isOld));
   test.each(listed)('servers with %s are changed and removed without a reload', async (options) => {
     const server = (name: string, number: number, more = ''): string =>
       `server ${name} @${number} ${options.replace('NAME', name).replace('NUMBER', `${number}`)} ${more}`;
@@ -168,14 +171,55 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
     ]);
   });
 
-  test('options of the TCP stack take no reload', async () => {
-    const options = ['splice-request', 'splice-response', 'tcp-smart-accept', 'tcp-smart-connect'];
+  test('options that don’t concern the servers take no reload', async () => {
+    const options = [
+      'splice-request',
+      'splice-response',
+      'tcp-smart-accept',
+      'tcp-smart-connect',
+      'prefer-last-server',
+      'ssl-hello-chk',
+      'idle-close-on-response',
+      ...(isOld ? [] : ['forwarded']),
+    ];
     const head = options.map((option) => `option ${option}\n`).join('');
     const scenario = serverScenario(['server a @0', 'server b @1'], upstreams);
     const versions = scenario.versions.map((files) => ({
       'haproxy.cfg': files['haproxy.cfg']?.replace('defaults\n', `$&${head}`) ?? '',
     }));
     expect(await compareWithReload(program, { ...scenario, versions })).toEqual(['runtime']);
+  });
+
+  test('nor do comment lines and compression', async () => {
+    const backends = ['# a\nserver a @0', '# b\nserver b @1', '# a\nserver a @2'].map(
+      (lines) => `filter compression\ncompression algo gzip\n${lines}`,
+    );
+    expect(await compareWithReload(program, serverScenario(backends, upstreams))).toEqual([
+      'runtime',
+      'runtime',
+    ]);
+  });
+
+  test
+    .skipIf(isOld)
+    .each([
+      'balance uri\nhash-type consistent\ndefault-server hash-key addr-port',
+      'balance roundrobin\ncookie S insert dynamic\ndynamic-cookie-key secret',
+    ])('clients get the same servers with %j', async (head) => {
+    const lines = [
+      '',
+      'server a @0',
+      'server a @1',
+      'server a @2',
+      'server a @2 weight 5',
+      'server a @2 disabled',
+      'server a @0',
+      '',
+    ];
+    const backends = lines.map((line) => `${head}\n${line}\nserver z @3`);
+    expect(await compareWithReload(program, serverScenario(backends, upstreams))).toEqual(
+      lines.slice(1).map(() => 'runtime'),
+    );
   });
 
   test('no change that `haproxy -c` rejects is accepted without that check', async () => {

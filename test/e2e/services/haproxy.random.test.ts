@@ -205,7 +205,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     };
     expect(await request()).toMatch(/\n0$/);
     const [result] = await change(tcp(['b', 1, ends]));
-    expect(stepNames(result)).toEqual(['update failed', 'reload', 'proof', 'probe']);
+    expect(stepNames(result)).toEqual(['update', 'probe']);
     expect(await fetchPage()).toBe('1');
     expect(await request()).toMatch(/\n0$/);
     connection.destroy();

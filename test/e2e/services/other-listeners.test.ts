@@ -165,13 +165,13 @@ describe.skipIf(peer('haproxy') === undefined)("while HAProxy's old worker liste
       return `127.0.0.1:${port}`;
     }
     const [blue, green] = [await startServer('blue'), await startServer('green')];
-    // With `slowstart`, a change of the server takes a reload.
+    // With `source`, a change of the server takes a reload.
     const { daemon, port, put } = await startManagedProxy(HAPROXY, {
       sites: (at) => `global
     grace 3s
 listen web
     bind 127.0.0.1:${at}
-    server one {{getv "/main/server" "${blue}"}} slowstart 1s`,
+    server one {{getv "/main/server" "${blue}"}} source 127.0.0.1`,
     });
     expect(await put('/main/server', blue)).toMatchObject({ code: 0 });
     expect(await answersAt(port)).toEqual(['blue']);

@@ -1,4 +1,4 @@
-// What the differential test in test/compat/haproxy has shown to have the same effect through the runtime API as through
+// What the differential test in test/compat/haproxy has shown to be no worse through the runtime API than through
 // a reload. Everything else takes a reload. Before you add an entry, add it to that test, and run it on all branches.
 import type { Version } from './version.js';
 
@@ -20,12 +20,15 @@ export interface Allowlist {
    * to the pool, and takes requests to the previous address for as long as they keep coming.
    */
   readonly movesHttpServers: boolean;
+  /** Whether an added or moved server gets the dynamic cookie and the hash key that follow from its address. */
+  readonly derivesFromAddress: boolean;
 }
 
 /** The keywords that every branch can add a server with, each with its number of arguments. */
 const ADD_KEYWORDS = {
   'ca-file': 1,
   check: 0,
+  'check-send-proxy': 0,
   'check-sni': 1,
   'check-ssl': 0,
   disabled: 0,
@@ -38,25 +41,28 @@ const ADD_KEYWORDS = {
   inter: 1,
   observe: 1,
   'on-error': 1,
+  'on-marked-down': 1,
   'pool-max-conn': 1,
   'pool-purge-delay': 1,
   port: 1,
   rise: 1,
   'send-proxy': 0,
   'send-proxy-v2': 0,
+  slowstart: 1,
   sni: 1,
   ssl: 0,
   verify: 1,
+  verifyhost: 1,
   weight: 1,
 };
 
 /** The keywords with which requests queue or depend on the order of servers. */
 const BRANCH_3_KEYWORDS = { backup: 0, maxconn: 1, maxqueue: 1, minconn: 1 };
 
-/**
- * The keywords of all branches. Left out on purpose are `slowstart`, which a reload doesn't apply to a new server, and
- * `on-marked-down`, which closes the connections of a removed one.
- */
+/** The algorithms of `balance` to which `hash-type` applies. */
+export const HASH_ALGORITHMS: readonly string[] = ['hash', 'hdr', 'rdp-cookie', 'source', 'uri', 'url_param'];
+
+/** The keywords of all branches. Left out on purpose is `resolvers`, with which HAProxy can't delete a server. */
 export const SERVER_KEYWORDS: ReadonlyMap<string, number> = new Map(
   Object.entries({
     ...ADD_KEYWORDS,
@@ -65,11 +71,12 @@ export const SERVER_KEYWORDS: ReadonlyMap<string, number> = new Map(
     cookie: 1,
     crt: 1,
     guid: 1,
+    'hash-key': 1,
     id: 1,
+    'init-state': 1,
     'max-reuse': 1,
     'no-check': 0,
     proto: 1,
-    verifyhost: 1,
   }),
 );
 
@@ -79,13 +86,25 @@ const BRANCH_2: Omit<Allowlist, 'branch'> = {
   keywords: new Set([...SERVER_KEYWORDS.keys()].filter((keyword) => !(keyword in BRANCH_3_KEYWORDS))),
   addKeywords: new Set(Object.keys(ADD_KEYWORDS)),
   movesHttpServers: false,
+  derivesFromAddress: false,
 };
 
 const BRANCH_3: Omit<Allowlist, 'branch'> = {
   algorithms: ['roundrobin', 'leastconn', 'random'],
   keywords: new Set(SERVER_KEYWORDS.keys()),
-  addKeywords: new Set([...BRANCH_2.addKeywords, ...Object.keys(BRANCH_3_KEYWORDS), 'cookie', 'guid']),
+  addKeywords: new Set([
+    ...BRANCH_2.addKeywords,
+    ...Object.keys(BRANCH_3_KEYWORDS),
+    // HAProxy 2.6 doesn't reuse the HTTP/2 connections of an added server.
+    'alpn',
+    'proto',
+    'cookie',
+    'guid',
+    'hash-key',
+    'init-state',
+  ]),
   movesHttpServers: true,
+  derivesFromAddress: true,
 };
 
 /** Undefined for a branch that wasn't tested. */
@@ -93,7 +112,13 @@ export function allowlistOf({ major, minor, patch }: Version): Allowlist | undef
   const branch = `${major}.${minor}`;
   if (branch === '2.6') return { ...BRANCH_2, branch };
   const withoutQueues = { ...BRANCH_3, branch, keywords: BRANCH_2.keywords };
-  if (branch === '3.0' && patch < 11) return { ...withoutQueues, movesHttpServers: false };
+  if (branch === '3.0' && patch < 11)
+    return {
+      ...withoutQueues,
+      addKeywords: new Set([...BRANCH_2.addKeywords, 'cookie', 'guid']),
+      movesHttpServers: false,
+      derivesFromAddress: false,
+    };
   // HAProxy 3.2.0 to 3.2.8 can crash after the deletion of a server that has served a queue (HAProxy issue 3177).
   if (branch === '3.2' && patch < 9) return withoutQueues;
   return ['3.0', '3.2', '3.4'].includes(branch) ? { ...BRANCH_3, branch } : undefined;
@@ -102,7 +127,7 @@ export function allowlistOf({ major, minor, patch }: Version): Allowlist | undef
 /**
  * The lines of a backend or a `defaults` section that treat a server alike whether it comes from the file or from the
  * runtime API. With any other line, every change of the backend is a reload. Among those left out on purpose are
- * `load-server-state-from-file`, `dynamic-cookie-key`, `server-template`, `force-persist` and `option persist`.
+ * `load-server-state-from-file`, `server-template`, `force-persist` and `option persist`.
  */
 const DIRECTIVES: ReadonlySet<string> = new Set([
   'acl',
@@ -114,6 +139,7 @@ const DIRECTIVES: ReadonlySet<string> = new Set([
   'default-server',
   'default_backend',
   'description',
+  'dynamic-cookie-key',
   'error-log-format',
   'errorfile',
   'errorfiles',
@@ -159,6 +185,7 @@ const OPTIONS: ReadonlySet<string> = new Set([
   'contstats',
   'dontlog-normal',
   'dontlognull',
+  'forwarded',
   'forwardfor',
   'http-buffer-request',
   'http-ignore-probes',
@@ -168,12 +195,14 @@ const OPTIONS: ReadonlySet<string> = new Set([
   'httpclose',
   'httplog',
   'httpslog',
+  'idle-close-on-response',
   'log-health-checks',
   'log-separate-errors',
   'logasap',
   'mysql-check',
   'originalto',
   'pgsql-check',
+  'prefer-last-server',
   'redis-check',
   'redispatch',
   'socket-stats',
@@ -181,6 +210,7 @@ const OPTIONS: ReadonlySet<string> = new Set([
   'splice-request',
   'splice-response',
   'srvtcpka',
+  'ssl-hello-chk',
   'tcp-check',
   'tcp-smart-accept',
   'tcp-smart-connect',
@@ -189,10 +219,10 @@ const OPTIONS: ReadonlySet<string> = new Set([
 ]);
 
 /** Whether a changed backend, or its defaults, may have a line with these words. */
-export function isAllowedDirective(words: readonly string[]): boolean {
+export function isAllowedDirective(words: readonly string[], allowlist: Allowlist): boolean {
   const [keyword = '', argument = ''] = words[0] === 'no' ? words.slice(1) : words;
   if (keyword === 'mode') return argument === 'http' || argument === 'tcp';
-  // An added server gets no dynamic cookie.
-  if (keyword === 'cookie') return !words.includes('dynamic');
+  if (keyword === 'filter') return argument === 'compression';
+  if (keyword === 'cookie') return allowlist.derivesFromAddress || !words.includes('dynamic');
   return keyword === 'option' ? OPTIONS.has(argument) : DIRECTIVES.has(keyword);
 }

@@ -7,7 +7,7 @@ const MAX_MAP_BYTES = 4 << 20;
 /** A name that is looked up in a map: what precedes it, the file, the default, and what follows. */
 const MAP_LOOKUP = /^([^%$]*)%\[[^\]]*,map\w*\(([^,)$]+)(?:,([^)$]*))?\)\]([^%$]*)$/;
 /** With one of these, a server of weight 0 still gets requests. */
-const PERSISTENCE = ['cookie', 'stick', 'persist', 'use-server'];
+export const PERSISTENCE = ['cookie', 'stick', 'persist', 'use-server'];
 
 /** What HAProxy's configuration says about the requests that its backends can get. */
 export interface Backends {

@@ -2,7 +2,8 @@
 // line and the keyword that are the cause.
 import { isDeepStrictEqual } from 'node:util';
 import { SliceBudget, type Sliced } from '../../../../../lib/index.js';
-import { type Allowlist, isAllowedDirective } from './allowlist.js';
+import { type Allowlist, HASH_ALGORITHMS, isAllowedDirective } from './allowlist.js';
+import { PERSISTENCE } from './backends.js';
 import {
   describeStatement,
   findDirectives,
@@ -36,6 +37,8 @@ export interface BackendChange {
   readonly canMove: boolean;
   /** Whether a server of either version has a limit of connections. */
   readonly canQueue: boolean;
+  /** Whether a rule or a cookie can select a server that is in the state `drain`, or take it for up. */
+  readonly ignoresDrain: boolean;
   /** The names of the backup servers in the new file, in order. Empty if their order has no effect. */
   readonly backups: readonly string[];
   /** All `server` lines. */
@@ -49,7 +52,7 @@ export interface BackendChange {
   readonly needsCheck: boolean;
 }
 
-/** Two versions of a backend that differ only in their `server` lines. */
+/** Two versions of a backend that differ only in their `server` lines and comment lines. */
 export interface ChangedBackend {
   readonly before: Place;
   readonly after: Place;
@@ -60,6 +63,8 @@ interface ServerLine extends Statement {
   readonly defaults: readonly Line[];
   readonly isBackup: boolean;
   readonly hasLimit: boolean;
+  /** The argument of `hash-key`. */
+  readonly hashKey: string | undefined;
 }
 
 /** With more changes than this, a reload takes less time. */
@@ -83,15 +88,8 @@ export function changedBackends(before: Source, after: Source): readonly Changed
   for (let at = 0; at < Math.max(old.length, sections.length); at++) {
     const [previous, section] = [old[at], sections[at]];
     if (previous === section) continue;
-    const [oldLines, lines] = [otherLines(before, previous), otherLines(after, section)];
-    for (let index = 0; index < Math.max(oldLines.length, lines.length); index++) {
-      const [oldLine, line] = [oldLines[index], lines[index]];
-      if (oldLine?.line.text === line?.line.text) continue;
-      const isShorter = index === 0 ? old.length > sections.length : oldLines.length > lines.length;
-      if (line !== undefined && !isShorter) reloadFor(line, 'was added or changed');
-      if (oldLine !== undefined) reloadFor(oldLine, 'of the previous version was removed or changed');
-    }
-    if (previous !== undefined && (section?.kind === 'backend' || section?.kind === 'listen'))
+    assertSameLines(otherLines(before, previous), otherLines(after, section), old.length > sections.length);
+    if (previous !== undefined && section !== undefined && isBackend(section))
       changed.push({ before: { source: before, section: previous }, after: { source: after, section } });
   }
   // `haproxy -c` takes such a file for truncated.
@@ -100,12 +98,34 @@ export function changedBackends(before: Source, after: Source): readonly Changed
   return changed;
 }
 
-/** Comments count: a new one is a way to ask for a reload. */
+const isBackend = ({ kind }: Section): boolean => kind === 'backend' || kind === 'listen';
+
+/** `isFirstRemoved` says whether a difference in the first line is reported as a removal. */
+function assertSameLines(
+  oldLines: readonly Statement[],
+  lines: readonly Statement[],
+  isFirstRemoved = false,
+): void {
+  for (let index = 0; index < Math.max(oldLines.length, lines.length); index++) {
+    const [oldLine, line] = [oldLines[index], lines[index]];
+    if (oldLine?.line.text === line?.line.text) continue;
+    const isRemoved = index === 0 ? isFirstRemoved : oldLines.length > lines.length;
+    if (line !== undefined && !isRemoved) reloadFor(line, 'was added or changed');
+    if (oldLine !== undefined) reloadFor(oldLine, 'of the previous version was removed or changed');
+  }
+}
+
+/** All lines except the servers and the comment lines of a backend. */
 function otherLines(source: Source, section: Section | undefined): readonly Statement[] {
   if (section === undefined) return [];
+  const isBackendComment = (line: Line) => isBackend(section) && line.words.length === 0 && line.isWellFormed;
   return section.lines
-    .filter((line) => !isBlank(line) && !isBackendServer(section, line))
+    .filter((line) => !isBlank(line) && !isBackendServer(section, line) && !isBackendComment(line))
     .map((line) => ({ source, section, line }));
+}
+
+function linesWithComments(place: Place): readonly Statement[] {
+  return place.section.lines.filter(({ comment }) => comment !== '').map((line) => ({ ...place, line }));
 }
 
 function isBlank({ words, comment, isWellFormed }: Line): boolean {
@@ -140,7 +160,11 @@ export function* serverChanges(
       reloadFor(header, 'has a name or defaults that only HAProxy knows');
     const change = yield* compareBackend(backend, parents, allowlist, budget);
     const size = change.added.length + change.modified.length + change.removed.length;
-    if (size === 0) continue;
+    if (size === 0) {
+      // A new comment that doesn't accompany a change of servers is a way to ask for a reload.
+      assertSameLines(linesWithComments(backend.before), linesWithComments(backend.after));
+      continue;
+    }
     assertIndependent(name, references);
     count += size;
     if (count > MAX_CHANGES) reloadFor(header, `brings the changed servers to more than ${MAX_CHANGES}`);
@@ -151,8 +175,16 @@ export function* serverChanges(
           other.names.has(`${name}/${server.name}`) ||
           (other.names.has(server.name) && (other.section === section || other.section.kind === 'defaults')),
       );
-    // The runtime API takes a server out of service before it notices that a line names it.
-    changes.push({ ...change, needsCheck: change.needsCheck || change.removed.some(isNamed) });
+    const removesNamed = change.removed.some(isNamed);
+    changes.push({
+      ...change,
+      // The runtime API takes a server out of service before it notices that a line names it.
+      needsCheck: change.needsCheck || removesNamed,
+      ignoresDrain:
+        change.ignoresDrain ||
+        removesNamed ||
+        change.modified.some((server) => server.disabled && isNamed(server)),
+    });
   }
   return changes;
 }
@@ -163,11 +195,12 @@ function* compareBackend(
   allowlist: Allowlist,
   budget: SliceBudget,
 ): Sliced<BackendChange> {
-  const { mode, usesAllBackups } = readSettings(backend.after, parents, allowlist);
+  const { mode, usesAllBackups, isHashed, hasPersistence } = readSettings(backend.after, parents, allowlist);
   const canMove = mode === 'tcp' || allowlist.movesHttpServers;
   const inherited = parents.flatMap(({ section }) => section.directives.filter(isDefaultServer));
   const before = yield* listServers(backend.before, inherited, allowlist, budget);
   const after = yield* listServers(backend.after, inherited, allowlist, budget);
+  if (isHashed) assertHashedByAddress(after);
   const canQueue = [...before.values(), ...after.values()].some(({ hasLimit }) => hasLimit);
   const added: Server[] = [];
   const modified: Server[] = [];
@@ -187,7 +220,7 @@ function* compareBackend(
     if (!isDeepStrictEqual(old, server)) {
       assertCanModify(current, old, server, canMove ? undefined : allowlist.branch);
       modified.push(server);
-    } else if (previous.line.comment !== current.line.comment) reloadFor(current, 'has another comment');
+    }
   }
   for (const [name, previous] of before) if (!after.has(name)) removed.push(requireServer(previous));
   const linesOf = (servers: typeof after): readonly Line[] => [...servers.values()].map(({ line }) => line);
@@ -196,6 +229,7 @@ function* compareBackend(
     name: nameOf(backend.after.section),
     canMove,
     canQueue,
+    ignoresDrain: hasPersistence,
     backups: usesAllBackups ? [] : orderOfBackups(before, after),
     before: linesOf(before),
     after: linesOf(after),
@@ -206,6 +240,20 @@ function* compareBackend(
       UNCHECKED_KEYWORDS.some((keyword) => hasNewArgument(server, keyword, before)),
     ),
   };
+}
+
+/** Throws if the hash depends on the order of the servers, in which hosts with different histories would disagree. */
+function assertHashedByAddress(servers: ReadonlyMap<string, ServerLine>): void {
+  const keys = new Set<string>();
+  for (const server of servers.values()) {
+    const { hashKey, line } = server;
+    if (hashKey !== 'addr' && hashKey !== 'addr-port')
+      reloadFor(server, 'is hashed by its position or ID, because it has no `hash-key addr-port`');
+    const endpoint = line.words[2] ?? '';
+    const key = hashKey === 'addr' ? endpoint.replace(/:\d+$/, '') : endpoint;
+    if (keys.has(key)) reloadFor(server, 'is that of another server too', 'hash-key');
+    keys.add(key);
+  }
 }
 
 /** Only the first usable backup server gets requests. Throws unless adding the new ones last gives the file's order. */
@@ -224,7 +272,7 @@ function orderOfBackups(
  * The keywords whose arguments the runtime API may accept although a start wouldn't. It takes a CA file from memory even
  * if that is no longer on disk, and doesn't resolve the names in an expression. It never gets `init-addr`.
  */
-const UNCHECKED_KEYWORDS = ['ca-file', 'sni', 'init-addr'];
+const UNCHECKED_KEYWORDS = ['ca-file', 'sni', 'proto', 'init-addr'];
 
 function hasNewArgument(
   { options }: Server,
@@ -250,19 +298,25 @@ function readSettings(backend: Place, parents: readonly Place[], allowlist: Allo
   for (const statement of statements) {
     const { words } = statement.line;
     const keyword = ['option', 'no', 'mode'].includes(words[0] ?? '') ? words.join(' ') : words[0];
-    if (!isAllowedDirective(words)) reloadFor(statement, NO_UPDATE, keyword);
+    if (!isAllowedDirective(words, allowlist)) reloadFor(statement, NO_UPDATE, keyword);
     if (isDefaultServer(statement.line)) assertListed(statement, allowlist);
   }
   const last = (keyword: string) => statements.findLast(({ line }) => line.words[0] === keyword);
   const balance = last('balance');
   const algorithm = balance?.line.words[1]?.split('(')[0] ?? '';
-  if (balance !== undefined && !allowlist.algorithms.includes(algorithm))
+  const isHashed =
+    allowlist.derivesFromAddress &&
+    HASH_ALGORITHMS.includes(algorithm) &&
+    last('hash-type')?.line.words[1] === 'consistent';
+  if (balance !== undefined && !isHashed && !allowlist.algorithms.includes(algorithm))
     reloadFor(balance, `${NO_UPDATE} in HAProxy ${allowlist.branch}`, `balance ${algorithm}`);
   const allBackups = statements.findLast(({ line }) =>
     /^(no )?option allbackups$/.test(line.words.join(' ')),
   );
   return {
     mode: last('mode')?.line.words[1] ?? 'tcp',
+    isHashed,
+    hasPersistence: PERSISTENCE.some((keyword) => last(keyword) !== undefined),
     usesAllBackups: allBackups?.line.words[0] === 'option',
   };
 }
@@ -288,7 +342,8 @@ function* listServers(
     if (!isBackendServer(section, line)) continue;
     const options = [...defaults, line].flatMap((one) => keywordsOf(one).options);
     const hasLimit = limitsOf({ options }).maxconn > 0;
-    const server = { source, section, line, defaults, hasLimit, isBackup: isBackup({ options }) };
+    const hashKey = findOption(options, 'hash-key')?.[1];
+    const server = { source, section, line, defaults, hasLimit, hashKey, isBackup: isBackup({ options }) };
     const name = line.words[1] ?? '';
     assertListed(server, allowlist);
     if (servers.has(name)) reloadFor(server, 'repeats a name');

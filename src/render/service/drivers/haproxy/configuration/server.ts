@@ -97,6 +97,20 @@ export function isBackup({ options }: Pick<Server, 'options'>): boolean {
   return findOption(options, 'backup') !== undefined;
 }
 
+export function takesRequests({ disabled, weight }: Pick<Server, 'disabled' | 'weight'>): boolean {
+  return !disabled && weight > 0;
+}
+
+/** Whether HAProxy closes the server's connections when it goes down, which includes going into maintenance. */
+export function closesSessions({ options }: Server): boolean {
+  return findOption(options, 'on-marked-down') !== undefined;
+}
+
+/** Whether the server gets no requests until a check has passed. */
+export function startsDown({ options }: Server): boolean {
+  return findOption(options, 'init-state')?.[1]?.endsWith('down') === true;
+}
+
 /** The limits of a server's connections, as HAProxy completes them when it reads a file. Both are 0 if it has none. */
 export function limitsOf({
   options,

@@ -24,6 +24,7 @@ export interface RunningServer {
   readonly backend: string;
   readonly backendId: number;
   readonly name: string;
+  readonly id: number;
   readonly address: string;
   /** The host name that `address` was resolved from; `-` if there is none. */
   readonly hostName: string;
@@ -200,6 +201,7 @@ export function* parseServerStates(text: string): Sliced<readonly RunningServer[
       backend: field('be_name'),
       backendId: Number(field('be_id')),
       name: field('srv_name'),
+      id: Number(field('srv_id')),
       address: field('srv_addr'),
       hostName: field('srv_fqdn'),
       port: Number(field('srv_port')),

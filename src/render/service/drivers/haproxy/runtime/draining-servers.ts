@@ -1,7 +1,8 @@
 import { type Backoff, backoffMs } from '../../../../../lib/index.js';
 import { type Clock, sleep } from '../../../../../lib/io/index.js';
-import { limitsOf, type Server } from '../configuration/server.js';
-import type { CommandSocket } from './command-socket.js';
+import { closesSessions, limitsOf, type Server } from '../configuration/server.js';
+import type { CommandSocket, RunningServer } from './command-socket.js';
+import { isIdle } from './queues.js';
 
 const DELETE_BACKOFF: Backoff = { initialMs: 50, maxMs: 10_000 };
 
@@ -45,7 +46,18 @@ export class DrainingServers {
 
   /** Deletes every server that has no connections any more. */
   async delete(socket: CommandSocket, signal: AbortSignal): Promise<void> {
+    const backends = new Map<string, ReadonlyMap<string, RunningServer>>();
     for (const [name, server] of this.#servers) {
+      if (closesSessions(server)) {
+        // Such a server is in the state `drain` for as long as maintenance would close a connection.
+        const [backend = ''] = name.split('/');
+        if (!backends.has(backend)) backends.set(backend, await socket.servers(backend, signal));
+        const running = backends.get(backend)?.get(server.name);
+        if (running?.isDrained) {
+          if (!(await isIdle(socket, running, signal))) continue;
+          await socket.run([`set server ${name} state maint`], signal);
+        }
+      }
       const response = await socket.run([`del server ${name}`], signal);
       if (!response.includes('still has connections')) this.#servers.delete(name);
       else if (limitsOf(server).maxconn === 0) {

@@ -3,7 +3,15 @@
 import { runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import { type Clock, sleep } from '../../../../../lib/io/index.js';
 import type { Configuration } from '../configuration/configuration.js';
-import { formatEndpoint, isBackup, limitsOf, type Server } from '../configuration/server.js';
+import {
+  findOption,
+  formatEndpoint,
+  isBackup,
+  limitsOf,
+  type Server,
+  startsDown,
+  takesRequests,
+} from '../configuration/server.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
 import { parseStream, type Stream } from './streams.js';
 
@@ -13,6 +21,7 @@ const POLL_MS = 50;
 const LINES_PER_SLICE = 500;
 /** The types of rows of `show stat`, as a bit mask. */
 const BACKEND_ROW = 2;
+const SERVER_ROWS = 4;
 const ALL_ROWS = 6;
 
 /** What has to be done in a backend. A server that returns while it is still draining counts as modified. */
@@ -79,7 +88,7 @@ export class Queues {
       if (this.#clock.monotonicMs() >= endMs)
         throw new Error(
           isQueued
-            ? `requests are queued in backend ${backend}, and could time out without its previous servers`
+            ? `requests are queued in backend ${backend}, and could fail without its previous set of servers`
             : `connections to the previous address of ${backend}/${server} would count against its maxconn`,
         );
       await sleep(this.#clock, POLL_MS, this.#signal);
@@ -125,7 +134,30 @@ export function canQueue({ after, problem }: Configuration): boolean {
   );
 }
 
-const takesRequests = ({ disabled, weight }: Server): boolean => !disabled && weight > 0;
+/** Whether a server has no requests, neither in progress nor in its queue. */
+export async function isIdle(
+  socket: CommandSocket,
+  { backend, backendId, name, id }: RunningServer,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const response = await socket.run([`show stat ${backendId} ${SERVER_ROWS} ${id}`], signal);
+  const row = response.split('\n').find((line) => line.startsWith(`${backend},${name},`));
+  const [, , queued, , sessions] = row?.split(',') ?? [];
+  return queued === '0' && sessions === '0';
+}
+
+/** The servers that begin to take requests, or do so at another address. */
+export function enteringServers({ added, modified }: BackendPlan): readonly Server[] {
+  return [
+    ...added,
+    ...modified.filter(({ server, running }) => isEntering(server, running)).map(({ server }) => server),
+  ];
+}
+
+export function isEntering(server: Server, running: RunningServer): boolean {
+  const wasInService = takesRequests(running) && !running.isDrained;
+  return takesRequests(server) && (!wasInService || formatEndpoint(server) !== formatEndpoint(running));
+}
 
 function movedServers({ modified }: BackendPlan): readonly string[] {
   return modified
@@ -159,7 +191,12 @@ function hasToWait(plan: BackendPlan, { queued, servers }: Load): boolean {
     plan.modified.some(({ server }) => !takesRequests(server)) ||
     // The first active server displaces the backup servers.
     !servers.some(({ isActive }) => isActive);
+  // Such a server would take over the queue before its first check, which it may fail.
+  const gainsUnchecked = enteringServers(plan).some(
+    (server) => findOption(server.options, 'check') && !startsDown(server),
+  );
   return (
+    (gainsUnchecked && queued > 0) ||
     (losesServer && (queued > 0 || servers.some((server) => server.queued > 0))) ||
     servers.some(({ name, sessions }) => sessions > 0 && moved.includes(name))
   );

@@ -3,17 +3,32 @@ import { messageOf } from '../../../../../lib/index.js';
 import type { Clock } from '../../../../../lib/io/index.js';
 import type { StepResult } from '../../../report/steps.js';
 import type { BackendChange } from '../configuration/changes.js';
-import { endpointOf, findOption, formatEndpoint, limitsOf, type Server } from '../configuration/server.js';
+import {
+  closesSessions,
+  endpointOf,
+  findOption,
+  formatEndpoint,
+  isBackup,
+  limitsOf,
+  type Server,
+  startsDown,
+  takesRequests,
+} from '../configuration/server.js';
 import type { Line } from '../configuration/tokenizer.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
 import type { DrainingServers } from './draining-servers.js';
-import { type BackendPlan, Queues } from './queues.js';
+import { type BackendPlan, enteringServers, isEntering, isIdle, Queues } from './queues.js';
 
 /** With more draining servers than this, HAProxy is reloaded instead. */
 const MAX_DRAINING = 200;
 
 /** Defaults that HAProxy applies to servers in a file, but not to those that are added at runtime. */
 const FILE_DEFAULTS = ['pool-purge-delay 5s', 'pool-max-conn -1', 'on-error fail-check', 'error-limit 10'];
+
+interface Plan extends BackendPlan {
+  /** The servers of the running process before the update, by their names. */
+  readonly servers: ReadonlyMap<string, RunningServer>;
+}
 
 /**
  * Changes the servers of the running process through HAProxy's runtime API. If that fails halfway, the reload that
@@ -43,12 +58,11 @@ export class ServerUpdate {
       for (const { name, added } of plans) for (const server of added) await this.#add(name, server);
       // Servers are taken out of service last, so that a backend never has too few.
       for (const isLeaving of [false, true]) {
-        for (const { name, modified } of plans)
-          for (const { server, running } of modified)
-            if (isLeaving === (server.disabled || server.weight === 0))
-              await this.#modify(name, server, running);
+        for (const plan of plans)
+          for (const { server, running } of plan.modified)
+            if (isLeaving !== takesRequests(server)) await this.#modify(plan, server, running);
       }
-      for (const { name, removed } of changes) for (const server of removed) await this.#remove(name, server);
+      for (const plan of plans) for (const server of plan.removed) await this.#remove(plan, server);
       for (const plan of plans)
         for (const command of await this.#queues.dispatchCommands(plan)) await this.#command(command);
       await this.#draining.delete(this.#socket, this.#signal);
@@ -59,8 +73,8 @@ export class ServerUpdate {
     }
   }
 
-  /** Compares a change with the running process. Throws if the result could differ from that of a reload. */
-  async #plan(change: BackendChange): Promise<BackendPlan> {
+  /** Compares a change with the running process. Throws if the result could be worse than that of a reload. */
+  async #plan(change: BackendChange): Promise<Plan> {
     const { name: backend } = change;
     const servers = await this.#readServers(backend, change.before);
     const added: Server[] = [];
@@ -91,7 +105,10 @@ export class ServerUpdate {
       throw new Error(`the backup servers of ${backend} would have another order than in the file`);
     const [first] = servers.values();
     const queueId = change.canQueue ? first?.backendId : undefined;
-    return { name: backend, queueId, added, modified, removed: change.removed };
+    const plan = { name: backend, queueId, added, modified, removed: change.removed, servers };
+    assertSafeWhileUp(plan, change);
+    assertKeepsServing(plan);
+    return plan;
   }
 
   async #add(backend: string, server: Server): Promise<void> {
@@ -106,34 +123,56 @@ export class ServerUpdate {
       server.weight,
     ];
     const command = `add server ${name} ${formatEndpoint(server)} ${options.join(' ')}`;
-    await this.#command(command, 'New server registered.');
-    if (findOption(server.options, 'check')) await this.#command(`enable health ${name}`);
     // A new server is in maintenance. The keyword `enabled` would end that without giving it any requests.
-    await this.#command(`set server ${name} state ready`);
+    // The commands share a request, because a first check that is due before them is put off for a whole interval.
+    const activation = [...enableHealth(name, server), `set server ${name} state ready`];
+    await this.#command(command, 'New server registered.', activation);
   }
 
   /** Sets everything that differs from the server's line, including what an operator has set by hand. */
-  async #modify(backend: string, server: Server, running: RunningServer): Promise<void> {
-    const set = `set server ${backend}/${server.name}`;
-    if (formatEndpoint(running) !== formatEndpoint(server)) {
-      // Success is verified afterwards, because the wording of the response depends on the version.
+  async #modify(plan: Plan, server: Server, running: RunningServer): Promise<void> {
+    const name = `${plan.name}/${server.name}`;
+    const set = `set server ${name}`;
+    // The end of maintenance gives a server the health that it has after a reload, and applies `slowstart`.
+    const resetsHealth = isEntering(server, running) && (running.isStopped || isLeftToDrain(running, server));
+    if (resetsHealth) await this.#disable(plan, server);
+    // Success is verified afterwards, because the wording of the response depends on the version.
+    if (formatEndpoint(running) !== formatEndpoint(server))
       await this.#socket.run([`${set} addr ${server.address} port ${server.port}`], this.#signal);
-      // As after a reload, the new address counts as healthy until checks fail.
-      if (running.isStopped) await this.#command(`${set} health up`);
-    }
     if (running.weight !== server.weight) await this.#command(`${set} weight ${server.weight}`);
-    if (!hasState(running, server))
-      await this.#command(`${set} state ${server.disabled ? 'maint' : 'ready'}`);
+    if (server.disabled) return this.#disable(plan, server);
+    if (closesSessions(server))
+      for (const command of enableHealth(name, server)) await this.#command(command);
+    if (resetsHealth || !hasState(running, server)) await this.#command(`${set} state ready`);
   }
 
-  async #remove(backend: string, server: Server): Promise<void> {
+  async #remove(plan: Plan, server: Server): Promise<void> {
+    await this.#disable(plan, server);
+    this.#draining.add(`${plan.name}/${server.name}`, server);
+  }
+
+  /** Puts a server into maintenance. If that would close connections, leaves the server in the state `drain`. */
+  async #disable({ name: backend, servers, queueId }: Plan, server: Server): Promise<void> {
     const name = `${backend}/${server.name}`;
+    const running = servers.get(server.name);
+    if (closesSessions(server) && running?.disabled === false) {
+      await this.#command(`set server ${name} state drain`);
+      if (!(await isIdle(this.#socket, running, this.#signal))) {
+        // Like a server of weight 0, this one could still get a queued request: see `assertNotOnStandby`.
+        if (queueId !== undefined)
+          throw new Error(
+            `${name} has connections, which \`on-marked-down\` would close in a backend with \`maxconn\``,
+          );
+        // A failed check would close the connections too. An old worker makes no checks either.
+        return this.#command(`disable health ${name}`);
+      }
+    }
     await this.#command(`set server ${name} state maint`);
-    this.#draining.add(name, server);
   }
 
-  async #command(command: string, expected = ''): Promise<void> {
-    const response = await this.#socket.run([command], this.#signal);
+  /** The commands in `following` are sent in the same request, and have no response if they succeed. */
+  async #command(command: string, expected = '', following: readonly string[] = []): Promise<void> {
+    const response = await this.#socket.run([command, ...following], this.#signal);
     if (response === expected) return;
     const advice = response.startsWith('Permission denied') ? ' (its socket needs "level admin")' : '';
     throw new Error(`${command}: ${response || 'no response'}${advice}`);
@@ -143,8 +182,8 @@ export class ServerUpdate {
   async #readServers(backend: string, lines: readonly Line[]): Promise<ReadonlyMap<string, RunningServer>> {
     const running = await this.#socket.servers(backend, this.#signal);
     const names = new Set(lines.map(({ words }) => words[1]));
-    for (const [name, { disabled }] of running) {
-      if (!names.has(name) && !(disabled && this.#draining.has(`${backend}/${name}`)))
+    for (const [name, { disabled, isDrained }] of running) {
+      if (!names.has(name) && !((disabled || isDrained) && this.#draining.has(`${backend}/${name}`)))
         throw new Error(`it has a server ${backend}/${name}, which isn't in the file`);
     }
     for (const line of lines) {
@@ -170,7 +209,8 @@ export class ServerUpdate {
       if (found?.weight !== server.weight) throw new Error(`the weight of ${name} is ${found?.weight}`);
       if (!hasState(found, server))
         throw new Error(`${name} is ${server.disabled ? 'still' : 'not'} enabled`);
-      if (added.includes(server) && findOption(server.options, 'check') && !found.isChecked)
+      const hasEnabledCheck = added.includes(server) || (closesSessions(server) && !server.disabled);
+      if (hasEnabledCheck && findOption(server.options, 'check') && !found.isChecked)
         throw new Error(`the health check of ${name} isn't enabled`);
     }
   }
@@ -191,6 +231,58 @@ export class ServerUpdate {
   }
 }
 
+const isUp = (running: RunningServer | undefined): boolean =>
+  running?.disabled === false && !running.isStopped;
+
+/** Throws for the changes that `on-marked-down` and `init-state` allow only while a server is down. */
+function assertSafeWhileUp(
+  { name, servers, modified, removed }: Plan,
+  { ignoresDrain }: BackendChange,
+): void {
+  const leaving = [...removed, ...modified.map(({ server }) => server).filter(({ disabled }) => disabled)];
+  const endangered = leaving.find((server) => closesSessions(server) && isUp(servers.get(server.name)));
+  if (ignoresDrain && endangered !== undefined)
+    throw new Error(
+      `a cookie or a rule can select ${name}/${endangered.name}, whose connections \`on-marked-down\` would close`,
+    );
+  for (const { server, running } of modified) {
+    if (!isUp(running) || formatEndpoint(running) === formatEndpoint(server)) continue;
+    if (closesSessions(server) || startsDown(server))
+      throw new Error(
+        `${name}/${server.name} has \`on-marked-down\` or \`init-state\`, so its two addresses can't share one state`,
+      );
+  }
+}
+
+/**
+ * Throws if the backend would depend on servers that a reload makes available sooner: it checks them earlier, and
+ * doesn't let `slowstart` lower their `maxconn`.
+ */
+function assertKeepsServing(plan: Plan): void {
+  const isDelayed = (server: Server): boolean =>
+    startsDown(server) ||
+    (findOption(server.options, 'slowstart') !== undefined && limitsOf(server).maxconn > 0);
+  const entering = enteringServers(plan).filter((server) => !isBackup(server));
+  if (entering.length === 0 || !entering.every(isDelayed)) return;
+  const leaving = [
+    ...plan.removed,
+    ...plan.modified.map(({ server }) => server).filter((one) => !takesRequests(one)),
+  ];
+  const keepsServing = (running: RunningServer): boolean =>
+    isUp(running) &&
+    running.weight > 0 &&
+    !running.isDrained &&
+    leaving.every(({ name }) => name !== running.name);
+  if (![...plan.servers.values()].some(keepsServing))
+    throw new Error(
+      `backend ${plan.name} would have only servers that \`init-state\` or \`slowstart\` holds back`,
+    );
+}
+
+function enableHealth(name: string, { options }: Server): readonly string[] {
+  return findOption(options, 'check') ? [`enable health ${name}`] : [];
+}
+
 /** In a file, checks use TLS and the PROXY protocol if the requests do, unless they go to another port. */
 function checkOptions({ options }: Server): readonly string[] {
   const has = (keyword: string): boolean => findOption(options, keyword) !== undefined;
@@ -207,6 +299,11 @@ function limitOptions(server: Server): readonly string[] {
   return maxconn === 0 ? [] : [`minconn ${minconn}`, `maxconn ${maxconn}`];
 }
 
-function hasState(running: RunningServer, { disabled }: Server): boolean {
-  return running.disabled === disabled && !running.isDrained;
+function isLeftToDrain(running: RunningServer, server: Server): boolean {
+  return closesSessions(server) && running.isDrained && !running.isChecked;
+}
+
+function hasState(running: RunningServer, server: Server): boolean {
+  if (isLeftToDrain(running, server)) return server.disabled;
+  return running.disabled === server.disabled && !running.isDrained;
 }

@@ -39,6 +39,7 @@ test.each([
     `cookie S insert\n ${a} cookie a\n ${b} cookie b`,
     '+b',
   ],
+  ['a server with a comment line', `# a\n ${a}`, `# b\n ${b}`, '+b -a'],
   ['a server beside one with a variable', `${a}\n server q "$IP:80"`, `server q "$IP:80"`, '-a'],
 ])('%s needs no reload', (_what, before, after, expected) => {
   expect(changes(file(before), file(after))).toBe(expected);
@@ -63,7 +64,7 @@ test.each([
   [a, `${a}\n ${b} source 10.0.0.7`, "f:9: `source` isn't known to work without a reload"],
   [a, `${a}\n ${b} constructor`, 'f:9: `constructor`'],
   [a, `${a}\n ${b} sni str(x);shutdown`, 'f:9: `sni`'],
-  [a, `${a}\n ${b} proto h2`, 'f:9: `proto` of a new server takes a reload in HAProxy 3.0'],
+  [a, `${a}\n ${b} id 7`, 'f:9: `id` of a new server takes a reload in HAProxy 3.0'],
   [a, `${a}\n ${b} disabled`, 'f:9: `disabled` of a new server'],
   [a, `${a}\n ${b} weight 0`, 'f:9: `weight 0` of a new server'],
   [`${a} disabled`, `${a} weight 0`, 'f:8: `weight 0` of a server that is enabled'],
@@ -79,9 +80,9 @@ test.each([
     `default-server inter 5s\n ${a}`,
     'f:9: `inter` of a server was changed',
   ],
-  [`# serial 1\n ${a}`, `# serial 2\n ${a}\n ${b}`, 'f:8: a comment was added or changed'],
+  [`# serial 1\n ${a}`, `# serial 2\n ${a}`, 'f:8: a comment was added or changed'],
   [`retries 1 # 1\n ${a}`, `retries 1 # 2\n ${a}\n ${b}`, 'f:8: `retries`'],
-  [`${a} # 1`, `${a} # 2\n ${b}`, 'f:8: `server` has another comment'],
+  [`${a} # 1`, `${a} # 2`, 'f:8: `server` was added or changed'],
   [
     a,
     Array.from({ length: 101 }, (_, at) => `server s${at} 10.0.0.1:80`).join('\n'),
@@ -95,17 +96,26 @@ test.each([
   ['balance source', 'balance source'],
   ['mode log', 'mode log'],
   ['load-server-state-from-file global', 'load-server-state-from-file'],
-  ['cookie S insert dynamic', 'cookie'],
+  ['filter spoe', 'filter'],
   ['option persist', 'option persist'],
   ['a-future-directive on', 'a-future-directive'],
   [`${b} maxconn 9k`, 'maxconn'],
-  [`${b} slowstart 9s`, 'slowstart'],
-  [`${b} on-marked-down shutdown-sessions`, 'on-marked-down'],
+  [`${b} on-marked-up shutdown-backup-sessions`, 'on-marked-up'],
   [`${b} track a`, 'track'],
   ['http-response set-header x-id %[srv_id]', 'srv_id'],
   ['.if defined(X)\n .endif', '.if'],
 ])('every change of a backend with %j takes a reload', (line, keyword) => {
   expect(changes(file(`${line}\n ${a}`), file(`${line}\n ${a} weight 2`))).toContain(`f:8: \`${keyword}\``);
+});
+
+test.each([
+  ['consistent', 'addr-port', '+b'],
+  ['consistent', 'addr', 'f:12: `hash-key` is that of another server too'],
+  ['consistent', 'id', 'f:11: `server` is hashed by its position'],
+  ['map-based', 'addr-port', 'f:8: `balance source`'],
+])('a server is added with hash-type %s and hash-key %s', (type, key, expected) => {
+  const before = file(`balance source\n hash-type ${type}\n default-server hash-key ${key}\n ${a}`);
+  expect(changes(before, `${before} server b 10.0.0.1:81\n`)).toContain(expected);
 });
 
 test('a file without its last line feed takes a reload, so that the check rejects it', () => {
@@ -182,6 +192,7 @@ test.each([
   ],
   ['maxconn', `default-server maxconn 9\n ${a}`, `default-server maxconn 9\n ${b}`, '3.0.11 3.2.26 3.4.7'],
   ['a server beside a backup', `${a} backup`, `${b}\n ${a} backup`, '3.0.11 3.2.26 3.4.7'],
+  ['a dynamic cookie', `cookie S dynamic\n ${a}`, `cookie S dynamic\n ${b}`, '3.0.11 3.2.26 3.4.7'],
   ['an added cookie', a, `${a}\n ${b} cookie b`, '3.0.9 3.0.11 3.2.26 3.4.7'],
   ['balance random', `balance random(3)\n ${a}`, `balance random(3)\n ${b}`, '3.0.9 3.0.11 3.2.26 3.4.7'],
 ])('the versions that take %s without a reload', (_what, before, after, expected) => {
