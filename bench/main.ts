@@ -39,8 +39,9 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   reloads: latency,
   'long-requests': longRequests,
   deployment,
-  // Imported late, so that the other parts don't load Vitest, which the example's helpers use.
+  // Imported late, so that the other parts don't load Vitest, which the helpers of these two use.
   kubernetes: async (bench) => (await import('./scenarios/kubernetes.js')).kubernetes(bench),
+  follower: async (bench) => (await import('./scenarios/follower.js')).follower(bench),
   render,
   scale,
   waits,

@@ -6,8 +6,8 @@ import { sleep, withTimeout } from '../timeout.js';
 
 const STOP_TIMEOUT_MS = 10_000;
 const MAX_OUTPUT = 1 << 20;
-/** Processes are idle when they use at most `ticks` of 10 ms within `forMs`. */
-const IDLE = { ticks: 1, forMs: 300, timeoutMs: 120_000 };
+/** Processes are idle when they use at most `usedMs` of processor time within `forMs`. */
+const IDLE = { usedMs: 10, forMs: 300, timeoutMs: 120_000 };
 
 /** A program with all processes that it starts. They are stopped together. */
 export class ProcessGroup {
@@ -71,13 +71,17 @@ export class ProcessGroup {
   }
 }
 
+/** The processor time that these processes and their descendants have used, in steps of 10 ms. */
+export function processorMs(pids: readonly (number | undefined)[]): number {
+  return 10 * pids.reduce((sum: number, pid) => sum + processorTicks(pid), 0);
+}
+
 /** Waits until these processes and their descendants no longer use the processor. */
 export async function untilIdle(pids: readonly (number | undefined)[]): Promise<void> {
-  const ticks = (): number => pids.reduce((sum: number, pid) => sum + processorTicks(pid), 0);
   for (const deadline = performance.now() + IDLE.timeoutMs; performance.now() < deadline; ) {
-    const before = ticks();
+    const before = processorMs(pids);
     await sleep(IDLE.forMs);
-    if (Math.abs(ticks() - before) <= IDLE.ticks) return;
+    if (Math.abs(processorMs(pids) - before) <= IDLE.usedMs) return;
   }
   throw new Error(`the programs are still busy after ${IDLE.timeoutMs} ms`);
 }
