@@ -57,6 +57,16 @@ groups:
           summary: 'All leases of the servers in {{ $labels.dest }} on {{ $labels.instance }} have expired'
           description: 'The file keeps them, because they may only be cut off from the store. If they are gone for good, run `confetctl render accept {{ $labels.dest }}` on this host.'
 
+      - alert: ConfetdListStale
+        # Every host reports the same lists.
+        expr: max by (job, prefix) (confetd_render_stale_list_age_seconds) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The keys at {{ $labels.prefix }} no longer follow their source'
+          description: 'Files may list servers that are gone, and lack new ones. `confetctl fleet status` names the follower and the cause.'
+
       - alert: ConfetdHookFailed
         expr: confetd_hook_state{state=~"failed|blocked"} == 1
         for: 5m

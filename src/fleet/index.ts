@@ -8,6 +8,7 @@
  * - Queues (`queue/`): hosts wait in order for the slots of a rollout, and for the lock of a hook.
  * - Registration (`registration/`): a key that exists as long as a service passes its health check.
  * - Followers (`followers/`): one `confetctl apply --follow` at a time writes a prefix, under a lease that survives it.
+ *   Each daemon reports the prefixes that no follower keeps current.
  *
  * All of them reach the store through `api.ts`, and renew their leases with `leases/lease.ts`.
  *
@@ -22,8 +23,17 @@ export { FleetReports } from './daemon/reports.js';
 export { FleetRequests } from './daemon/requests.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
 export { FleetStore, type LocalMember } from './daemon/store.js';
-export { CLAIM_TTL_MS, followedPrefixes, PrefixClaim } from './followers/claim.js';
-export { type KeyLease, keyLease } from './followers/key-lease.js';
+export { CLAIM_TTL_MS, PrefixClaim } from './followers/claim.js';
+export { isFollowerLease, type KeyLease, keyLease } from './followers/key-lease.js';
+export {
+  type Follower,
+  forgetFollowed,
+  listFollowed,
+  readFollowed,
+  readFollowerKeys,
+} from './followers/records.js';
+export { FollowerReporter } from './followers/reporter.js';
+export { StaleLists } from './followers/stale-lists.js';
 export {
   type Cause,
   groupByCause,

@@ -14,7 +14,10 @@ export const HOOK_POSITIONS_PREFIX = `${RESERVED_DIRECTORY}hooks/positions/`;
 export const HOOK_LOCKS_PREFIX = `${RESERVED_DIRECTORY}hooks/locks/`;
 /** `hooks/awaited/ID` names the hosts whose files such a hook waits for. It has the lease of the lock. */
 export const HOOK_AWAITED_PREFIX = `${RESERVED_DIRECTORY}hooks/awaited/`;
-/** `followers/PREFIX` names the `confetctl apply` that keeps the keys of that prefix equal to a source. It has a lease. */
+/**
+ * `followers/PREFIX/` is the claim of the `confetctl apply` that keeps the keys of that prefix equal to a source. The keys
+ * that don't end with a slash are those of followers/records.ts.
+ */
 export const FOLLOWERS_PREFIX = `${RESERVED_DIRECTORY}followers/`;
 
 /** The key ends with a slash, so it is a prefix of the keys for all paths below this one, and of no others. */

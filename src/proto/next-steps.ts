@@ -5,7 +5,7 @@ import type { NextStep } from './generated/render.js';
 
 /** Commands of confetctl that act on the daemon that has the problem. With `--hosts`, they reach it through the store. */
 const HOST_COMMANDS = ['render retry', 'render accept', 'render resume'] as const;
-const STORE_COMMANDS = ['rollback', 'rollout resume', 'alarm list', 'alarm disarm'] as const;
+const STORE_COMMANDS = ['rollback', 'rollout resume', 'fleet forget', 'alarm list', 'alarm disarm'] as const;
 
 /** A step can name no other command, because steps also arrive in the reports of other hosts, which aren't trusted. */
 export const STEP_COMMANDS = [...HOST_COMMANDS, ...STORE_COMMANDS] as const;

@@ -6,6 +6,8 @@ export const FINDINGS = [
   'failed',
   // A template or a `for_each` leaves out a value of the change.
   'skipped',
+  // No follower keeps a followed prefix current. Only a command that concerns all files counts this.
+  'stale',
   // A file has a check that couldn't run.
   'unchecked',
   // The change would overwrite an edit by hand.
@@ -38,6 +40,7 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
       return true;
     case 'unchecked':
       return check || strict;
+    case 'stale':
     case 'edited':
     case 'unconfirmed':
     case 'warned':

@@ -30,7 +30,7 @@ export function outcomeOfChange({ problems, notices }: RenderWaitResponse): Wait
 export function outcomeOfRevision(
   revision: number,
   response: RenderWaitResponse,
-  { resources, hooks, configErrors }: RenderStatusResponse,
+  { resources, hooks, configErrors, staleLists }: RenderStatusResponse,
 ): WaitOutcome {
   const awaited = new Map(response.problems.map((problem) => [problem.dest, problem]));
   // While a later change is pending, the status doesn't show that the file has never got this revision.
@@ -71,11 +71,13 @@ export function outcomeOfRevision(
   const isReported = ({ dest, reason }: RenderProblem): boolean =>
     isUnanswered(reason) && problems.some((problem) => problem.dest === dest);
   const warnings = response.notices.filter((notice) => isWarning(notice) && !isReported(notice));
+  const stale = staleLists.map(({ reason }) => ({ dest: '', state: Status_State.UNSPECIFIED, reason }));
   const findings: Finding[] = [
     ...(problems.length > 0 ? (['failed'] as const) : []),
+    ...stale.map(() => 'stale' as const),
     ...warnings.map((warning) => caveatOfNotice(warning) ?? 'warning'),
   ];
-  return { findings: [...new Set(findings)], problems, warnings };
+  return { findings: [...new Set(findings)], problems, warnings: [...stale, ...warnings] };
 }
 
 /** Whether a notice is the warning of a file, such as `Unverified`, and not the problem of another one. */

@@ -2,6 +2,7 @@
 
 import { byteText, goQuote } from '../../lib/text/index.js';
 import type { KeyValue } from '../../proto/generated/etcd_kv.js';
+import type { PutRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderWaitRequest } from '../../proto/generated/render.js';
 import { MAX_WAIT_KEYS } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
@@ -30,6 +31,16 @@ export type WaitForChange = (report: Report, change: RequestedChange) => Promise
 
 /** Reads the existing keys that a command may write or delete, as they were at a revision; 0 means the newest. */
 export type ReadPrevious = (revision: number) => Promise<readonly KeyValue[]>;
+
+/** A put that a command is about to send. With `hasNewLease`, its lease is yet to be granted. */
+export type PlannedPut = Pick<PutRequest, 'key' | 'value'> &
+  Partial<PutRequest> & { readonly hasNewLease?: boolean };
+
+/** What a command is about to write. The previous keys that aren't among the puts are deleted. */
+export interface PlannedChange {
+  readonly puts: readonly PlannedPut[];
+  readonly readPrevious: ReadPrevious;
+}
 
 /** A third of the server's default limit for a request. */
 const MAX_KEY_BYTES = 500_000;
@@ -79,6 +90,7 @@ export function describeUnread(
 const CLAUSES: Readonly<Record<Finding, string>> = {
   failed: 'there are errors',
   skipped: 'a value is skipped',
+  stale: 'a list is stale',
   unchecked: 'a check could not run',
   edited: 'an edit by hand would be overwritten',
   unconfirmed: 'a service is stopped, is unverified, or doesn’t include its file',

@@ -81,7 +81,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     'fleet forget': lazyCommand(
       forget,
       'fleetForget',
-      'removes hosts that no longer exist from the list of hosts',
+      'removes hosts or followers that no longer exist from the status',
     ),
     'fleet status': lazyCommand(
       fleetStatus,

@@ -70,20 +70,9 @@ export class PrefixClaim {
   }
 }
 
-/** The followed prefixes that have keys in common with these. Empty if the user may not read the claims. */
-export async function followedPrefixes(
-  api: Pick<FleetApi, 'range'>,
-  prefixes: readonly string[],
-): Promise<readonly string[]> {
-  const { kvs } = await api.range(ALL_CLAIMS).catch(() => ({ kvs: [] }));
-  return kvs
-    .map(({ key }) => byteText(key))
-    .filter((claim) => prefixes.some((prefix) => overlaps(claim, followerKey(prefix))))
-    .map(prefixOf);
-}
-
-function overlaps(claim: string, wanted: string): boolean {
-  return claim.startsWith(wanted) || (claim.endsWith('/') && wanted.startsWith(claim));
+/** Of the followers' keys, only claims end with a slash. */
+function overlaps(key: string, wanted: string): boolean {
+  return key.endsWith('/') && (key.startsWith(wanted) || wanted.startsWith(key));
 }
 
 function prefixOf(claim: string): string {

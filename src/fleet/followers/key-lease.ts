@@ -16,6 +16,16 @@ export interface KeyLease {
   renew(): Promise<boolean>;
 }
 
+function hashOf(prefix: string): bigint {
+  return createHash('sha256').update(followerKey(prefix)).digest().readBigUInt64BE() >> (TTL_BITS + 1n);
+}
+
+/** Returns {@link KeyLease.owns} for the followers of a prefix, whatever their --ttl is. */
+export function isFollowerLease(prefix: string): KeyLease['owns'] {
+  const hash = hashOf(prefix);
+  return (lease) => lease === 0n || lease >> TTL_BITS === hash;
+}
+
 /**
  * The lease of a follower's keys; none if `ttlMs` is 0. Its ID consists of a hash of the prefix and the TTL. A restarted
  * follower thus renews the same lease without writing a key, and recognizes its keys even if --ttl has changed.
@@ -28,8 +38,7 @@ export function keyLease(
   warn: (text: string) => void,
 ): KeyLease {
   const ttl = Math.ceil(ttlMs / 1_000);
-  const hash = createHash('sha256').update(followerKey(prefix)).digest().readBigUInt64BE() >> (TTL_BITS + 1n);
-  const lease = ttl === 0 ? 0n : (hash << TTL_BITS) | BigInt(ttl);
+  const lease = ttl === 0 ? 0n : (hashOf(prefix) << TTL_BITS) | BigInt(ttl);
   const id = lease.toString(16);
   let knownTtl = ttl;
   const checkTtl = (actual: number): void => {
@@ -47,7 +56,7 @@ export function keyLease(
   };
   return {
     lease,
-    owns: (other) => other === 0n || other >> TTL_BITS === hash,
+    owns: isFollowerLease(prefix),
     async renew() {
       if (lease === 0n) return false;
       const result = await renewLease(api, lease).catch(explainDenial);

@@ -33,7 +33,7 @@ export interface Cause<One extends Occurrence = Occurrence> {
 
 /** Lists all that a host's details have to say. */
 export function occurrencesOf(host: string, details: HostDetails = NO_DETAILS): readonly Occurrence[] {
-  const { errors, files, hooks, warnings, skipped } = details;
+  const { errors, staleLists = [], files, hooks, warnings, skipped } = details;
   const ofHost = (state: Occurrence['state'], message: string): Occurrence => ({
     host,
     dest: '',
@@ -44,6 +44,7 @@ export function occurrencesOf(host: string, details: HostDetails = NO_DETAILS): 
   const [skippedKey] = warnings.some(({ reason }) => reason.code === 'KeysSkipped') ? [] : skipped;
   return [
     ...errors.map((message) => ofHost('failed', message)),
+    ...staleLists.map((reason): Occurrence => ({ host, dest: '', state: 'failed', reason })),
     ...files.map((file) => ({ ...file, host })),
     ...hooks.map(({ name, state, reason }) => ({ host, dest: name, state, reason })),
     ...warnings.map((warning): Occurrence => ({ ...warning, host, state: 'warning' })),

@@ -49,6 +49,8 @@ export const HostDetailsSchema = v.object({
   hookCount: CountSchema,
   /** The first errors of conf.d, the templates and the source of the keys. */
   errors: StringsSchema,
+  /** The first prefixes that no follower keeps current; absent if there are none. */
+  staleLists: v.optional(listOf(ReportedReasonSchema)),
   /** The first warnings of files. Those that put in doubt that a service has loaded its file come first. */
   warnings: listOf(v.object({ dest: v.string(), reason: ReportedReasonSchema })),
   /** The most recently written keys that are skipped. A directory ends with a slash. */
@@ -86,6 +88,7 @@ export function buildDetails(status: ReportedStatus): HostDetails {
   const warnings = status.resources.flatMap(({ dest, status }) =>
     (status?.warnings ?? []).map((warning) => ({ dest, reason: reportedReason(warning) })),
   );
+  const staleLists = status.staleLists.slice(0, MAX_ERRORS).map(({ reason }) => reportedReason(reason));
   return {
     files: files.slice(0, MAX_FILES).map((file) => reportedFile(file, status.changedRevision)),
     counts: {
@@ -99,6 +102,7 @@ export function buildDetails(status: ReportedStatus): HostDetails {
       .map(({ name, state, status }) => ({ name, state, reason: reportedReason(status?.reason) })),
     hookCount: hooks.length,
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
+    ...(staleLists.length > 0 && { staleLists }),
     warnings: warnings
       .sort((a, b) => Number(isUnconfirmed(b.reason)) - Number(isUnconfirmed(a.reason)))
       .slice(0, MAX_WARNINGS),

@@ -17,7 +17,7 @@ export function buildReport(status: ReportedStatus): HostReport {
   const details = buildDetails(status);
   const states = [
     ...[...details.files, ...details.hooks].map(({ state }) => state),
-    details.errors.length > 0 && 'failed',
+    details.errors.length + status.staleLists.length > 0 && 'failed',
     !filesKnown && 'pending',
   ];
   const warnings = files.reduce((sum, { status }) => sum + (status?.warnings.length ?? 0), 0);

@@ -18,6 +18,7 @@ export interface ReportedStatus
     | 'skippedKeys'
     | 'sourceError'
   > {
+  readonly staleLists: readonly { readonly reason: ReasonFields | undefined }[];
   readonly resources: readonly FileStatus[];
   readonly hooks: readonly (Pick<HookStatus, 'name' | 'subtrees'> & Pick<FileStatus, 'status'>)[];
 }

@@ -1,5 +1,5 @@
 import { packageVersion } from '../../cli/index.js';
-import { backendNames, servesKeys, sourceSpec } from '../../config/index.js';
+import { backendNames, servesKeys, sourceSpec, storeFlags } from '../../config/index.js';
 import {
   type Controls,
   describeHost,
@@ -9,6 +9,7 @@ import {
   FleetSlots,
   FleetStore,
   fleetHostName,
+  StaleLists,
 } from '../../fleet/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { storeOf } from '../../render/backends/index.js';
@@ -33,7 +34,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
   const { member } = server;
   const { exec } = config;
   const supervised = exec && (await createSupervisor(exec, () => renderer.endOfReloads(), context));
-  const { store, slots, hooks, reports, requests } = createFleetComponents(
+  const { store, slots, hooks, reports, requests, staleLists } = createFleetComponents(
     server,
     {
       status: () => renderer.status(),
@@ -74,6 +75,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     logLevel: context.rendererLogLevel,
     diffs: isInteractive,
     warnings: () => [...server.conflicts(), ...server.exposure.warnings(), ...(reports?.warnings ?? [])],
+    staleLists: () => staleLists.list(),
     reportedAs: () => reports?.reportedAs ?? '',
     host: (readStatus) =>
       describeHost(
@@ -99,6 +101,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
       if (event.type === 'complete') supervised?.start();
       reports?.changed();
       void requests?.start();
+      void staleLists.start();
       unit.changed();
       if (event.type !== 'ready') return;
       if (event.lacksKeys && backendNames(flags) === 'env') lifecycle.fail(missingVariablesError());
@@ -118,7 +121,7 @@ function missingVariablesError(): ConfetdError {
   );
 }
 
-/** Creates the components that coordinate with other hosts: rollouts, hooks, reports and requests. */
+/** Creates the components that coordinate with other hosts: rollouts, hooks, reports, requests and followers. */
 function createFleetComponents(
   server: DaemonServer,
   render: Pick<RendererClient, 'status' | 'wait' | 'reread' | keyof Controls | 'verdict' | 'drainState'>,
@@ -159,7 +162,16 @@ function createFleetComponents(
         log,
       }),
     );
-  return { store, slots, hooks, reports, requests };
+  const staleLists = lifecycle.add(
+    new StaleLists({
+      store,
+      clock,
+      storeFlags: storeFlags(server.rendererFlags) ?? [],
+      mayBeDenied: !flags.report,
+      onChange: () => reports?.changed(),
+    }),
+  );
+  return { store, slots, hooks, reports, requests, staleLists };
 }
 
 /** Tells systemd and the terminal that every file has been rendered, or has failed, once. */

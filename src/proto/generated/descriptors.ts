@@ -784,6 +784,12 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"config_digest","jsonName":"configDigest","number":26,"type":"string"},
     {"name":"serves_keys","jsonName":"servesKeys","number":27,"type":"bool"},
     {"name":"host","number":60,"type":"string"},
+    {"name":"stale_lists","jsonName":"staleLists","number":80,"type":"message","typeName":"confetdpb.StaleList","repeated":true},
+  ],
+  "confetdpb.StaleList": [
+    {"name":"prefix","number":1,"type":"string"},
+    {"name":"age_seconds","jsonName":"ageSeconds","number":2,"type":"uint32"},
+    {"name":"reason","number":3,"type":"message","typeName":"confetdpb.Reason"},
   ],
   "confetdpb.RenderHostRequest": [
     {"name":"records","number":1,"type":"bool"},

@@ -544,6 +544,16 @@ export interface RenderStatusResponse {
   servesKeys: boolean;
   /** The name of this host, whether or not it reports. */
   host: string;
+  staleLists: StaleList[];
+}
+
+/** A prefix that no follower (`confetctl apply --follow` or `--interval`) has kept equal to a source for 30 s. */
+export interface StaleList {
+  /** Empty if the user may not read its keys. */
+  prefix: string;
+  /** The time since the list was current. A lower bound, if the daemon has started since. */
+  ageSeconds: number;
+  reason: Reason | undefined;
 }
 
 export interface RenderHostRequest {
@@ -3807,6 +3817,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     configDigest: "",
     servesKeys: false,
     host: "",
+    staleLists: [],
   };
 }
 
@@ -3886,6 +3897,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.host !== "") {
       writer.uint32(482).string(message.host);
+    }
+    for (const v of message.staleLists) {
+      StaleList.encode(v!, writer.uint32(642).fork()).join();
     }
     return writer;
   },
@@ -4053,6 +4067,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.host = reader.string();
             continue;
           }
+          case 80: {
+            if (tag !== 642) throw wrongWireType(tag);
+
+            message.staleLists.push(StaleList.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -4093,6 +4113,80 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.configDigest = object.configDigest ?? "";
     message.servesKeys = object.servesKeys ?? false;
     message.host = object.host ?? "";
+    message.staleLists = object.staleLists?.map((e) => StaleList.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseStaleList(): StaleList {
+  return { prefix: "", ageSeconds: 0, reason: undefined };
+}
+
+export const StaleList: MessageFns<StaleList> = {
+  encode(message: StaleList, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.prefix !== "") {
+      writer.uint32(10).string(message.prefix);
+    }
+    if (message.ageSeconds !== 0) {
+      writer.uint32(16).uint32(message.ageSeconds);
+    }
+    if (message.reason !== undefined) {
+      Reason.encode(message.reason, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StaleList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStaleList();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.prefix = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) throw wrongWireType(tag);
+
+            message.ageSeconds = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.reason = Reason.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<StaleList>, I>>(base?: I): StaleList {
+    return StaleList.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<StaleList>, I>>(object: I): StaleList {
+    const message = createBaseStaleList();
+    message.prefix = object.prefix ?? "";
+    message.ageSeconds = object.ageSeconds ?? 0;
+    message.reason = (object.reason !== undefined && object.reason !== null)
+      ? Reason.fromPartial(object.reason)
+      : undefined;
     return message;
   },
 };

@@ -125,6 +125,7 @@ export class Progress {
       ...feed.state.fields,
       configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
       configErrorCount: errors.length,
+      staleLists: [],
       declared: (loader.configuration?.resources ?? []).map(({ dest, subtrees, forEach }) => ({
         dest,
         subtrees: [...subtrees],

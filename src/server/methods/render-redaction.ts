@@ -29,6 +29,7 @@ const PRIVATE =
 const PRIVATE_OUTPUT =
   '[redacted: it may contain secrets of its host, so only root on that host, or a user, sees the output]';
 const SHARED = '[redacted, because it may quote a file that is hidden from this user]';
+const HIDDEN_LIST = 'a list is stale, at a prefix that this user may not read';
 const HIDDEN_ITEM_ERROR = 'the items of a for_each would have an error, which this user may not see';
 /** Permission for a file's keys covers only what was made from them, not whatever else is found at its path. */
 const FOREIGN: Origin = { ...WHOLE_HOST, isPrivate: true };
@@ -72,6 +73,15 @@ export class Redactor {
       declared: status.declared.filter((resource) => this.#shows(resource)),
       hooks,
       hiddenHooks: status.hooks.length - hooks.length,
+      staleLists: status.staleLists.map((list) =>
+        this.#shows({ subtrees: [list.prefix.replace(/\/$/, '')] })
+          ? list
+          : {
+              ...list,
+              prefix: '',
+              reason: Reason.fromPartial({ code: list.reason?.code ?? '', message: HIDDEN_LIST }),
+            },
+      ),
       skippedKeys: status.skippedKeys.filter((key) => this.#shows({ subtrees: [key.replace(/\/$/, '')] })),
     };
     if (this.#shows(WHOLE_HOST)) return visible;

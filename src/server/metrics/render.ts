@@ -42,6 +42,17 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
   gauge('confetd_render_config_errors', 'Errors in conf.d and templates.', (status) => {
     return status.configErrorCount;
   });
+  const staleList = {
+    name: 'confetd_render_stale_list_age_seconds',
+    help: 'Age of a list that no follower has kept current for 30 s. Other lists have no series.',
+    labelNames: ['prefix', 'reason'],
+  };
+  registry.gauge(staleList, async () =>
+    (await poller.get()).staleLists.map(({ prefix, ageSeconds, reason }) => [
+      ageSeconds,
+      { prefix, reason: reason?.code ?? '' },
+    ]),
+  );
   registerResourceMetrics(registry, poller);
   registerStates(registry, poller);
   registerHookMetrics(registry, poller);

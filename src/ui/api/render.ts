@@ -40,6 +40,7 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
     swaps: new Map(status.resources?.map(({ dest = '', swaps }) => [dest, toNumber(swaps)])),
     sourceError: status.source_error ?? '',
     configErrors: [...(status.config_errors ?? [])],
+    staleLists: (status.stale_lists ?? []).map(({ reason }) => ({ reason: reason && toReason(reason) })),
     skippedKeys: [...(status.skipped_keys ?? [])],
     sensitiveSubtrees: [...(status.sensitive_subtrees ?? [])],
     hooks: (status.hooks ?? []).map((hook) => ({

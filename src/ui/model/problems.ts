@@ -77,9 +77,11 @@ export interface Title {
 
 /** Says how many files and hooks are in the state of a cause. */
 export function countingTitle(cause: Cause): Title {
-  const [{ state }] = cause.occurrences;
+  const [{ state, reason }] = cause.occurrences;
   const dests = destsOf(cause);
   if (dests.length > 0) return { subject: countDests(dests), predicate: predicateOf(cause, dests.length) };
+  if (['FollowerFailing', 'FollowerGone'].includes(reason.code))
+    return { subject: 'A list', predicate: 'is stale' };
   return state === 'warning'
     ? { subject: 'confetd', predicate: 'has a warning' }
     : { subject: 'The configuration or the backend', predicate: 'has an error' };

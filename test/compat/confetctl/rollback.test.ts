@@ -64,11 +64,15 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
   test('warns if a follower of a source is going to undo it', async () => {
     const revision = await put('followed/a', '1');
     await put('other', '1');
-    await ctl('put', followerKey(`${prefix}followed/`), 'root@lb1');
+    await put('followed/a', '2');
+    const follower = { by: 'root@lb1', prefix: `${prefix}followed/`, prunes: true };
+    await ctl('put', '--ttl=600', followerKey(follower.prefix), follower.by);
+    await ctl('put', `${followerKey(follower.prefix)}followed`, JSON.stringify(follower));
     const stderr = async (key: string) =>
       (await ctl('rollback', prefix + key, `--revision=${revision}`)).stderr;
     expect(await stderr('followed/a')).toContain(`warning: ${prefix}followed/ follows a source`);
     expect(await stderr('other')).toBe('');
+    await ctl('del', '--prefix', followerKey(follower.prefix));
   });
 
   test('uses several transactions if --max-txn-ops requires it, and reports their revisions', async () => {

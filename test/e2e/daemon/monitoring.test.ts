@@ -110,6 +110,8 @@ pid_file = "${directory}/pid"
         ...['--auto-tls', '--listen-client-http-urls', `https://127.0.0.1:${await claimPort()}`],
       ],
     });
+    const deadFollower = JSON.stringify({ by: 'ci@lb1', prefix: '/web/', prunes: true });
+    await daemon.confetctl('put', '/_confetd/followers/web/followed', deadFollower);
     metrics = await eventually(
       async () => {
         const now = await scrape(daemon.endpoint);
@@ -120,6 +122,9 @@ pid_file = "${directory}/pid"
         expect(samplesOf(now, 'confetd_snapshot_last_success_timestamp_seconds')[0]?.value).toBeGreaterThan(
           0,
         );
+        expect(samplesOf(now, 'confetd_render_stale_list_age_seconds')).toMatchObject([
+          { labels: { prefix: '/web/', reason: 'FollowerGone' } },
+        ]);
         return now;
       },
       { timeoutMs: 60_000, what: () => daemon.process.output },

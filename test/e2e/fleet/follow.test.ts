@@ -89,6 +89,39 @@ describe('apply follows a source', () => {
     },
   );
 
+  test('commands know whether the source works', async () => {
+    const daemon = await startDaemon();
+    const ctl = (line: string) => daemon.confetctl(...line.split(' '));
+    const child = follower(daemon, '--follow', '-');
+    send(child, { '/web/a': '10.0.0.1:80' });
+    await child.printed('1 added');
+    expect(await ctl('del /web/a --drain')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/nothing was stored: .*"\/web\/a".*change the source/),
+    });
+    expect(await ctl('put /web/b 1 --wait')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('warning: /web/ follows a source'),
+    });
+
+    send(child, { secret: 'outside of the prefix' });
+    await eventually(async () => {
+      // The deletion stands for the expiry after 30 s.
+      await ctl('del /_confetd/followers/web/current');
+      expect((await ctl('render status -w json')).stdout).toContain("isn't a valid list");
+      expect((await ctl('put /web/c 1 --wait')).stderr).not.toContain('follows a source');
+    });
+    for (const line of ['render status', 'fleet status', 'render wait --strict', 'fleet wait --strict']) {
+      const { code, stdout, stderr } = await ctl(line);
+      expect([code, stdout + stderr], line).toEqual([1, expect.stringContaining('/web/ is stale')]);
+      expect(stdout + stderr).not.toContain('secret');
+    }
+    expect(await ctl('fleet wait')).toMatchObject({ code: 0 });
+    expect((await ctl('fleet forget /web/')).stderr).toContain('is running');
+    await child.end('SIGTERM');
+    expect(await ctl('fleet wait --strict')).toMatchObject({ code: 0 });
+  });
+
   test('the keys of a dead host leave the file, and those of a restarted one stay although its source fails', async () => {
     const { daemon, shows } = await checkedFile('/web/*/*');
     const start = (host: string, ...args: string[]) =>
@@ -119,7 +152,9 @@ describe('apply follows a source', () => {
       a.write('error\n');
       await b.printed('(+ /web/b, - /web/a)');
       b.write('error\n');
-      await eventually(async () => expect(await values('/_confetd/followers/web/')).toBe(''));
+      await eventually(async () =>
+        expect((await store.confetctl('get', '/_confetd/followers/web/')).stdout).toBe(''),
+      );
       await store.confetctl('put', '/web/c', 'repair');
       await store.confetctl('put', '--ttl=600', '/web/d', 'leased');
       expect(await values('/web/')).toBe('new\nrepair\nleased\n');

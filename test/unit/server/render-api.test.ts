@@ -37,6 +37,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           host: '',
           configDigest: '',
           servesKeys: false,
+          staleLists: [],
           skippedKeys: [],
           declared: [],
           changedRevision: 0,

@@ -19,6 +19,7 @@ import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { type Connection, stepLines } from '../suggestions.js';
 import { shortenPath, shortenPathsIn } from './paths.js';
 import { occurrenceOf } from './problems.js';
+import { staleListLines } from './stale-lists.js';
 
 /** Maximum number of changed keys that are named for a file. */
 const MAX_KEYS = 3;
@@ -60,6 +61,7 @@ export function statusText(
     // off from its cluster.
     ...(isHealthyLocalStore ? [] : wrap(sourceLine(response, nowMs), '')),
     ...configErrors.flatMap((error) => wrap(`config error: ${error}`, '')),
+    ...staleListLines(response, connection),
     ...causes
       .flatMap((cause) => [cause, ...cause.consequences])
       .flatMap(({ occurrences, steps }) => rowLines(occurrences, steps, connection)),

@@ -15,12 +15,13 @@ import { type Section, showEndpoints } from './endpoints.js';
 import { hookJson, hookSummary } from './hooks.js';
 import { commandJson, serviceJson, statusJson, timeJson } from './json.js';
 import { FILE_HELP, requireFiles } from './selection.js';
+import { staleListLines, staleListsJson } from './stale-lists.js';
 import { describeNextStep, sourceLine, statusText, unlistedFilesNote } from './status-text.js';
 
 export const renderStatus = command({
   synopsis: '[FILE…]',
   description:
-    'Each file and hook is up to date, pending, blocked, paused or failed. A problem is shown with its reason and with what to do. The exit code is 1 if a file or hook has failed or is blocked.\n\n' +
+    'Each file and hook is up to date, pending, blocked, paused or failed. A problem is shown with its reason and with what to do. The exit code is 1 if a file or hook has failed or is blocked, or if a follower’s list is stale.\n\n' +
     'The command asks the daemon of this host, or each daemon in --endpoints. To see all hosts, use `fleet status`.\n\n' +
     `${FILE_HELP}`,
   examples: [['confetctl render status -w table', 'show all files, with more columns']],
@@ -45,10 +46,10 @@ export const renderStatus = command({
  * arguments name files, only what concerns these counts.
  */
 function needsAttention(response: RenderStatusResponse, { args }: Invocation): boolean {
-  const { resources, sourceState, configErrors } = response;
+  const { resources, sourceState, configErrors, staleLists } = response;
   const states = [...resources, ...response.hooks].map(({ status }) => stateName(status));
   if (states.includes('failed') || states.includes('blocked') || sourceState === 'lost') return true;
-  return args.length === 0 && configErrors.length > 0;
+  return args.length === 0 && configErrors.length + staleLists.length > 0;
 }
 
 /** Keeps only the files and hooks that the arguments name; without arguments, keeps all. */
@@ -90,7 +91,7 @@ const columns = (nowMs: number): Columns<ResourceStatus> => ({
   next: (resource) => describeNextStep(resource, nowMs),
 });
 
-const formatTable: Format = (response, nowMs) => {
+const formatTable: Format = (response, nowMs, connection) => {
   const { resources, configErrors, warnings } = response;
   const note = unlistedFilesNote(response);
   return [
@@ -104,6 +105,7 @@ const formatTable: Format = (response, nowMs) => {
     ),
     ...response.hooks.map((hook) => `${printableLine(`hook ${oneLine(hookSummary(hook))}`)}\n`),
     ...configErrors.map((error) => `config error: ${error}\n`),
+    ...staleListLines(response, connection).map((line) => `${printableLine(line)}\n`),
     ...warnings.map((warning) => `warning: ${warning}\n`),
   ].join('');
 };
@@ -115,6 +117,7 @@ export function responseJson(response: RenderStatusResponse): GoJsonObject {
     source_state: response.sourceState,
     source_since: timeJson(response.sourceSince),
     ...snakeCase(response, 'sourceWhere', 'sourceError', 'configErrors', 'configErrorCount', 'warnings'),
+    stale_lists: staleListsJson(response),
     hidden_files: response.hidden || undefined,
     hidden_hooks: response.hiddenHooks || undefined,
     hooks: response.hooks.map(hookJson),
@@ -167,6 +170,7 @@ const formatFields: Format = (response, nowMs) => {
     fieldLine('SourceWhere', goQuote(response.sourceWhere)),
     fieldLine('SourceError', goQuote(response.sourceError)),
     ...response.configErrors.map((error) => fieldLine('ConfigError', goQuote(error))),
+    ...response.staleLists.map(({ reason }) => fieldLine('StaleList', goQuote(reason?.message ?? ''))),
     ...response.warnings.map((warning) => fieldLine('Warning', goQuote(warning))),
     ...response.hooks.map((hook) => fieldLine('Hook', goQuote(hookSummary(hook)))),
     '\n',

@@ -30,7 +30,9 @@ export const renderWait = command({
   ],
   flags: {
     timeout: flag.seconds('maximum time to wait', 30),
-    strict: flag.boolean('also fail if a file has a warning, such as that its service is stopped'),
+    strict: flag.boolean(
+      'also fail if a file has a warning, such as that its service is stopped, or if a follower’s list is stale',
+    ),
   },
   async run(invocation, { timeout, strict }) {
     const requested = revisionArgument(invocation, 'render wait');

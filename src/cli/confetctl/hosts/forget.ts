@@ -1,4 +1,5 @@
-import { ALIVE_PREFIX, hostKeys } from '../../../fleet/index.js';
+import type { Client } from '../../../client/index.js';
+import { ALIVE_PREFIX, forgetFollowed, hostKeys, readFollowed } from '../../../fleet/index.js';
 import { printableLine, truncatedList } from '../../../lib/text/index.js';
 import { Compare, Compare_CompareTarget } from '../../../proto/generated/etcd_rpc.js';
 import { deleteOp } from '../../../proto/index.js';
@@ -10,13 +11,20 @@ import { readHosts } from './reports.js';
 const MAX_NAMES = 10;
 
 export const fleetForget = command({
-  synopsis: 'HOST...',
+  synopsis: 'HOST|/PREFIX...',
   description:
-    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed. forget also removes a record that `fleet status` reports as ignored.',
-  examples: [['confetctl fleet forget web4', 'remove the host web4']],
+    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed. forget also removes a record that `fleet status` reports as ignored.\n\n' +
+    'An argument that begins with a slash is the prefix of a follower that has died. Its keys stay, and are no longer reported as stale.',
+  examples: [
+    ['confetctl fleet forget web4', 'remove the host web4'],
+    ['confetctl fleet forget /web/', 'stop expecting a follower for /web/'],
+  ],
   async run(invocation) {
-    const names = [...new Set(invocation.args)];
-    if (names.length === 0) throw badArguments('fleet forget takes the names of hosts');
+    const args = [...new Set(invocation.args)];
+    if (args.length === 0)
+      throw badArguments('fleet forget takes the names of hosts, or the prefixes of followers');
+    const prefixes = args.filter((argument) => argument.startsWith('/'));
+    const names = args.filter((argument) => !prefixes.includes(argument));
     const client = await invocation.client();
     const { hosts, ignored } = await readHosts(client);
     const presence = new Map(hosts.map((host) => [host.name, host.presence]));
@@ -27,6 +35,11 @@ export const fleetForget = command({
       throw failure(
         printableLine(`no host ${name}; there are: ${truncatedList([...presence.keys()], MAX_NAMES)}`),
       );
+    }
+    for (const prefix of prefixes) await requireDeadFollower(client, prefix);
+    for (const prefix of prefixes) {
+      await forgetFollowed(client, prefix);
+      await invocation.print(`the follower of ${printableLine(prefix)} is forgotten; its keys stay\n`);
     }
     for (const name of names) {
       // The host may have come back meanwhile. A key that doesn't exist has no lease either.
@@ -41,6 +54,18 @@ export const fleetForget = command({
     }
   },
 });
+
+async function requireDeadFollower(client: Client, prefix: string): Promise<void> {
+  const followed = await readFollowed(client, prefix);
+  const name = printableLine(prefix);
+  if (followed === undefined)
+    throw failure(`${name} has no follower: give the prefix as the status names it`);
+  const [running] = followed.running;
+  if (running !== undefined)
+    throw failure(
+      `the follower of ${name}, ${running.by}, is running and would report again: stop it, or if it has just died, try again in 10 s`,
+    );
+}
 
 function stillRunning(name: string): Error {
   return failure(`${printableLine(name)} is running and would report again: stop its confetd first`);

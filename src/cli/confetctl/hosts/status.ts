@@ -16,7 +16,7 @@ const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
 export const fleetStatus = command({
   description:
     'The output has a line for each host, and hosts with a problem come first. If there are more than 20 hosts, those in the same state share a line. Below the hosts, you see the cause of each problem, and whether all hosts have the same version of confetd and the same configuration.\n\n' +
-    'The exit code is 1 if a file or hook has failed or is blocked on a running host, or if the store is full.',
+    'The exit code is 1 if a file or hook has failed or is blocked on a running host, if a follower’s list is stale, or if the store is full.',
   flags: { all: flag.boolean('a line for each host, however many there are') },
   async run(invocation, { all }) {
     if (invocation.args.length > 0) throw badArguments('fleet status takes no arguments');
@@ -78,7 +78,7 @@ function formatJson({ hosts, store }: FleetStatus): string {
   });
 }
 
-function detailsJson({ files, hooks, warnings, errors, skipped }: HostDetails) {
+function detailsJson({ files, hooks, warnings, errors, staleLists, skipped }: HostDetails) {
   return {
     files: files.map(({ dest, name, state, revision, reason }) => ({
       dest,
@@ -90,6 +90,7 @@ function detailsJson({ files, hooks, warnings, errors, skipped }: HostDetails) {
     hooks: hooks.map(({ name, state, reason }) => ({ name, state, reason: reportedReasonJson(reason) })),
     warnings: warnings.map(({ dest, reason }) => ({ dest, reason: reportedReasonJson(reason) })),
     errors,
+    stale_lists: staleLists?.map(reportedReasonJson),
     skipped,
   };
 }

@@ -32,7 +32,9 @@ export const fleetWait = command({
     ),
     hosts: HOSTS_FLAG,
     timeout: flag.seconds('maximum time to wait', 60),
-    strict: flag.boolean('also fail if a file has a warning, such as that its service is stopped'),
+    strict: flag.boolean(
+      'also fail if a file has a warning, such as that its service is stopped, or if a follower’s list is stale',
+    ),
   },
   async run(invocation, { confdir, drain, hosts, timeout, strict }, origins) {
     const revision = revisionArgument(invocation, 'fleet wait');

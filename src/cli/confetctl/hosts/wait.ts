@@ -144,6 +144,7 @@ export function describeAnswer({
   if (state !== 'up_to_date')
     return { state, message: `${state}: ${first?.dest || (first?.reason.message.split('\n')[0] ?? '')}` };
   if (findings.includes('skipped')) return { state, message: 'written, but skips a value' };
+  if (findings.includes('stale')) return { state, message: 'written, but a list is stale' };
   const isUnconfirmed = findings.includes('unconfirmed');
   return { state, message: isUnconfirmed ? 'written, but a service is stopped or unverified' : 'up to date' };
 }

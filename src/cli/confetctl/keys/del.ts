@@ -56,7 +56,10 @@ export const del = command({
     }
     const printer = await invocation.printer();
     const client = await invocation.client();
-    const waitFor = await prepareWait(invocation, flags, origins, previousIn(invocation, [request]));
+    const waitFor = await prepareWait(invocation, flags, origins, {
+      puts: [],
+      readPrevious: previousIn(invocation, [request]),
+    });
     const response = await client.deleteRange(request);
     if (response.deleted === 0 && request.rangeEnd.length === 0)
       await warnOfOtherSpelling(client, request.key, deps);

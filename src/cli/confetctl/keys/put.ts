@@ -75,7 +75,10 @@ export const put = command({
     const printer = await invocation.printer();
     const client = await invocation.client();
     const previous = previousIn(invocation, [{ key: request.key, rangeEnd: Buffer.alloc(0) }]);
-    const waitFor = await prepareWait(invocation, flags, origins, previous);
+    const waitFor = await prepareWait(invocation, flags, origins, {
+      puts: [{ ...request, hasNewLease: flags.ttl > 0 }],
+      readPrevious: previous,
+    });
     const choosesLease = flags.ttl > 0 || request.lease !== 0n || request.ignoreLease;
     await withReport(invocation, async (report) => {
       const writer = flags.check

@@ -1,5 +1,4 @@
 import type { Client } from '../../../client/index.js';
-import { followedPrefixes } from '../../../fleet/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
@@ -21,7 +20,7 @@ import {
   type TransactionLimits,
 } from './bulk.js';
 import { nestedTransaction } from './nested-transaction.js';
-import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
+import { checkFollowers, prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 export const rollback = command({
   synopsis: 'PREFIX… --revision N',
@@ -52,10 +51,6 @@ export const rollback = command({
       await invocation.deps.stderr(
         `warning: there is no key at or below ${prefix}, now or at revision ${flags.revision}\n`,
       );
-    for (const followed of await followedPrefixes(client, prefixes))
-      await invocation.deps.stderr(
-        `warning: ${followed} follows a source, whose list will replace these keys within seconds: correct the source, or stop its confetctl apply and repeat this command\n`,
-      );
     const { changes, leased, kept } = planRollback(earlier.pairs, latest.pairs);
     for (const key of leased)
       await invocation.deps.stderr(
@@ -63,10 +58,17 @@ export const rollback = command({
       );
     for (const key of kept)
       await invocation.deps.stderr(`${key.toString('utf8')} is attached to a lease: it is not deleted\n`);
-    if (flags['dry-run']) return await preview(invocation, changes, latest.pairs, flags);
     const changed = new Set(changes.map(({ key }) => key.toString('latin1')));
     const previous = async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1')));
-    const waitFor = await prepareWait(invocation, flags, origins, previous);
+    const planned = {
+      puts: changes.flatMap(({ key, put }) => (put === undefined ? [] : { ...put, key })),
+      readPrevious: previous,
+    };
+    // A rollback is meant to last, so it warns even if it doesn't wait.
+    if (flags['dry-run'] || (!flags.wait && flags.drain === ''))
+      await checkFollowers(invocation, flags, planned);
+    if (flags['dry-run']) return await preview(invocation, changes, latest.pairs, flags);
+    const waitFor = await prepareWait(invocation, flags, origins, planned);
     const revisions = await applyChanges(
       client,
       changes,

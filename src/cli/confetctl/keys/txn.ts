@@ -46,7 +46,10 @@ export const txn = command({
     const failure = await parseRequests(await readSection(lines));
     const client = await invocation.client();
     const previous = previousIn(invocation, rangesOf([...success, ...failure]));
-    const waitFor = await prepareWait(invocation, flags, origins, previous);
+    const puts = [...success, ...failure].flatMap(({ request }) =>
+      request?.$case === 'requestPut' ? request.value : [],
+    );
+    const waitFor = await prepareWait(invocation, flags, origins, { puts, readPrevious: previous });
     const response = await client.txn({ compare, success, failure });
     await withReport(invocation, async (report) => {
       await report(printer.txn(response), txnJson(response));

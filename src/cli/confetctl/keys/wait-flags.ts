@@ -1,10 +1,10 @@
 import { type FlagSet, type FlagValues, flag, type Origin } from '../../../lib/flags/index.js';
 import { messageOf } from '../../../lib/index.js';
 import type { Strictness } from '../../../success/index.js';
-import { ExitError, exitCodeOf } from '../../exit-error.js';
+import { ExitError, exitCodeOf, failure } from '../../exit-error.js';
 import { goQuote } from '../../output/text.js';
 import type { RangeSelector } from '../arguments.js';
-import type { ReadPrevious, RequestedChange, WaitForChange } from '../change.js';
+import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../change.js';
 import { badArguments, type Invocation } from '../command.js';
 import { ENDPOINT, endpointHost, hostAt } from '../hosts/endpoint.js';
 import type { Report } from '../report.js';
@@ -65,12 +65,13 @@ export async function prepareWait(
   invocation: Invocation,
   flags: WaitFlags,
   origins: Origins,
-  readPrevious: ReadPrevious,
+  planned: PlannedChange,
 ): Promise<WaitForChange> {
   if (!flags.wait && flags.drain === '') return () => Promise.resolve();
-  const wait = await chooseWait(invocation, flags, origins, readPrevious).catch(
+  const wait = await chooseWait(invocation, flags, origins, planned.readPrevious).catch(
     rethrowAfter('nothing was stored:'),
   );
+  await checkFollowers(invocation, flags, planned).catch(rethrowAfter('nothing was stored:'));
   const { enforceContract } = await import('../change.js');
   return async (report, change) => {
     const { unmatched = [] } = change;
@@ -84,6 +85,19 @@ export async function prepareWait(
       );
     await wait(report, change).catch(rethrowAfter(describeStored(change)));
   };
+}
+
+/** Warns of a change that a follower would undo. Refuses it with --drain, because the server would get requests again. */
+export async function checkFollowers(
+  invocation: Invocation,
+  { drain }: Pick<WaitFlags, 'drain'>,
+  planned: PlannedChange,
+): Promise<void> {
+  const { describeUndone, findUndone } = await import('./followed.js');
+  for (const undone of await findUndone(await invocation.client(), planned)) {
+    if (drain !== '') throw failure(describeUndone(undone));
+    await invocation.deps.stderr(`warning: ${describeUndone(undone)}\n`);
+  }
 }
 
 function describeStored({ revision, since }: RequestedChange): string {

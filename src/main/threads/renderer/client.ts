@@ -53,6 +53,7 @@ export interface RendererClientOptions extends Omit<RendererConnectionOptions, '
   readonly diffs: boolean;
   /** Returns warnings about the daemon itself, which are added to the status. */
   readonly warnings?: () => string[];
+  readonly staleLists?: () => RenderStatusResponse['staleLists'];
   /** The name under which this host reports to the cluster; '' if it doesn't. */
   readonly reportedAs?: () => string;
   /** The newest revision of the store, from a linearizable read; undefined if the backend is no such store. */
@@ -161,10 +162,11 @@ export class RendererClient implements RenderControl {
 
   async status(): Promise<RenderStatusResponse> {
     const status = await this.#requireConnection().call('status');
-    const { warnings, reportedAs, flags } = this.#options;
+    const { warnings, staleLists, reportedAs, flags } = this.#options;
     return {
       ...status,
       warnings: [...status.warnings, ...(warnings?.() ?? [])],
+      staleLists: staleLists?.() ?? [],
       reportedAs: reportedAs?.() ?? '',
       servesKeys: this.#options.servesClients,
       host: reportedAs?.() || fleetHostName(flags.name),

@@ -107,3 +107,22 @@ test('the preview of a private file keeps the number of its warnings, but not th
   });
   expect(redactPreview(viewer, preview).files[0]?.warnings).toEqual([expect.not.stringContaining('hunter2')]);
 });
+
+test('a user learns the prefix and the cause only of the stale lists whose keys it may read', () => {
+  const viewer = {
+    mayRead: ([subtree]: readonly string[]) => subtree === '/web',
+    isUser: true,
+    isOperator: false,
+    hasPageToken: false,
+    asksForSecrets: false,
+  };
+  const status = RenderStatusResponse.fromPartial({
+    staleLists: ['/web/', '/secret/'].map((prefix) => ({
+      prefix,
+      reason: { message: prefix, steps: [{ operands: [prefix] }] },
+    })),
+  });
+  const { staleLists } = new Redactor(viewer, { files: new Map(), groups: new Map() }).status(status);
+  expect(staleLists.map(({ prefix }) => prefix)).toEqual(['/web/', '']);
+  expect(JSON.stringify(staleLists)).not.toContain('secret');
+});

@@ -18,6 +18,13 @@ test('a hook and an error of the configuration have different titles', () => {
   ]);
 });
 
+test('a stale list is one problem for all hosts', () => {
+  const details = { staleLists: [{ code: 'FollowerGone', message: 'the list at /web/ is stale' }] };
+  const [a, b] = [host('a', ['/x'], [], { details }), host('b', ['/x'], [], { details })];
+  expect(findProblems([a, b]).map(titleOf)).toEqual(['A list is stale on a,b']);
+  expect(hostBadge(a)).toBe('failed');
+});
+
 test('a failed hook marks its host', () => {
   const hook = {
     name: 'purge#1',

@@ -45,7 +45,11 @@ export const apply = command({
     const plan = await planList(invocation, flags, desired);
     rejectLeased(plan.changes, 'remove it from the file, or delete it first');
     const previous = async () => plan.changes.flatMap(({ before }) => before ?? []);
-    const waitFor = await prepareWait(invocation, { ...waitFlags, list: desired }, origins, previous);
+    const puts = plan.changes.flatMap(({ key, value }) => (value === undefined ? [] : { key, value }));
+    const waitFor = await prepareWait(invocation, { ...waitFlags, list: desired }, origins, {
+      puts,
+      readPrevious: previous,
+    });
 
     await withReport(invocation, async (report) => {
       await report('', { keys: [], unchanged: plan.unchanged.length, check: null, revisions: [] });

@@ -4,6 +4,7 @@ import {
   DeleteRangeResponse,
   KVService,
   PutResponse,
+  RangeResponse,
   TxnResponse,
 } from '../../../../../src/proto/generated/etcd_rpc.js';
 import {
@@ -36,7 +37,8 @@ describe('a daemon that renders', () => {
         {
           put: (_call: unknown, callback: sendUnaryData<PutResponse>) =>
             callback(null, PutResponse.fromPartial({ header: { revision: 7 } })),
-          range: () => {},
+          range: (_call: unknown, callback: sendUnaryData<RangeResponse>) =>
+            callback(null, RangeResponse.fromPartial({})),
           deleteRange: (_call: unknown, callback: sendUnaryData<DeleteRangeResponse>) =>
             callback(null, DeleteRangeResponse.fromPartial({ header: { revision: 8 }, deleted: 1 })),
           txn: (_call: unknown, callback: sendUnaryData<TxnResponse>) =>

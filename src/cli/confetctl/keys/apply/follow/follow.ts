@@ -1,7 +1,14 @@
 // `apply --interval` and `apply --follow`. The source, the writes, the renewals and the waits run independently, so that
 // none of them holds up another.
 
-import { CLAIM_TTL_MS, clientApi, keyLease, PrefixClaim, ProcessLeases } from '../../../../../fleet/index.js';
+import {
+  CLAIM_TTL_MS,
+  clientApi,
+  FollowerReporter,
+  keyLease,
+  PrefixClaim,
+  ProcessLeases,
+} from '../../../../../fleet/index.js';
 import { type Backoff, backoffMs } from '../../../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../../../lib/io/index.js';
 import { failure } from '../../../../exit-error.js';
@@ -24,7 +31,7 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
   const command = sourceCommand(invocation, settings);
   const { deps } = invocation;
   const { clock } = deps;
-  const { prefix, ttl } = settings.flags;
+  const { prefix, prune, ttl } = settings.flags;
   const renewalMs = Math.min(ttl || CLAIM_TTL_MS, CLAIM_TTL_MS) / RENEWALS_PER_TTL;
   // A renewal must leave time to try other endpoints.
   const client = (await invocation.client(invocation.globals['command-timeout'])).withTimeout(
@@ -38,6 +45,7 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
 
   let resyncAtMs = Number.NEGATIVE_INFINITY;
   let hasEnded = false;
+  let isStored = false;
   let changed = new AbortController();
   const wake = (): void => changed.abort();
   const resync = (): void => {
@@ -52,12 +60,23 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
   const api = clientApi(client);
   const lease = keyLease(api, prefix, ttl, log.warn);
   const leases = new ProcessLeases(services.process, deps.random.uint32());
-  const claim = new PrefixClaim(api, leases, prefix, `${await deps.account()}@${services.hostname}`);
+  const by = `${await deps.account()}@${services.hostname}`;
+  const claim = new PrefixClaim(api, leases, prefix, by);
   const source = new ListSource(settings.flags, { clock, run: services.run, log, onChange });
   const sourceWorks = (): boolean => source.state.list !== undefined && !stop.signal.aborted;
   const ownership = new Ownership(prefix, { claim, lease, clock, log, sourceWorks, onAcquired: resync });
   const waits = new Waits(invocation, settings, log);
   const writer = new ListWriter(settings.flags, { invocation, owner: lease, waits, log, sourceWorks });
+  const reporter = new FollowerReporter(
+    { by, prefix, prunes: prune },
+    { api, leases, clock, keyLease: lease.lease, problem },
+  );
+
+  function problem(): string | undefined {
+    if (source.state.failure !== undefined) return source.state.failure;
+    if (ownership.guard === undefined) return "it can't claim the prefix";
+    return isStored ? undefined : "its list can't be stored";
+  }
 
   async function writeLists(): Promise<void> {
     for (let retries = 0; !stop.signal.aborted; ) {
@@ -69,7 +88,10 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
       }
       const { list } = source.state;
       const { guard } = ownership;
-      const hasFailed = list !== undefined && guard !== undefined && !(await writer.apply(list, guard));
+      const mayWrite = list !== undefined && guard !== undefined;
+      isStored = mayWrite && (await writer.apply(list, guard));
+      const hasFailed = mayWrite && !isStored;
+      reporter.changed();
       if (isLast) return;
       const untilResyncMs = Math.max(0, resyncAtMs - clock.monotonicMs());
       await sleep(clock, hasFailed ? backoffMs(retries, RETRY_BACKOFF) : untilResyncMs, changed.signal);
@@ -77,7 +99,10 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
     }
   }
 
+  // The follower is known before it writes a key. With --ttl, its record needs the lease of the keys.
+  await unlessAborted(ownership.renew(), stop.signal);
   const kept = ownership.keep(renewalMs, stop.signal);
+  await unlessAborted(reporter.start(), stop.signal);
   const written = writeLists();
   try {
     if (command !== undefined) return await source.runCommand(command, stop.signal);
@@ -95,9 +120,12 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
         'standard input has ended, so the keys are no longer updated: to have the source restarted, use --follow -- COMMAND',
       );
   } finally {
+    const isClean = stop.signal.aborted;
     stop.abort();
     wake();
-    await kept;
+    const [isReported] = await Promise.all([reporter.close({ isClean }), kept]);
+    if (isClean && !isReported)
+      log.warn(`warning: the store wasn't told of this stop, so the status may report ${prefix} as stale`);
     waits.abandon();
   }
 }

@@ -139,7 +139,7 @@ export class ListSource {
     try {
       this.#state = { list: await this.#parse(bytes) };
     } catch (error) {
-      this.#fail(messageOf(error));
+      this.#fail(messageOf(error), "the source's output isn't a valid list");
       return false;
     }
     this.#text = bytes;
@@ -171,9 +171,10 @@ export class ListSource {
       : `it didn't exit within ${time}: if it is slow, raise --interval; if it is meant to keep running, use --follow`;
   }
 
-  #fail(reason: string): void {
+  /** The state gets only `summary`, which other users may see, and which therefore must not quote the output. */
+  #fail(reason: string, summary = reason): void {
     this.#failure.report(`warning: the source failed, so the keys stay as they are: ${reason}`);
-    this.discardList(reason);
+    this.discardList(summary);
   }
 
   #logMessage(chunk: Buffer): void {

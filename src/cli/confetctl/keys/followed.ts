@@ -1,0 +1,62 @@
+// Finds the writes by hand that a follower would undo.
+
+import {
+  type FleetApi,
+  type Follower,
+  isFollowerLease,
+  listFollowed,
+  readFollowerKeys,
+} from '../../../fleet/index.js';
+import { codeOf } from '../../../lib/index.js';
+import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
+import { abbreviateList } from '../../progress.js';
+import type { PlannedChange, PlannedPut } from '../change.js';
+import { isUnder } from './bulk.js';
+
+export interface UndoneWrites {
+  readonly follower: Follower;
+  readonly keys: readonly string[];
+}
+
+/** Empty if the user may not read the followers' records. */
+export async function findUndone(
+  api: Pick<FleetApi, 'range'>,
+  { puts, readPrevious }: PlannedChange,
+): Promise<readonly UndoneWrites[]> {
+  const working = listFollowed(await readFollowerKeys(api).catch(noneIfDenied)).filter(
+    ({ isClaimed }) => isClaimed,
+  );
+  if (working.length === 0) return [];
+  const before = new Map(
+    (await readPrevious(0).catch(noneIfDenied)).map((pair) => [byteText(pair.key), pair]),
+  );
+  const after = new Map(puts.map((put) => [byteText(put.key), put]));
+  const changed = [...new Set([...before.keys(), ...after.keys()])];
+  return working.flatMap(({ follower }) => {
+    const owns = isFollowerLease(follower.prefix);
+    const isUndone = (pair: KeyValue | undefined, put: PlannedPut | undefined): boolean => {
+      const mayBeListed = pair !== undefined && owns(pair.lease);
+      if (put === undefined) return mayBeListed;
+      if (put.hasNewLease || !owns((put.ignoreLease ? pair?.lease : put.lease) ?? 0n)) return false;
+      return mayBeListed ? !put.ignoreValue && !put.value.equals(pair.value) : follower.prunes;
+    };
+    const keys = changed.filter(
+      (key) => isUnder(follower.prefix, key) && isUndone(before.get(key), after.get(key)),
+    );
+    return keys.length === 0 ? [] : { follower, keys };
+  });
+}
+
+export function describeUndone({ follower: { prefix, by, prunes }, keys }: UndoneWrites): string {
+  const names = abbreviateList(keys.map((key) => goQuote(key)));
+  const condition = prunes ? '' : ', if the source lists the key';
+  return printableLine(
+    `${prefix} follows a source, and its follower, ${by}, undoes a change of ${names} within seconds${condition}: change the source instead, or stop the follower first`,
+  );
+}
+
+function noneIfDenied(error: unknown): readonly never[] {
+  if (codeOf(error) === 'permission_denied') return [];
+  throw error;
+}

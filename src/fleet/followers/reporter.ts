@@ -1,0 +1,129 @@
+import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
+import { bytesOf, truncated, withoutVolatile } from '../../lib/text/index.js';
+import { putOp } from '../../proto/index.js';
+import type { Entry, FleetApi } from '../api.js';
+import { followerKey } from '../keys.js';
+import { OnDemandLease } from '../leases/lease.js';
+import type { ProcessLeases } from '../leases/process-leases.js';
+import { CLAIM_TTL_MS } from './claim.js';
+import {
+  CURRENT,
+  FOLLOWED,
+  type Follower,
+  type FollowerProcess,
+  forgetFollowed,
+  MAX_PROBLEM_LENGTH,
+  PROCESS,
+  readFollowed,
+  readFollowerKeys,
+  STALE_AFTER_MS,
+} from './records.js';
+
+const RENEWAL_MS = CLAIM_TTL_MS / 4;
+const CLOSE_TIMEOUT_MS = 2_000;
+
+interface FollowerReporterDeps {
+  readonly api: FleetApi;
+  readonly leases: ProcessLeases;
+  readonly clock: Clock;
+  /** The lease of the follower's keys; 0 for none. */
+  readonly keyLease: bigint;
+  /** Why this follower doesn't keep the list current; undefined if it does. Other users can read the text. */
+  readonly problem: () => string | undefined;
+}
+
+/** Publishes the state of one follower, as records.ts describes. */
+export class FollowerReporter {
+  readonly #follower: Follower;
+  readonly #deps: FollowerReporterDeps;
+  readonly #processLease: OnDemandLease;
+  readonly #currentLease: OnDemandLease;
+  #wake = new AbortController();
+  #wasWorking = false;
+  #isClosed = false;
+  #done: Promise<void> | undefined;
+
+  constructor(follower: Follower, deps: FollowerReporterDeps) {
+    this.#follower = follower;
+    this.#deps = deps;
+    this.#processLease = new OnDemandLease(CLAIM_TTL_MS / 1_000, deps);
+    this.#currentLease = new OnDemandLease(STALE_AFTER_MS / 1_000, deps);
+  }
+
+  /** Resolves after the first attempt to publish. Never rejects. */
+  async start(): Promise<void> {
+    const first = this.#tryToPublish();
+    this.#done = first.then(() => this.#keepPublishing());
+    await first;
+  }
+
+  /** Publishes at once if a problem has begun or ended. A mere change of its text waits for the next renewal. */
+  changed(): void {
+    if ((this.#deps.problem() === undefined) !== this.#wasWorking) this.#wake.abort();
+  }
+
+  /** After a clean stop of its last follower, a prefix needs none. Returns whether the store has been told. */
+  async close({ isClean }: { readonly isClean: boolean }): Promise<boolean> {
+    const { api, leases, clock } = this.#deps;
+    const { prefix } = this.#follower;
+    this.#isClosed = true;
+    this.#wake.abort();
+    const leave = async (): Promise<boolean> => {
+      await this.#done;
+      // In this order, one of two followers that stop together sees that it is the last.
+      if (await this.#processLease.renew()) await this.#processLease.revoke();
+      const followed = isClean ? await readFollowed(api, prefix) : undefined;
+      if (followed?.running.every(({ lease }) => leases.holder(lease) === undefined))
+        await forgetFollowed(api, prefix);
+      return true;
+    };
+    return (await withTimeout(clock, CLOSE_TIMEOUT_MS, leave()).catch(() => false)) === true;
+  }
+
+  async #keepPublishing(): Promise<void> {
+    for (;;) {
+      await sleep(this.#deps.clock, RENEWAL_MS, this.#wake.signal);
+      if (this.#isClosed) return;
+      this.#wake = new AbortController();
+      await this.#tryToPublish();
+    }
+  }
+
+  /** The follower's claim and its writes meet the same errors of the store, and report them. */
+  async #tryToPublish(): Promise<void> {
+    await this.#publish().catch(() => undefined);
+  }
+
+  /** Renews the leases, and writes those records that differ from the store's. */
+  async #publish(): Promise<void> {
+    const { api, keyLease } = this.#deps;
+    const { by, prefix } = this.#follower;
+    const directory = followerKey(prefix);
+    const problem = this.#deps.problem();
+    this.#wasWorking = problem === undefined;
+
+    const lease = await renewed(this.#processLease);
+    const own: FollowerProcess = { by, problem: problem && truncated(problem, MAX_PROBLEM_LENGTH) };
+    const wanted = [{ key: directory + PROCESS + lease.toString(16), value: JSON.stringify(own), lease }];
+    const stored = new Map((await readFollowerKeys(api, prefix)).map((entry) => [entry.key, entry]));
+    // Only a new prefix gets time for its first list, so a follower that keeps crashing hides nothing.
+    if (problem === undefined || !stored.has(directory + FOLLOWED))
+      wanted.push(
+        { key: directory + CURRENT, value: '', lease: await renewed(this.#currentLease) },
+        { key: directory + FOLLOWED, value: JSON.stringify(this.#follower), lease: keyLease },
+      );
+    const success = wanted
+      .filter((record) => !isEquivalent(record, stored.get(record.key)))
+      .map((record) => putOp({ ...record, key: bytesOf(record.key), value: bytesOf(record.value) }));
+    if (success.length > 0) await api.txn({ compare: [], success, failure: [] });
+  }
+}
+
+async function renewed(lease: OnDemandLease): Promise<bigint> {
+  await lease.renew();
+  return await lease.acquire();
+}
+
+function isEquivalent({ value, lease }: Pick<Entry, 'value' | 'lease'>, stored: Entry | undefined): boolean {
+  return stored?.lease === lease && withoutVolatile(stored.value) === withoutVolatile(value);
+}
