@@ -59,7 +59,13 @@ async function awaitChange(
 ): Promise<FleetAnswer<'wait'> | undefined> {
   const response = await renderer.wait(revision, timeoutMs, change);
   if (response.timedOut) return undefined;
-  const answer = toAnswer(outcomeOfChange(response), response.moreNotices);
+  const activation = (['reloaded', 'updated'] as const).find((method) =>
+    response.files.some((file) => file.activation === method),
+  );
+  const answer = {
+    ...toAnswer(outcomeOfChange(response), response.moreNotices),
+    ...(activation && { activation }),
+  };
   if (response.unread) return { ...answer, unread: true };
   const unread = new Set(response.unreadKeys);
   if (unread.size === 0) return answer;

@@ -54,6 +54,8 @@ const WaitAnswerSchema = v.object({
   problems: v.optional(v.array(MessageSchema)),
   warnings: v.optional(v.array(MessageSchema)),
   more: v.optional(v.number()),
+  /** That of the change's files (see `RenderedFile`); `reloaded` if they differ. */
+  activation: v.optional(v.picklist(['updated', 'reloaded'])),
   /** `true` if nothing on the host reads any key of the change. Otherwise, the keys that are unread as a `KeyBitmap`. */
   unread: v.optional(v.union([v.literal(true), v.string()])),
 });

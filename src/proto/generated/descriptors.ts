@@ -925,6 +925,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"dest","number":1,"type":"string"},
     {"name":"revision","number":2,"type":"int64"},
     {"name":"latency_ms","jsonName":"latencyMs","number":3,"type":"double"},
+    {"name":"activation","number":4,"type":"string","oneof":"_activation"},
   ],
 };
 

@@ -827,6 +827,8 @@ export interface RenderedFile {
   revision: number;
   /** From the revision's commit until the file was in place and its reload had ended. */
   latencyMs: number;
+  /** How a service that can change without a reload got the file: "updated" or "reloaded". */
+  activation?: string | undefined;
 }
 
 function createBaseStatus(): Status {
@@ -5947,7 +5949,7 @@ export const RenderProblem: MessageFns<RenderProblem> = {
 };
 
 function createBaseRenderedFile(): RenderedFile {
-  return { dest: "", revision: 0, latencyMs: 0 };
+  return { dest: "", revision: 0, latencyMs: 0, activation: undefined };
 }
 
 export const RenderedFile: MessageFns<RenderedFile> = {
@@ -5960,6 +5962,9 @@ export const RenderedFile: MessageFns<RenderedFile> = {
     }
     if (message.latencyMs !== 0) {
       writer.uint32(25).double(message.latencyMs);
+    }
+    if (message.activation !== undefined) {
+      writer.uint32(34).string(message.activation);
     }
     return writer;
   },
@@ -5995,6 +6000,12 @@ export const RenderedFile: MessageFns<RenderedFile> = {
             message.latencyMs = reader.double();
             continue;
           }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.activation = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -6013,6 +6024,7 @@ export const RenderedFile: MessageFns<RenderedFile> = {
     message.dest = object.dest ?? "";
     message.revision = object.revision ?? 0;
     message.latencyMs = object.latencyMs ?? 0;
+    message.activation = object.activation ?? undefined;
     return message;
   },
 };

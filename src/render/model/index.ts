@@ -53,7 +53,13 @@ export {
   updated,
 } from './record.js';
 export { awaitsStart, keptWhileStopped } from './rejection.js';
-export { failureInPlace, failureOfChange, type Reload } from './reload.js';
+export {
+  type ActivationMethod,
+  activationMethodOf,
+  failureInPlace,
+  failureOfChange,
+  type Reload,
+} from './reload.js';
 export {
   activationWarning,
   crashOf,

@@ -25,6 +25,15 @@ export interface Reload {
   readonly durationMs: number;
 }
 
+export type ActivationMethod = 'updated' | 'reloaded';
+
+/** How a service has got its files. Undefined unless it runs with them, and a runtime update was considered. */
+export function activationMethodOf({ result: { status, steps } }: Reload): ActivationMethod | undefined {
+  const types = new Set(steps.map(({ type }) => type));
+  if (status !== 'active' || !types.has('update') || types.has('start')) return undefined;
+  return types.has('reload') ? 'reloaded' : 'updated';
+}
+
 /** Why new files have to be rolled back; undefined if they stay, although that may come with a warning. */
 export function failureOfChange({ reloader: service, result }: Reload): Failure | undefined {
   const { status, reason: detail, output, notified, exit, mayHeal, hasFailedProbe } = result;

@@ -1,5 +1,5 @@
 import type { Dirty, ManagedFile } from '../desired/index.js';
-import type { Result } from '../model/index.js';
+import { activationMethodOf, type Result } from '../model/index.js';
 import type { Batch } from './batch.js';
 import type { Evaluated } from './evaluate-all.js';
 import type { FileReport } from './reports.js';
@@ -24,6 +24,7 @@ export function reportOf(
   const isKept = change?.observed.file !== undefined && !wasTried;
   const isBroken = result.type === 'failed' && result.reason.code === 'CheckFailed';
   const isAsFound = evaluated?.usable.has(file) === true && !isBroken;
+  const reload = isWritten ? batch.reloads.at(-1) : undefined;
   return {
     file,
     change,
@@ -32,6 +33,7 @@ export function reportOf(
     revision: evaluated?.keys.revision ?? 0,
     swappedAtMs: isWritten ? change?.swappedAtMs : undefined,
     endedAtMs,
+    activation: reload && activationMethodOf(reload),
     isUsable: isKept || isWritten || isAsFound || (dirty === undefined && file.isUsable),
   };
 }

@@ -253,7 +253,12 @@ export class Waits {
       files: done.flatMap(({ dest, written }) =>
         written === undefined || written.revision < first
           ? []
-          : { dest, revision: written.revision, latencyMs: since(written.endedAtMs) },
+          : {
+              dest,
+              revision: written.revision,
+              latencyMs: since(written.endedAtMs),
+              activation: written.activation,
+            },
       ),
       latencyMs: done.reduce((longest, { finished }) => Math.max(longest, since(finished?.endedAtMs)), 0),
       timedOut,

@@ -224,9 +224,10 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
 `,
     });
     const daemon = await Daemon.start({ cwd: home, args: ['--confdir', home] });
-    const put = async (text: string): Promise<void> => {
-      const { code, stderr } = await daemon.confetctl('put', '--wait', '/file', text);
+    const put = async (text: string): Promise<string> => {
+      const { code, stdout, stderr } = await daemon.confetctl('put', '--wait', '/file', text);
       expect([code, stderr], daemon.process.output).toEqual([0, '']);
+      return stdout;
     };
     return { daemon, put };
   }
@@ -267,7 +268,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     await put(withSockets(['first', 0]));
 
     interrupt = () => {};
-    await put(withSockets(['b', 1]));
+    expect(await put(withSockets(['b', 1]))).toMatch(/ms {2}reloaded\n$/);
     expect(await why()).toContain(`${UPDATE_FAILED}: it has a server web/first`);
     expect([await servers(), await fetchPage()]).toEqual([['b'], '1']);
 

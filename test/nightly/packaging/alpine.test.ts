@@ -63,6 +63,8 @@ describe('the portable executable on musl, with BusyBox', { timeout: BUILD_TIMEO
       confetctl put --wait /a 'file /app/secret' 2>&1 || echo refused`,
     );
     // An unverified reload would have a warning after its time, and root could have opened the file.
-    expect(output).toMatch(/rev 2 +[\d.]+ m?s\nsecond\n.*check failed.*error opening file.*refused\n$/s);
+    expect(output).toMatch(
+      /rev 2 +[\d.]+ m?s {2}reloaded\nsecond\n.*check failed.*error opening file.*refused\n$/s,
+    );
   });
 });

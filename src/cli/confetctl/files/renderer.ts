@@ -30,6 +30,8 @@ export interface ChangedFile {
   readonly revision: number;
   /** Time from the revision's commit until the file was installed and reloaded; undefined if another revision caused the change. */
   readonly latencyMs: number | undefined;
+  /** See `RenderedFile`. */
+  readonly activation?: string | undefined;
 }
 
 /**
@@ -82,15 +84,20 @@ export async function awaitRender(
 export function fileLines(files: readonly ChangedFile[]): string {
   const names = files.map(({ dest }) => shortenPath(dest));
   const width = maxDisplayWidth(names);
-  const line = ({ revision, latencyMs }: ChangedFile, index: number): string => {
+  const line = ({ revision, latencyMs, activation }: ChangedFile, index: number): string => {
     const latency = latencyMs === undefined ? '' : `  ${formatMilliseconds(latencyMs)}`;
-    return `${padToWidth(names[index] ?? '', width)}  rev ${revision}${latency}\n`;
+    return `${padToWidth(names[index] ?? '', width)}  rev ${revision}${latency}${activation ? `  ${activation}` : ''}\n`;
   };
   return files.map(line).join('');
 }
 
 export function filesJson(files: readonly ChangedFile[]): GoJson {
-  return files.map(({ dest, revision, latencyMs }) => ({ dest, revision, latency_ms: latencyMs ?? null }));
+  return files.map(({ dest, revision, latencyMs, activation }) => ({
+    dest,
+    revision,
+    latency_ms: latencyMs ?? null,
+    activation,
+  }));
 }
 
 /** Interval between two status requests, in milliseconds. */

@@ -92,6 +92,7 @@ export async function judgeReplies(
       name,
       state,
       message,
+      activation: answer?.activation,
       findings: answer?.findings,
       errors: answer?.problems?.map(messageJson),
       warnings: answer?.warnings?.map(messageJson),
@@ -138,6 +139,7 @@ interface HostResult {
 
 export function describeAnswer({
   state,
+  activation,
   findings = [],
   problems: [first] = [],
 }: FleetAnswer<'wait'>): HostResult {
@@ -145,8 +147,9 @@ export function describeAnswer({
     return { state, message: `${state}: ${first?.dest || (first?.reason.message.split('\n')[0] ?? '')}` };
   if (findings.includes('skipped')) return { state, message: 'written, but skips a value' };
   if (findings.includes('stale')) return { state, message: 'written, but a list is stale' };
+  const success = activation === undefined ? 'up to date' : `up to date (${activation})`;
   const isUnconfirmed = findings.includes('unconfirmed');
-  return { state, message: isUnconfirmed ? 'written, but a service is stopped or unverified' : 'up to date' };
+  return { state, message: isUnconfirmed ? 'written, but a service is stopped or unverified' : success };
 }
 
 interface LastReport {

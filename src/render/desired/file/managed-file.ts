@@ -5,6 +5,7 @@ import { inSubtrees } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import { type ReadonlyRecord, sha256 } from '../../disk/index.js';
 import {
+  type ActivationMethod,
   awaitsStart,
   type CommandKind,
   type FileVersion,
@@ -60,6 +61,7 @@ export interface FileOutcome {
   /** When the file was swapped, in terms of Clock.monotonicMs(); undefined unless the new file has stayed in place. */
   readonly swappedAtMs: number | undefined;
   readonly endedAtMs: number;
+  readonly activation?: ActivationMethod | undefined;
   /** A file exists, and is the last valid one, so a service may start with it. */
   readonly isUsable: boolean;
 }

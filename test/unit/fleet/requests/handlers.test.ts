@@ -37,6 +37,15 @@ test('the answer to an ordinary change has nothing but its state', async () => {
   expect(await answer(CHANGE, {})).toEqual({ state: 'up_to_date' });
 });
 
+test('a host counts as updated only if none of its files took a reload', async () => {
+  const answerTo = (...methods: readonly (string | undefined)[]) =>
+    answer(CHANGE, {
+      files: methods.map((activation) => ({ dest: '/a', revision: 5, latencyMs: 1, activation })),
+    });
+  expect(await answerTo(undefined, 'updated')).toMatchObject({ activation: 'updated' });
+  expect(await answerTo('updated', 'reloaded')).toMatchObject({ activation: 'reloaded' });
+});
+
 test('the size of an answer is bounded, and its state and findings are complete', async () => {
   const many = (state: Status_State, code: keyof typeof REASONS) =>
     Array.from({ length: 2_000 }, (_, at) => problem(`/${at}`.repeat(500), state, code, 'x'.repeat(9_000)));
