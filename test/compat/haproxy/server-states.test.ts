@@ -59,6 +59,27 @@ describe.each(await haproxyPrograms())('HAProxy $version is no worse off than af
       observe: answeringServers,
     });
     expect(methods[0]).toBe(method);
+    // Without checks in the meantime, the server would return with an outdated health.
+    if (method === 'runtime') expect(methods[1]).toBe('reload');
+  });
+
+  test('with on-marked-down, a disabled server returns after its last request, and is checked again', async () => {
+    const versions = versionsOf(CLOSES, A, `${B}\n${A} disabled`, `${B}\n${A}`);
+    const methods = await compareWithReload(program, {
+      versions,
+      async before(haproxy, old) {
+        if (old !== versions[0]) return async () => (await rowOf(haproxy, 'a'))?.status;
+        const gate = upstreams.gate();
+        const answer = request(haproxy, { gate: gate.id });
+        await eventually(() => expect(gate.waiting).toHaveLength(1));
+        return async () => {
+          gate.release();
+          return (await answer).route;
+        };
+      },
+      observe: answeringServers,
+    });
+    expect(methods).toEqual(['runtime', 'runtime']);
   });
 
   test('with on-marked-down, a removed server is deleted after its last request, and no check ends that', async () => {

@@ -293,7 +293,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     await startWithMaster();
     const path = join(directory, 'master.sock');
     const { daemon, put: putFile } = await startDaemon(path);
-    const put = (...servers: readonly ServerLine[]): Promise<void> => putFile(configuration(...servers));
+    const put = (...servers: readonly ServerLine[]): Promise<string> => putFile(configuration(...servers));
     const { sockets } = linuxOs(new NodeClock());
     const workers = async (): Promise<unknown> => (await processList(path, sockets, forever))?.workers;
     // confetd can't diff the first file, because it doesn't know yet which configuration HAProxy is running.
@@ -326,7 +326,9 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
 
     // The file matches the runtime state, so a reload changes nothing.
     const socket = new CommandSocket(path, 'master', sockets, new NodeClock());
-    const servers = (): Promise<unknown> => socket.servers('web', forever);
+    // Only a reload numbers the servers by their positions in the file.
+    const servers = async (): Promise<unknown> =>
+      new Map([...(await socket.servers('web', forever))].map(([name, one]) => [name, { ...one, id: 0 }]));
     const count = readFileSync(file, 'utf8').match(/^ {4}server /gm)?.length ?? 0;
     await eventually(async () => expect(await servers()).toHaveProperty('size', count));
     const running = await servers();

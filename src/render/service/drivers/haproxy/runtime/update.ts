@@ -135,12 +135,16 @@ export class ServerUpdate {
     const set = `set server ${name}`;
     // The end of maintenance gives a server the health that it has after a reload, and applies `slowstart`.
     const resetsHealth = isEntering(server, running) && (running.isStopped || isLeftToDrain(running, server));
-    if (resetsHealth) await this.#disable(plan, server);
+    if (resetsHealth && (await this.#disable(plan, server)) === 'drain')
+      throw new Error(`${name} returns while it still has connections, and its health is no longer known`);
     // Success is verified afterwards, because the wording of the response depends on the version.
     if (formatEndpoint(running) !== formatEndpoint(server))
       await this.#socket.run([`${set} addr ${server.address} port ${server.port}`], this.#signal);
     if (running.weight !== server.weight) await this.#command(`${set} weight ${server.weight}`);
-    if (server.disabled) return this.#disable(plan, server);
+    if (server.disabled) {
+      await this.#disable(plan, server);
+      return;
+    }
     if (closesSessions(server))
       for (const command of enableHealth(name, server)) await this.#command(command);
     if (resetsHealth || !hasState(running, server)) await this.#command(`${set} state ready`);
@@ -152,7 +156,7 @@ export class ServerUpdate {
   }
 
   /** Puts a server into maintenance. If that would close connections, leaves the server in the state `drain`. */
-  async #disable({ name: backend, servers, queueId }: Plan, server: Server): Promise<void> {
+  async #disable({ name: backend, servers, queueId }: Plan, server: Server): Promise<'maint' | 'drain'> {
     const name = `${backend}/${server.name}`;
     const running = servers.get(server.name);
     if (closesSessions(server) && running?.disabled === false) {
@@ -164,10 +168,12 @@ export class ServerUpdate {
             `${name} has connections, which \`on-marked-down\` would close in a backend with \`maxconn\``,
           );
         // A failed check would close the connections too. An old worker makes no checks either.
-        return this.#command(`disable health ${name}`);
+        await this.#command(`disable health ${name}`);
+        return 'drain';
       }
     }
     await this.#command(`set server ${name} state maint`);
+    return 'maint';
   }
 
   /** The commands in `following` are sent in the same request, and have no response if they succeed. */
