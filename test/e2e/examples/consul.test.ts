@@ -14,10 +14,10 @@ describe.skipIf(program === '' || !peers('jq', 'nginx'))('the Consul example', (
     const consul = `[ "$1" != agent ] || set -- "$@" -hcl '${ports}'; exec '${program}' "$@"`;
     const example = await Example.copy('consul', [8001, 8002, 8080], { consul });
     example.env.CONSUL_HTTP_ADDR = `127.0.0.1:${http}`;
-    await followReadme(example);
+    await followReadme(example, ['comes', 'in use']);
   });
 
-  test('lists healthy instances with any ID, and fails without permission to read them', async () => {
+  test('lists the healthy, tagged instances of all services, and fails without permission to read them', async () => {
     const consul = await startConsul(program);
     onTestFinished(async () => void (await consul.stop()));
     for (const [index, [Address, Status]] of [
@@ -29,22 +29,37 @@ describe.skipIf(program === '' || !peers('jq', 'nginx'))('the Consul example', (
       await consul.call('PUT', 'catalog/register', {
         Node: `node${index}`,
         Address: `10.0.0.${index + 1}`,
-        Service: { Service: 'web', ID: '../a b', Address, Port: 80 },
+        Service: { Service: 'web', ID: '../a b', Tags: ['public'], Address, Port: 80 },
         Check: { Name: 'check', Status },
       });
     }
-    const example = await Example.copy('consul', [], { consul: `exec '${program}' "$@"` });
-    const list = (token: string) =>
-      example.run('./consul-servers web', { CONSUL_HTTP_ADDR: consul.url, CONSUL_HTTP_TOKEN: token });
-    expect(JSON.parse((await list('root')).stdout)).toEqual({
-      '/services/web/10.0.0.1_80': '10.0.0.1:80',
-      '/services/web/_fd00__1__80': '[fd00::1]:80',
+    const register = (Service: string, fields = {}) =>
+      consul.call('PUT', 'catalog/register', {
+        Node: 'other',
+        Address: '10.0.1.1',
+        Service: { Service, Tags: ['public'], Port: 80, ...fields },
+      });
+    for (const name of ['../web', 'a,b}', 'web\n']) await register(name);
+    await register('web', { Tags: [] });
+    await register('odd', { Address: '../web/x' });
+    const example = await Example.copy('consul');
+    example.env.CONSUL_HTTP_ADDR = consul.url;
+    const { script, list } = await example.startScript(['./consul-servers', 'public'], { CONSUL_HTTP_TOKEN: 'root' });
+    expect(list()).toEqual({
+      '/services/odd/.._web_x:80': '../web/x:80',
+      '/services/web/10.0.0.1:80': '10.0.0.1:80',
+      '/services/web/fd00::1:80': '[fd00::1]:80',
     });
+    await script.printed('invalid name');
+    await register('API');
+    // Without the event, the next list would take 10 s.
+    await script.printed('/services/api/10.0.1.1:80', 7_000);
+
     await consul.call('PUT', 'acl/policy', { Name: 'agent', Rules: 'agent_prefix "" { policy = "read" }' });
     const token = await consul.call<{ SecretID: string }>('PUT', 'acl/token', {
       Policies: [{ Name: 'agent' }],
     });
-    expect(await list(token.SecretID)).toMatchObject({
+    expect(await example.run('./consul-servers public', { CONSUL_HTTP_TOKEN: token.SecretID })).toMatchObject({
       code: 1,
       stdout: '',
       stderr: expect.stringContaining('token'),

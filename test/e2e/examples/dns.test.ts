@@ -1,4 +1,4 @@
-import { createSocket } from 'node:dgram';
+import { type AddressInfo, createServer } from 'node:net';
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child, run } from '../../support/child.js';
@@ -64,15 +64,17 @@ describe.skipIf(!peers('dig', 'dnsmasq', 'jq', 'nginx'))('the DNS example', () =
     expect(await list(name)).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining(message) });
   });
 
-  test('prints no list after SERVFAIL', async () => {
-    const server = createSocket('udp4', (query, client) => {
-      // The flags of a response with the code 2.
-      query.writeUInt16BE(0x8182, 2);
-      server.send(query, client.port, client.address);
-    }).bind(0, '127.0.0.1');
+  test('asks over TCP, and prints no list after SERVFAIL', async () => {
+    const server = createServer((client) =>
+      client.once('data', (query: Buffer) => {
+        // After the length and the ID come the flags: those of a response with the code 2.
+        query.writeUInt16BE(0x8182, 4);
+        client.end(query);
+      }),
+    ).listen(0, '127.0.0.1');
     onTestFinished(() => void server.close());
     await once(server, 'listening');
     const failed = { code: 1, stdout: '', stderr: expect.stringContaining('SERVFAIL') };
-    expect(await list('a.test:80', server.address().port)).toMatchObject(failed);
+    expect(await list('a.test:80', (server.address() as AddressInfo).port)).toMatchObject(failed);
   });
 });

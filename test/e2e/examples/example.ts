@@ -89,6 +89,22 @@ export class Example {
     return run('/bin/bash', ['-ec', commands], { ...this.#options(env), timeoutMs: 60_000 });
   }
 
+  /** Like {@link run}, but expects the exit code 0, and returns standard output. */
+  async succeed(commands: string, env: Strings = {}): Promise<string> {
+    const { code, stdout, stderr } = await this.run(commands, env);
+    expect(code, `${commands}\n${stdout}${stderr}`).toBe(0);
+    return stdout;
+  }
+
+  /** Starts a script that prints lists. `list` returns the newest one. The script's processes end with the test. */
+  async startScript(command: readonly string[], env: Strings = {}) {
+    // timeout(1) passes a signal on to the whole process group.
+    const script = new Child('timeout', ['600', ...command], this.#options(env));
+    onFinished(async () => void (await script.end('SIGTERM')));
+    await script.until(() => script.stdout.includes('\n'), 'a list');
+    return { script, list: (): Strings => JSON.parse(script.stdout.split('\n').at(-2) ?? '') };
+  }
+
   /** Repeats the commands of a block, which follow `$ `, until they print its other lines. */
   async shows(label: string): Promise<void> {
     const block = this.block(label);

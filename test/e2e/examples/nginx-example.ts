@@ -1,14 +1,16 @@
 // What the tests of the examples with a list of servers behind nginx have in common.
-import { expect, onTestFinished } from 'vitest';
+import { expect } from 'vitest';
 import type { Child } from '../../support/child.js';
+import { onFinished } from '../../support/cleanups.js';
 import { eventually } from '../../support/daemon.js';
+import { CONFETD } from '../../support/programs.js';
 import { Load } from '../services/load.js';
 import type { Example } from './example.js';
 
 /** Starts confetd. nginx is stopped after the test, even if that doesn't reach the README's last step. */
-export async function prepare(example: Example): Promise<void> {
-  await example.startDaemon();
-  onTestFinished(async () => void (await example.run('kill $(cat nginx.pid)')));
+export async function prepare(example: Example, confetd = CONFETD): Promise<void> {
+  await example.startDaemon(confetd);
+  onFinished(async () => void (await example.run('kill $(cat nginx.pid)')));
 }
 
 /** Waits until the follower has printed each line of a block, with any numbers. `…` stands for other lines. */
@@ -18,31 +20,44 @@ export async function expectPrinted(follower: Child, block: string): Promise<voi
     await follower.until(() => general(follower.output).includes(general(line)), line);
 }
 
+/** The body of nginx's response for a service, or curl's error. */
+export async function answerOf(example: Example, service = 'web'): Promise<string> {
+  const { stdout, stderr } = await example.run(
+    `curl -fsS -H 'Host: ${service}.example.com' http://127.0.0.1:${example.port(8080)}/`,
+  );
+  return stdout + stderr;
+}
+
+/** Runs the README's commands that wait until a server is in use, for this key. */
+export async function untilInUse(example: Example, key: string): Promise<void> {
+  await example.succeed(example.block('in use').replace(/^key=.*/, `key=${key}`));
+}
+
 /** Sends requests from nginx's first answer until `steps` has ended, and expects none to fail. */
 export async function underTraffic(example: Example, steps: () => Promise<void>): Promise<void> {
   const port = example.port(8080);
-  await eventually(async () => expect(await (await fetch(`http://127.0.0.1:${port}/`)).text()).toBe('a\n'));
-  const load = new Load(port, 50);
-  onTestFinished(async () => void (await load.stop()));
+  await eventually(async () => expect(await answerOf(example)).toBe('a\n'));
+  const load = new Load(port, 50, { host: 'web.example.com' });
+  onFinished(async () => void (await load.stop()));
   await steps();
   const { requests, failures } = await load.stop();
   expect(failures).toEqual([]);
   expect(requests).toBeGreaterThan(0);
 }
 
-export async function storedServers(example: Example): Promise<readonly string[]> {
-  const { stdout } = await example.run('confetctl get --prefix /services/web/ --print-value-only');
+export async function storedServers(example: Example, prefix = '/services/'): Promise<readonly string[]> {
+  const { stdout } = await example.run(`confetctl get --prefix ${prefix} --print-value-only`);
   return stdout.match(/\S+/g) ?? [];
 }
 
 /** Follows a README in which a server comes, another one is drained, and then the source fails. */
-export async function followReadme(example: Example): Promise<void> {
+export async function followReadme(example: Example, blocksThatAdd = ['comes']): Promise<void> {
   await prepare(example);
   await example.type('start');
-  await example.shows('list');
   const follower = example.start('follow');
+  await example.shows('list');
   await underTraffic(example, async () => {
-    await example.type('comes');
+    for (const label of blocksThatAdd) await example.type(label);
     await example.shows('both');
     await example.type('goes');
     await expectPrinted(follower, example.block('gone'));

@@ -17,6 +17,7 @@ export interface LoadOptions {
   /** Receives each successful response, with its headers. */
   readonly onResponse?: (response: string) => void;
   readonly onFailure?: (failure: string) => void;
+  readonly method?: 'GET' | 'POST';
   /** The `Host` header of the requests. */
   readonly host?: string;
   /** Opens a connection; by default with plain TCP. */
@@ -85,7 +86,8 @@ export class Load {
   /** Uses a raw socket, because Node's HTTP client would need most of a core for 500 requests per second. */
   #request(path: string): Socket {
     const socket = this.#options.connect?.(this.#port) ?? connect(this.#port, '127.0.0.1');
-    socket.write(`GET ${path} HTTP/1.1\r\nhost: ${this.#options.host ?? 'a'}\r\nconnection: close\r\n\r\n`);
+    const { method = 'GET', host = 'a' } = this.#options;
+    socket.write(`${method} ${path} HTTP/1.1\r\nhost: ${host}\r\nconnection: close\r\n\r\n`);
     return socket;
   }
 
