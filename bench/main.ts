@@ -39,9 +39,10 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   reloads: latency,
   'long-requests': longRequests,
   deployment,
-  // Imported late, so that the other parts don't load Vitest, which the helpers of these two use.
+  // Imported late, so that the other parts don't load Vitest, which the helpers of these three use.
   kubernetes: async (bench) => (await import('./scenarios/kubernetes.js')).kubernetes(bench),
   follower: async (bench) => (await import('./scenarios/follower.js')).follower(bench),
+  rollouts: async (bench) => (await import('./scenarios/rollouts.js')).rollouts(bench),
   render,
   scale,
   waits,

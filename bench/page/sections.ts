@@ -65,6 +65,12 @@ In the second table, one load balancer switches four times between two pairs of 
     title: 'One change in a long list',
     about: `\`confetctl apply --prune --drain --follow\` gets lists of 4,000 servers, of which one comes and goes. We add up the processor time of that command, of the daemon with its store, and of HAProxy. The script that confetd is compared with rewrites the file, checks it and reloads HAProxy. The second row includes what follows the change, such as confetd’s drain, which the script doesn’t have.`,
   },
+  rollouts: {
+    title: 'Rollouts in Docker and Consul',
+    about: `We run the examples for [Docker](../examples/docker/README.md) and [Consul](../examples/consul/README.md), and count the requests that fail. Clients send 20 requests a second, half of them POSTs.
+
+A container finishes its requests at SIGTERM. In the first row, the old container is stopped when the new one is in use. The other rollouts don’t wait for confetd: each restart follows the previous one at once, and Consul’s old instances stop 1 s after they are deregistered.`,
+  },
   render: {
     title: 'Rendering',
     about: `The first rows measure from writing a key until the file is replaced, for a file of 20 keys and one of 10,000. No check or reload runs. The one-shots write a file with 500 upstreams, from a Go template (\`.tmpl\`) or a Handlebars template (\`.hbs\`), which confd doesn’t support.

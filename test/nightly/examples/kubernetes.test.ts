@@ -1,6 +1,5 @@
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { expectPrinted } from '../../e2e/examples/nginx-example.js';
-import { Child } from '../../support/child.js';
 import { eventually } from '../../support/daemon.js';
 import type { KubeApiserver } from '../../support/kube-apiserver.js';
 import { balancerFor, putSlice, startCluster } from './kubernetes-cluster.js';
@@ -23,7 +22,9 @@ describe('the Kubernetes example', { timeout: 300_000 }, () => {
     await example.type('haproxy');
     await example.shows('only a');
     const firstWorkers = workers();
-    await example.shows('b comes');
+    await example.type('comes');
+    await example.type('in use');
+    await example.shows('both');
 
     const responses = new Set<string>();
     let sending = true;
@@ -49,10 +50,20 @@ describe('the Kubernetes example', { timeout: 300_000 }, () => {
     await example.run('./demo-endpoint.sh 8001 true');
     await example.shows('only a');
     expect(workers()).toBe(firstWorkers);
+
+    // A service without endpoints doesn't hold up the others.
+    const api = () => request({ host: 'api.example.com' });
+    await putSlice(kube, 'confetd-demo', 'api-1', { endpoints: [endpoint('10.244.0.9')] });
+    await eventually(async () => expect(await api()).toBe('10.244.0.9'));
+    await putSlice(kube, 'confetd-demo', 'api-1', { endpoints: [] });
+    await eventually(async () => expect(await api()).toContain('503'));
+    await example.type('comes');
+    await example.type('in use');
+    await example.shows('both');
     await example.type('stop');
   });
 
-  test('the script prints only whole lists of usable endpoints, and fails for a wrong name', async () => {
+  test('the script prints only whole lists of usable endpoints, and repeats them without a change', async () => {
     const { example } = await balancerFor(kube);
     const slices = {
       'api-conditions': {
@@ -75,25 +86,15 @@ describe('the Kubernetes example', { timeout: 300_000 }, () => {
       'other-service': { endpoints: [endpoint('10.244.0.7')] },
     };
     for (const [name, fields] of Object.entries(slices)) await putSlice(kube, 'default', name, fields);
-    const firstList = async (...args: string[]): Promise<unknown[]> => {
-      const script = new Child('./endpoints.sh', args, { cwd: example.directory, env: example.env });
-      onTestFinished(async () => void (await script.end('SIGTERM')));
-      return Object.values(JSON.parse(await script.printed(/^.*\n/)));
-    };
-    expect(await firstList('default', 'api', 'http')).toEqual([
-      '10.244.0.1:80',
-      '10.244.0.2:80',
-      '[fd00::5]:80',
-    ]);
-    expect(await firstList('default', 'api')).toEqual(['10.244.0.6:81']);
-    for (const [args, error] of Object.entries({
-      'apy http': 'no EndpointSlices',
-      'api htp': 'port named "htp"',
-    }))
-      expect(await example.run(`./endpoints.sh default ${args}`)).toMatchObject({
-        code: 1,
-        stdout: '',
-        stderr: expect.stringContaining(error),
-      });
+    const { script, list } = await example.startScript(['./endpoints.sh', 'default', 'http']);
+    expect(list()).toEqual({
+      '/services/api/10.244.0.1:80': '10.244.0.1:80',
+      '/services/api/10.244.0.2:80': '10.244.0.2:80',
+      '/services/api/fd00::5:80': '[fd00::5]:80',
+      '/services/other/10.244.0.7:80': '10.244.0.7:80',
+    });
+    const unnamed = await example.startScript(['./endpoints.sh', 'default']);
+    expect(Object.values(unnamed.list())).toEqual(['10.244.0.6:81']);
+    await script.printed(/^(.+\n)\1/);
   });
 });
