@@ -1,17 +1,14 @@
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { balancerFor, startCluster } from '../../test/nightly/examples/kubernetes-cluster.js';
 import {
   type Balancer,
-  CHOICE,
   createService,
   NAMESPACE,
   setEndpoint,
   startExample,
-  TEMPLATE,
   untilClientsGet,
 } from '../../test/nightly/examples/large-service.js';
 import { killChildren, run } from '../../test/support/child.js';
@@ -22,16 +19,25 @@ import type { Bench } from '../runner.js';
 
 /**
  * The reference gets its lists from the example's script. Returns a function that waits for the next list, rewrites the
- * file, checks it and reloads HAProxy.
+ * file, checks it and reloads HAProxy. `head` is the file without its servers.
  */
-async function startReference(balancer: Balancer, service: string): Promise<() => Promise<void>> {
+async function startReference(
+  balancer: Balancer,
+  namespace: string,
+  head: string,
+): Promise<() => Promise<void>> {
   const { example, haproxy } = balancer;
   const cwd = example.directory;
-  const head = example.read(TEMPLATE).replace(/\{\{#each.*/s, CHOICE);
-  const script = spawn('./endpoints.sh', [NAMESPACE, service, 'http'], { cwd, env: example.env });
+  // timeout(1) passes a signal on to the whole process group.
+  const script = spawn('timeout', ['1h', './endpoints.sh', namespace, 'http'], { cwd, env: example.env });
   onFinished(() => void script.kill());
-  const lines = createInterface({ input: script.stdout });
-  const nextList = async (): Promise<string> => (await once(lines, 'line'))[0];
+  const lines = createInterface({ input: script.stdout })[Symbol.asyncIterator]();
+  let newest = '';
+  const nextList = async (): Promise<string> => {
+    // The script also repeats a list that hasn't changed.
+    for (const previous = newest; newest === previous; ) newest = String((await lines.next()).value);
+    return newest;
+  };
   const writeAndCheck = async (list: string): Promise<void> => {
     const servers = Object.entries<string>(JSON.parse(list)).map(
       ([key, address]) => `    server ${key.split('/').at(-1)} ${address}\n`,
@@ -50,34 +56,34 @@ async function startReference(balancer: Balancer, service: string): Promise<() =
 
 async function measure({ report, rounds }: Bench): Promise<void> {
   const kube = await startCluster();
-  const prepare = async (service: string) => {
-    await createService(kube, service);
-    return { service, balancer: await balancerFor(kube, selected.confetctl) };
+  const prepare = async (namespace: string) => {
+    await createService(kube, namespace);
+    return { namespace, balancer: await balancerFor(kube, selected.confetctl) };
   };
-  const checked = await prepare('checked');
-  await startExample(checked.balancer, checked.service, '', selected.confetd);
-  const unchecked = await prepare('unchecked');
-  await startExample(unchecked.balancer, unchecked.service, '--check=false', selected.confetd);
+  const subject = await prepare(NAMESPACE);
+  await startExample(subject.balancer, selected.confetd);
+  const head = subject.balancer.example.read('haproxy.cfg').replace(/^ +server .*/ms, '');
   const reference = await prepare('reference');
-  const applyNextList = await startReference(reference.balancer, reference.service);
+  const applyNextList = await startReference(reference.balancer, reference.namespace, head);
 
-  const time = async ({ service, balancer }: typeof checked, present: boolean): Promise<number> => {
+  const time = async ({ namespace, balancer }: typeof subject, present: boolean): Promise<number> => {
     // Keeps what follows a change, such as a drain or the exit of a worker, out of the next measurement.
     await sleep(700);
     const started = performance.now();
-    await Promise.all([setEndpoint(kube, service, present), untilClientsGet(balancer, present)]);
+    await Promise.all([setEndpoint(kube, namespace, present), untilClientsGet(balancer, present)]);
     return performance.now() - started;
   };
   for (let round = 1; round <= rounds; round++) {
     report.round = round;
     for (const present of [false, true]) {
       const [scriptMs] = await Promise.all([time(reference, present), applyNextList()]);
-      for (const subject of [checked, unchecked]) {
-        const name = `an endpoint ${present ? 'comes' : 'goes'}, ${subject.service}`;
-        const figure = { name, unit: 'ms', better: 'lower' } as const;
-        report.add(figure, 'confetd', await time(subject, present));
-        report.add(figure, 'script', scriptMs);
-      }
+      const figure = {
+        name: `an endpoint ${present ? 'comes' : 'goes'}`,
+        unit: 'ms',
+        better: 'lower',
+      } as const;
+      report.add(figure, 'confetd', await time(subject, present));
+      report.add(figure, 'script', scriptMs);
     }
   }
 }

@@ -47,21 +47,31 @@ async function docker(): Promise<Row[]> {
   const waitFor = async (index: number): Promise<void> =>
     untilInUse(example, `/hosts/host1/services/web/${await sh(`docker port web${index} 80`)}`);
   const start = async (index: number): Promise<void> => {
-    await sh(`docker run -d --name web${index} -l service.name=web -p ${address}::80 ${IMAGE} sh -c '${SERVER}'`);
+    await sh(
+      `docker run -d --name web${index} -l service.name=web -p ${address}::80 ${IMAGE} sh -c '${SERVER}'`,
+    );
     await waitFor(index);
   };
   await start(0);
-  const replacements = await countFailures('Docker: the only container is replaced five times', example, async () => {
-    for (let index = 1; index <= 5; index++) {
-      await start(index);
-      await sh(`docker stop web${index - 1}`);
-    }
-  });
+  const replacements = await countFailures(
+    'Docker: the only container is replaced five times',
+    example,
+    async () => {
+      for (let index = 1; index <= 5; index++) {
+        await start(index);
+        await sh(`docker stop web${index - 1}`);
+      }
+    },
+  );
   await start(6);
   await start(7);
-  const restarts = await countFailures('Docker: three containers with random ports restart in turn', example, async () => {
-    for (const index of [5, 6, 7]) await sh(`docker restart web${index}`);
-  });
+  const restarts = await countFailures(
+    'Docker: three containers with random ports restart in turn',
+    example,
+    async () => {
+      for (const index of [5, 6, 7]) await sh(`docker restart web${index}`);
+    },
+  );
   return [replacements, restarts];
 }
 

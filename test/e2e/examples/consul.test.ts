@@ -44,7 +44,9 @@ describe.skipIf(program === '' || !peers('jq', 'nginx'))('the Consul example', (
     await register('odd', { Address: '../web/x' });
     const example = await Example.copy('consul');
     example.env.CONSUL_HTTP_ADDR = consul.url;
-    const { script, list } = await example.startScript(['./consul-servers', 'public'], { CONSUL_HTTP_TOKEN: 'root' });
+    const { script, list } = await example.startScript(['./consul-servers', 'public'], {
+      CONSUL_HTTP_TOKEN: 'root',
+    });
     expect(list()).toEqual({
       '/services/odd/.._web_x:80': '../web/x:80',
       '/services/web/10.0.0.1:80': '10.0.0.1:80',
@@ -59,10 +61,12 @@ describe.skipIf(program === '' || !peers('jq', 'nginx'))('the Consul example', (
     const token = await consul.call<{ SecretID: string }>('PUT', 'acl/token', {
       Policies: [{ Name: 'agent' }],
     });
-    expect(await example.run('./consul-servers public', { CONSUL_HTTP_TOKEN: token.SecretID })).toMatchObject({
-      code: 1,
-      stdout: '',
-      stderr: expect.stringContaining('token'),
-    });
+    expect(await example.run('./consul-servers public', { CONSUL_HTTP_TOKEN: token.SecretID })).toMatchObject(
+      {
+        code: 1,
+        stdout: '',
+        stderr: expect.stringContaining('token'),
+      },
+    );
   });
 });

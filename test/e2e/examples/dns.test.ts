@@ -1,5 +1,5 @@
-import { type AddressInfo, createServer } from 'node:net';
 import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child, run } from '../../support/child.js';
 import { claimPort } from '../../support/daemon.js';

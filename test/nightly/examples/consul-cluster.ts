@@ -9,8 +9,18 @@ import { claimPort, eventually, scratch } from '../../support/daemon.js';
 export async function startAgent(program: string, serverPort?: number) {
   const [http, rpc, gossipPort] = [await claimPort(), await claimPort(), await claimPort()];
   const ports = `ports { http = ${http} server = ${rpc} serf_lan = ${gossipPort} serf_wan = -1 dns = -1 grpc = -1 }`;
-  const role = serverPort === undefined ? ['-dev'] : [`-data-dir=${scratch()}`, `-join=127.0.0.1:${serverPort}`];
-  const args = ['agent', ...role, `-node=node${http}`, '-bind=127.0.0.1', '-hcl', ports, '-hcl', 'disable_update_check = true'];
+  const role =
+    serverPort === undefined ? ['-dev'] : [`-data-dir=${scratch()}`, `-join=127.0.0.1:${serverPort}`];
+  const args = [
+    'agent',
+    ...role,
+    `-node=node${http}`,
+    '-bind=127.0.0.1',
+    '-hcl',
+    ports,
+    '-hcl',
+    'disable_update_check = true',
+  ];
   const url = `http://127.0.0.1:${http}`;
   let child: Child;
   const start = async (): Promise<void> => {
@@ -34,7 +44,10 @@ export async function startInstance(url: string, id: string, service = 'web') {
   onFinished(stop);
   await once(server, 'listening');
   const put = async (path: string, body = {}): Promise<void> => {
-    const response = await fetch(`${url}/v1/agent/service/${path}`, { method: 'PUT', body: JSON.stringify(body) });
+    const response = await fetch(`${url}/v1/agent/service/${path}`, {
+      method: 'PUT',
+      body: JSON.stringify(body),
+    });
     expect(response.status, await response.text()).toBe(200);
   };
   await put('register', { ID: id, Name: service, Tags: ['public'], Port: port });

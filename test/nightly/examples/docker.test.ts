@@ -1,6 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { Example } from '../../e2e/examples/example.js';
-import { answerOf, expectPrinted, prepare, storedServers, underTraffic, untilInUse } from '../../e2e/examples/nginx-example.js';
+import {
+  answerOf,
+  expectPrinted,
+  prepare,
+  storedServers,
+  underTraffic,
+  untilInUse,
+} from '../../e2e/examples/nginx-example.js';
 import { eventually, writeFiles } from '../../support/daemon.js';
 import { IMAGE, startDockerHost } from './docker-host.js';
 

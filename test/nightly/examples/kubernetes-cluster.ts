@@ -72,7 +72,9 @@ export async function balancerFor(kube: KubeApiserver, confetctl = CONFETCTL) {
     /** The body of HAProxy's response, or the error. */
     request: (headers = {}): Promise<string> =>
       new Promise<string>((resolve, reject) => {
-        get({ socketPath, headers: { host: 'web.example.com', ...headers }, agent: false }, (response) => resolve(text(response))).on('error', reject);
+        get({ socketPath, headers: { host: 'web.example.com', ...headers }, agent: false }, (response) =>
+          resolve(text(response)),
+        ).on('error', reject);
       }).catch(String),
     /** The process IDs of HAProxy's workers, which change with each reload. */
     workers: (): string =>

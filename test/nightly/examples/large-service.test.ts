@@ -1,15 +1,22 @@
 import { expect, test } from 'vitest';
 import { spawnConfetctl } from '../../support/daemon.js';
 import { balancerFor, startCluster } from './kubernetes-cluster.js';
-import { CHANGING, createService, setEndpoint, startExample, untilClientsGet } from './large-service.js';
+import {
+  CHANGING,
+  createService,
+  NAMESPACE,
+  setEndpoint,
+  startExample,
+  untilClientsGet,
+} from './large-service.js';
 
 test('one of 4,000 endpoints that comes or goes writes one key, and causes no reload', {
   timeout: 900_000,
 }, async () => {
   const kube = await startCluster();
-  await createService(kube, 'web');
+  await createService(kube, NAMESPACE);
   const balancer = await balancerFor(kube);
-  const revision = await startExample(balancer, 'web');
+  const revision = await startExample(balancer);
   const workers = balancer.workers();
   const watch = spawnConfetctl(['watch', '--prefix', '/services/web/', `--rev=${revision + 1}`], {
     env: balancer.example.env,
@@ -17,8 +24,8 @@ test('one of 4,000 endpoints that comes or goes writes one key, and causes no re
   const writes = (): string[] => watch.stdout.match(/^(PUT|DELETE)\n.*\n/gm) ?? [];
   const expected: string[] = [];
   for (const present of [false, true, false, true]) {
-    expected.push(`${present ? 'PUT' : 'DELETE'}\n/services/web/${CHANGING}-80\n`);
-    await setEndpoint(kube, 'web', present);
+    expected.push(`${present ? 'PUT' : 'DELETE'}\n/services/web/${CHANGING}:80\n`);
+    await setEndpoint(kube, NAMESPACE, present);
     await watch.until(() => writes().length >= expected.length, 'the write');
     await untilClientsGet(balancer, present);
     expect(writes()).toEqual(expected);

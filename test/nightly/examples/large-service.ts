@@ -8,12 +8,13 @@ import type { KubeApiserver } from '../../support/kube-apiserver.js';
 import { CONFETD } from '../../support/programs.js';
 import { type balancerFor, putSlice } from './kubernetes-cluster.js';
 
+/** The namespace that the README uses. */
 export const NAMESPACE = 'confetd-demo';
-export const TEMPLATE = 'templates/haproxy.cfg.hbs';
+const TEMPLATE = 'templates/haproxy.cfg.hbs';
 /** The address that comes and goes: the last one of the first slice. */
 export const CHANGING = '10.244.0.100';
 /** Lets a client ask for one server, instead of sending 4,000 requests until it is that server's turn. */
-export const CHOICE = '    use-server %[req.hdr(x-server)] if TRUE\n';
+const CHOICE = '    use-server %[req.hdr(x-server)] if TRUE\n';
 
 export type Balancer = Awaited<ReturnType<typeof balancerFor>>;
 
@@ -25,36 +26,27 @@ function slice(index: number, length: number): object {
   return { endpoints: Array.from({ length }, endpoint) };
 }
 
-export async function createService(kube: KubeApiserver, service: string): Promise<void> {
-  await kube.call('POST', '/api/v1/namespaces', { metadata: { name: NAMESPACE } });
-  for (let index = 0; index < 40; index++)
-    await putSlice(kube, NAMESPACE, `${service}-${index}`, slice(index, 100));
+export async function createService(kube: KubeApiserver, namespace: string): Promise<void> {
+  await kube.call('POST', '/api/v1/namespaces', { metadata: { name: namespace } });
+  for (let index = 0; index < 40; index++) await putSlice(kube, namespace, `web-${index}`, slice(index, 100));
 }
 
-export function setEndpoint(kube: KubeApiserver, service: string, present: boolean): Promise<void> {
-  return putSlice(kube, NAMESPACE, `${service}-0`, slice(0, present ? 100 : 99));
+export function setEndpoint(kube: KubeApiserver, namespace: string, present: boolean): Promise<void> {
+  return putSlice(kube, namespace, 'web-0', slice(0, present ? 100 : 99));
 }
 
 export async function untilClientsGet({ request }: Balancer, present: boolean): Promise<void> {
   for (const deadline = Date.now() + WAIT_MS; Date.now() < deadline; await sleep(3)) {
-    const address = await request({ 'x-server': `${CHANGING}-80` });
+    const address = await request({ 'x-server': `${CHANGING}:80` });
     if (address.startsWith('10.244.') && (address === CHANGING) === present) return;
   }
   throw new Error(`${CHANGING} has not ${present ? 'come' : 'gone'}`);
 }
 
-/** Runs the example, with more flags for `apply`. Returns the revision of the first list. */
-export async function startExample(
-  balancer: Balancer,
-  service: string,
-  flags = '',
-  confetd = CONFETD,
-): Promise<number> {
+/** Runs the example. Returns the revision of the first list. */
+export async function startExample(balancer: Balancer, confetd = CONFETD): Promise<number> {
   const { example } = balancer;
-  writeFiles(example.directory, {
-    [TEMPLATE]: example.read(TEMPLATE).replace('{{#each', `${CHOICE}$&`),
-    'README.md': example.read('README.md').replace(/( -- .*) web http/, ` ${flags}$1 ${service} http`),
-  });
+  writeFiles(example.directory, { [TEMPLATE]: example.read(TEMPLATE).replace('    balance', `${CHOICE}$&`) });
   await example.startDaemon(confetd);
   await example.type('account');
   const revision = Number(await example.start('follow').printed(/\d+(?=: haproxy\.cfg)/));
