@@ -15,7 +15,7 @@ const rowOf = async (haproxy: Instance, name: string) =>
 
 async function answeringServers(haproxy: Instance): Promise<string> {
   const answers = await Promise.all([1, 2, 3, 4].map(() => request(haproxy, {})));
-  return [...new Set(answers.map(({ route }) => route.split(' ')[0]))].sort().join(' ');
+  return [...new Set(answers.map(({ route }) => route.replace(/ .*/, '')))].sort().join(' ');
 }
 
 describe.each(await haproxyPrograms())('HAProxy $version is no worse off than after a reload', (program) => {
