@@ -25,7 +25,7 @@ export function withService(resource: Resource, use: ServiceUse, settings?: Sett
     ...resource,
     service: {
       ...spec,
-      ...ownReload,
+      ...(ownReload && { ...ownReload, hasOwnReload: true }),
       roles: Object.fromEntries(
         Object.entries(spec.roles ?? {}).map(([name, loading]) => [name, { ...loading, ...ownReload }]),
       ),

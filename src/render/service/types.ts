@@ -47,6 +47,8 @@ export interface ServiceSpec {
    * only at startup. Undefined if the service detects changed files by itself.
    */
   readonly reload: ReloadCommand | { readonly signal: NodeJS.Signals } | 'restart' | undefined;
+  /** Whether `reload` is the `reload_cmd` of a resource, which the unit's reload never replaces. */
+  readonly hasOwnReload?: boolean;
   /**
    * Regular expressions for settings that the service reads only at startup. If their matches in a file change, the
    * file isn't in effect until the service is restarted.

@@ -23,6 +23,8 @@ export interface Setup {
   readonly hasMasterSocket?: boolean;
   /** Whether confetd has a `reload_cmd`, which sends the signal. */
   readonly hasReloadCmd?: boolean;
+  /** What that command runs first, in HAProxy's directory. */
+  readonly beforeReload?: string;
   readonly proofTimeoutMs?: number;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -136,7 +138,7 @@ export class Instance {
     return changes;
   }
 
-  #spec({ hasReloadCmd = false, proofTimeoutMs = 30_000 }: Setup): ServiceSpec {
+  #spec({ hasReloadCmd = false, beforeReload = 'true', proofTimeoutMs = 30_000 }: Setup): ServiceSpec {
     return {
       name: 'haproxy',
       id: this.directory,
@@ -145,7 +147,9 @@ export class Instance {
       pidFile: this.path('haproxy.pid'),
       unit: undefined,
       logFile: undefined,
-      reload: hasReloadCmd ? { command: `kill -USR2 ${this.process.pid}` } : { signal: 'SIGUSR2' },
+      reload: hasReloadCmd
+        ? { command: `cd ${this.directory} && ${beforeReload} && kill -USR2 ${this.process.pid}` }
+        : { signal: 'SIGUSR2' },
       startCmd: undefined,
       restartFor: [],
       listen: [],

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { askHaproxy } from '../../support/ask-haproxy.js';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
 
 /** Exits at once on a bad file. The unit isn't enabled, which must not prevent a rollback. */
@@ -58,6 +59,43 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     await host.sh('systemctl restart confetd; confetctl render wait');
   }, FIRST_BOOT_TIMEOUT_MS);
   afterAll(() => host?.stop());
+
+  it('a changed ExecReload= runs, and the state that it saves doesn’t undo the change', async () => {
+    const ask = (command: string): string => askHaproxy('/run/haproxy-master.sock', command);
+    const packaged = await host.sh('cat /etc/haproxy/haproxy.cfg');
+    await host.write(
+      '/srv/save',
+      `${ask('show servers state')} > /var/lib/haproxy/state; echo haproxy >> /srv/ran\n`,
+    );
+    await host.write(
+      '/etc/systemd/system/haproxy.service.d/state.conf',
+      '[Service]\nExecReload=\nExecReload=/bin/sh /srv/save\nExecReload=/bin/kill -USR2 $MAINPID\n',
+    );
+    await host.write(
+      '/etc/systemd/system/nginx.service.d/note.conf',
+      "[Service]\nExecReload=/bin/sh -c 'echo nginx >> /srv/ran'\n",
+    );
+    // HAProxy takes 127.2 for a host name, which resolves to 127.0.0.2.
+    await declare(
+      'haproxy',
+      '/etc/haproxy/haproxy.cfg',
+      '"haproxy"',
+      `${packaged}global
+        server-state-file /var/lib/haproxy/state
+      backend web
+        load-server-state-from-file global
+        server a 127.0.0.1:81
+        server b {{getv "/haproxy/b" "127.2"}}:82`,
+    );
+    await host.sh('systemctl daemon-reload; systemctl restart confetd; confetctl render wait; : > /srv/ran');
+    await host.sh(ask('set server web/a state maint'));
+    await host.sh(
+      'confetctl put --wait --strict /haproxy/b 127.3 && confetctl put --wait --strict /nginx unit',
+    );
+    await host.sh('confetctl put --wait --strict /haproxy unit');
+    expect(await host.sh(ask('show servers state web'))).toMatch(/ a 127.0.0.1 0 1 .*\n.* b 127.0.0.3 2 0 /);
+    expect(await host.sh('cat /srv/ran')).toBe('haproxy\nnginx\nhaproxy\n');
+  });
 
   it('a masked service isn’t started, although it has left its PID file behind', async () => {
     await host.sh('systemctl mask --now haproxy; test -s /run/haproxy.pid');

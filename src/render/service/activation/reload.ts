@@ -1,12 +1,14 @@
 import { assert, formatSeconds } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
 import { type ReloadResult, reload, reloadByCommand } from '../control/reload.js';
+import { findUnitReload } from '../control/unit-reload.js';
 import type { WorkerSlots } from '../drivers/driver.js';
 import { rollbackReserve } from '../observation/old-workers.js';
 import {
   findAgain,
   findCurrent,
   isNotRunning,
+  isRunning,
   mainProcess,
   rejectedOrStopped,
 } from '../observation/state.js';
@@ -17,10 +19,20 @@ import { findUnitProcess } from '../process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from '../process/systemd.js';
 import { processKey } from '../process/tree.js';
 import { STOPPING } from '../proof/prove.js';
-import type { ServiceResult } from '../types.js';
-import { captureBaseline, captureStartBaseline } from './prove.js';
+import type { ReloadCommand, ServiceResult, ServiceSpec } from '../types.js';
+import { captureBaseline, captureStartBaseline, proveLoaded } from './prove.js';
 import { start, startUnlessStopped } from './start.js';
-import { type Attempt, endsCrashLoop, type Outcome, proofTimeoutMs, resultOf, type Sent } from './task.js';
+import {
+  type Attempt,
+  endsCrashLoop,
+  needsProof,
+  type Outcome,
+  proofTimeoutMs,
+  refused,
+  resultOf,
+  type Sent,
+  withTimeout,
+} from './task.js';
 
 /** A start that is older than this is assumed not to count toward systemd's start limit, whose default period is 10 s. */
 const START_LIMIT_PERIOD_MS = 3_600_000;
@@ -34,7 +46,31 @@ export async function reloadOrStart(task: Attempt): Promise<Sent> {
   return spec.reload === 'restart' ? restart(task, lookup.main) : reloadProcess(task, lookup.main);
 }
 
+/** Saves the state that the service restores, and reloads it as its recipe, its resource or its unit says. */
 async function reloadProcess(task: Attempt, main: ProcessInfo): Promise<Sent> {
+  const { spec, strategy, check } = task;
+  const byUnit = await findUnitReload(task, main);
+  // Unlike a signal, the unit's commands may do harm with invalid files.
+  if (byUnit !== undefined && !(await check.passes())) return refused(task, { notified: false });
+  const direct =
+    strategy.saveState && (await withTimeout(task, (deadline) => strategy.saveState?.(main, deadline)));
+  if (direct === undefined || !isCommand(byUnit ?? spec.reload)) return reloadOnce(task, main, byUnit);
+
+  // A command may save the whole state again, and so undo the change. After a direct reload, that state has the change.
+  const first = await reloadOnce({ ...task, spec: { ...spec, reload: direct } }, main);
+  const { result, target } = needsProof(first) ? await proveLoaded(task, first) : first;
+  if (result.notified && !isRunning(result)) return { result, target };
+  const second = await reloadOnce(task, main, byUnit);
+  return needsProof(second) || !result.notified
+    ? second
+    : { ...second, result: { ...second.result, notified: true } };
+}
+
+function isCommand(method: ServiceSpec['reload']): method is ReloadCommand {
+  return typeof method === 'object' && 'command' in method;
+}
+
+async function reloadOnce(task: Attempt, main: ProcessInfo, byUnit?: ReloadCommand): Promise<Sent> {
   const { spec, preSwapPoll, signal } = task;
   const refusal = spec.reload === undefined ? undefined : await requireWorkerSlots(task, main);
   if (refusal !== undefined) return { result: refusal, target: main };
@@ -43,12 +79,12 @@ async function reloadProcess(task: Attempt, main: ProcessInfo): Promise<Sent> {
   const poll = preSwapPoll ?? (await captureBaseline(task, main));
   if (poll === undefined || signal.aborted) return { result: notSent(task), target: main };
   const oldChildren = await listChildren(task, main);
-  const sent = await send(task, main);
+  const sent = await (byUnit === undefined ? send(task, main) : sendThroughUnit(task, main, byUnit));
   // A command that has timed out may have left a start hanging, which is then nobody else's.
   let target = sent.hasTimedOut === true ? undefined : main;
   if (!sent.ok) return { ...(await explainFailure(task, main, sent, target)), oldChildren };
   // A command may replace the main process itself. The old one may stay for its connections, as after `haproxy -sf`.
-  if (typeof spec.reload === 'object' && 'command' in spec.reload)
+  if (isCommand(byUnit ?? spec.reload))
     target = mainProcess(await (spec.pidFile === undefined ? findAgain(task, main) : findCurrent(task)));
   return { main: target ?? main, poll, output: sent.output, target, oldChildren };
 }
@@ -85,7 +121,7 @@ async function reloadUnit(task: Attempt, unit: Unit): Promise<ServiceResult> {
   await resetStartLimit(unit, os, signal);
   const { reload: method } = spec;
   const restart = { command: ['systemctl', 'restart', '--', name] };
-  const command = typeof method === 'object' && 'command' in method ? method : restart;
+  const command = isCommand(method) ? method : restart;
   const { ok, text, output, notified } = await steps.record('reload', () =>
     reloadByCommand(command, task, undefined, signal),
   );
@@ -129,7 +165,7 @@ async function requireWorkerSlots(task: Attempt, main: ProcessInfo): Promise<Ser
  */
 async function resetStartLimitForCommand(task: Attempt, main: ProcessInfo): Promise<void> {
   const { spec, os, state, signal } = task;
-  if (typeof spec.reload !== 'object' || !('command' in spec.reload) || spec.unit === undefined) return;
+  if (!isCommand(spec.reload) || spec.unit === undefined) return;
   if (state.startLimitResetFor === processKey(main)) return;
   const isYoung = (await os.processes.ageMs(main)) < START_LIMIT_PERIOD_MS;
   const unit = isYoung ? await findUnit(spec, os, signal) : undefined;
@@ -154,6 +190,18 @@ function send(task: Attempt, main: ProcessInfo): Promise<ReloadResult> {
     'reload',
     async () => (await reloadByStrategy(task, main)) ?? reload(task, main, task.signal),
   );
+}
+
+/** A recipe's own command follows the unit's reload, because its proof may rest on what that command reports or logs. */
+async function sendThroughUnit(
+  task: Attempt,
+  main: ProcessInfo,
+  byUnit: ReloadCommand,
+): Promise<ReloadResult> {
+  const { spec, steps, signal } = task;
+  const sent = await steps.record('reload', () => reloadByCommand(byUnit, task, main, signal));
+  const needsCommand = isCommand(spec.reload) && spec.proof.type !== 'workers';
+  return sent.ok && needsCommand ? { ...(await send(task, main)), notified: true } : sent;
 }
 
 /** Uses the strategy's way of reloading in place of a signal, which has no result. Undefined if there is no such way. */

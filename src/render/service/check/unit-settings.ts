@@ -4,8 +4,8 @@ import type { OperatingSystem } from '../os/operating-system.js';
 import { parseAssignments } from './environment-file.js';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
-const PROPERTIES =
-  'LoadState,PIDFile,User,Group,SupplementaryGroups,DynamicUser,AmbientCapabilities,Environment,EnvironmentFiles,UnsetEnvironment,WorkingDirectory,ExecStart';
+export const SETTINGS_PROPERTIES =
+  'LoadState,PIDFile,User,Group,SupplementaryGroups,DynamicUser,AmbientCapabilities,Environment,EnvironmentFiles,UnsetEnvironment,WorkingDirectory,ExecStart,ExecReload,FragmentPath,DropInPaths';
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r' };
 
 /** How systemd starts a unit, with its drop-ins applied and specifiers such as `%i` replaced. */
@@ -27,6 +27,11 @@ export interface UnitSettings {
   readonly directory: string;
   /** The words of `ExecStart=`, joined by spaces. Variables aren't expanded yet. */
   readonly commandLine: string;
+  /** The same for each `ExecReload=`. */
+  readonly reloadCommands: readonly string[];
+  /** The unit file. */
+  readonly path: string;
+  readonly dropInPaths: readonly string[];
 }
 
 /**
@@ -34,9 +39,12 @@ export interface UnitSettings {
  * respond, root gets the error `config`, because it would otherwise run the service's commands with its own account.
  */
 export async function readUnitSettings(name: string, os: OperatingSystem): Promise<UnitSettings | undefined> {
-  const { ok, exit, output } = await os.run(['systemctl', 'show', `--property=${PROPERTIES}`, '--', name], {
-    timeoutMs: SYSTEMCTL_TIMEOUT_MS,
-  });
+  const { ok, exit, output } = await os.run(
+    ['systemctl', 'show', `--property=${SETTINGS_PROPERTIES}`, '--', name],
+    {
+      timeoutMs: SYSTEMCTL_TIMEOUT_MS,
+    },
+  );
   if (!ok && os.accounts.ownUid === 0)
     throw new ConfetdError(
       'config',
@@ -63,8 +71,15 @@ export async function readUnitSettings(name: string, os: OperatingSystem): Promi
     unsetVariables: splitWords(one('UnsetEnvironment')),
     // A directory that may be missing is shown with a prefix.
     directory: one('WorkingDirectory').replace(/^[!-]/, '') || '/',
-    commandLine: / argv\[\]=(.*) ; ignore_errors=/.exec(one('ExecStart'))?.[1] ?? '',
+    commandLine: commandLineOf(one('ExecStart')),
+    reloadCommands: all('ExecReload').filter(Boolean).map(commandLineOf),
+    path: one('FragmentPath'),
+    dropInPaths: splitWords(one('DropInPaths')),
   };
+}
+
+function commandLineOf(property: string): string {
+  return / argv\[\]=(.*) ; ignore_errors=/.exec(property)?.[1] ?? '';
 }
 
 /** systemctl puts a word of a list in double quotes if it has special characters. */

@@ -233,6 +233,11 @@ export interface OsFiles {
    * 4 KiB or `maxBytes`.
    */
   read(path: string, maxBytes?: number): Promise<OsFile | undefined>;
+  /**
+   * Overwrites a file in place, or creates it. With `onBehalfOf`, the ID of a user who may have chosen the path, rejects
+   * unless that user owns the file, or the directory of a new one.
+   */
+  write(path: string, text: string, onBehalfOf: number | undefined): Promise<void>;
   /** The paths that match wildcards in the last part of a path, in order. A path without any stands for itself. */
   expand(pattern: string): Promise<readonly string[]>;
   /** The owner of a file, and an ID that is the same for all paths that lead to it. Undefined if it can't be found. */

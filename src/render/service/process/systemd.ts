@@ -1,4 +1,4 @@
-import type { OperatingSystem } from '../os/operating-system.js';
+import type { OperatingSystem, OsFiles } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
@@ -134,6 +134,12 @@ export async function findOwningUnit(
   if (unit === undefined || unit === spec.unit) return undefined;
   const found = await findUnit({ ...spec, unit, isUnitAssumed: false }, os, signal);
   return found?.mainPid === pid ? unit : undefined;
+}
+
+/** Whether confetd is one of a unit's own commands, as with `ExecStartPre=confetd --onetime`. */
+export async function isRunByUnit(name: string, files: OsFiles): Promise<boolean> {
+  const groups = await files.read('/proc/self/cgroup').catch(() => undefined);
+  return groups?.text.split(/[/\n]/).includes(name) === true;
 }
 
 /** Clears the unit's count of starts. systemd rejects a start beyond its limit, by default the sixth in ten seconds. */

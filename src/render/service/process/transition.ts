@@ -2,7 +2,7 @@
 import type { OperatingSystem } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 import type { ProcessLookup, Running } from './find.js';
-import { describeUnit, type Unit } from './systemd.js';
+import { describeUnit, isRunByUnit, type Unit } from './systemd.js';
 
 /** An `ExecStartPre=` that has run for this long may be waiting for confetd, as `confetctl render wait` does. */
 const MAX_START_PRE_MS = 10_000;
@@ -50,9 +50,7 @@ async function mayWaitForConfetd(
   { name, startPrePid }: Unit,
   { processes, files }: OperatingSystem,
 ): Promise<boolean> {
-  // confetd may be one of the unit's own commands, as with `ExecStartPre=confetd --onetime`.
-  const groups = await files.read('/proc/self/cgroup').catch(() => undefined);
-  if (groups?.text.split(/[/\n]/).includes(name) === true) return true;
+  if (await isRunByUnit(name, files)) return true;
   const command = startPrePid === undefined ? undefined : await processes.find(startPrePid);
   return command !== undefined && (await processes.ageMs(command)) > MAX_START_PRE_MS;
 }

@@ -26,6 +26,14 @@ export interface ProofStrategy {
   /** Whether a reload is under way, by anyone. It may have read the previous files, so a change waits for its end. */
   isReloading?(main: ProcessInfo): Promise<boolean>;
   /**
+   * Saves the state that the service restores at a reload, without the parts that would override the new files. If there
+   * were such parts, resolves with a way to reload that is certain not to save them again. `correct` reports a failure.
+   */
+  saveState?(
+    main: ProcessInfo,
+    signal: AbortSignal,
+  ): Promise<{ readonly signal: NodeJS.Signals } | undefined>;
+  /**
    * Reloads the service in a way that tells the result, in place of the recipe's signal. Resolves with undefined if it
    * gets no result. The signal is then sent, unless the time is up.
    */

@@ -234,6 +234,7 @@ export class SimulatedHost implements OperatingSystem {
       const changedMs = this.clock.wallMs() - (this.ages.get(path) ?? 0);
       return text === undefined ? undefined : { text, changedMs, untrustedUid: this.owners.get(path) };
     },
+    write: async (path, text) => void this.texts.set(path, text),
     expand: (pattern) => Promise.resolve([pattern]),
     identify: async (path) => {
       const version = this.texts.get(path);

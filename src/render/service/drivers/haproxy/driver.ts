@@ -22,6 +22,7 @@ import {
   listenersHaveVariables,
   type NetworkListener,
 } from './configuration/listeners.js';
+import { findReloadLosses } from './configuration/reload-losses.js';
 import type { Variables } from './configuration/tokenizer.js';
 import { findDirectlyReadFiles, findUnusedFiles } from './configuration/unused.js';
 import { UpdatePlanner } from './planner.js';
@@ -71,7 +72,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
       : { ...options, isRunning: true, root: hasOtherMounts ? `/proc/${main.pid}/root` : '', directory };
   }
 
-  async function readEnvironment({ spec, main }: AnalyzedChange): Promise<Variables> {
+  async function readEnvironment({ spec, main }: Pick<AnalyzedChange, 'spec' | 'main'>): Promise<Variables> {
     const { variables } = await inspector.context(spec, UNIT_USER, main);
     return (name) => (Object.hasOwn(variables, name) ? variables[name] : undefined);
   }
@@ -131,7 +132,10 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     const deps = { os, connector };
     return {
       resolvedServers: await findResolvedServers(main, configuration, deps, signal),
-      reloadWarnings: await findReloadLimitWarnings(main, configuration, deps, signal).catch(() => []),
+      reloadWarnings: [
+        ...findReloadLosses(configuration),
+        ...(await findReloadLimitWarnings(main, configuration, deps, signal).catch(() => [])),
+      ],
     };
   }
 
@@ -233,7 +237,13 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
         // The paths of another user's process may lead nowhere for confetd.
         return running.after.length > 0 ? running : reader.read(await findInvocation(spec, undefined), []);
       };
-      return haproxyStrategy({ os, connector, draining, readConfiguration });
+      return haproxyStrategy({
+        os,
+        connector,
+        draining,
+        readConfiguration,
+        readEnvironment: (main) => readEnvironment({ spec, main }),
+      });
     },
 
     async analyze(change, signal) {

@@ -1,11 +1,19 @@
+import { messageOf } from '../../../../lib/index.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
 import type { ProofStrategy } from '../../proof/strategy.js';
 import type { Configuration } from './configuration/configuration.js';
+import type { Variables } from './configuration/tokenizer.js';
 import { answersReload } from './configuration/version.js';
 import type { Connector } from './runtime/connection.js';
 import type { DrainingServers } from './runtime/draining-servers.js';
 import { isReloading, pollMaster, pollStart, pollWorkers, reloadBySocket } from './runtime/reload.js';
-import { correctLoadedState } from './runtime/state-file.js';
+import {
+  correctLoadedState,
+  loadsState,
+  type StateDeps,
+  saveState,
+  stateVersion,
+} from './runtime/state-file.js';
 
 interface StrategyDeps {
   readonly os: OperatingSystem;
@@ -13,12 +21,31 @@ interface StrategyDeps {
   readonly draining: DrainingServers;
   /** Reads the files on disk. */
   readonly readConfiguration: (main: ProcessInfo) => Promise<Configuration>;
+  readonly readEnvironment: (main: ProcessInfo) => Promise<Variables>;
 }
 
 /** Reloads HAProxy and verifies that, through its master socket if it has one. */
-export function haproxyStrategy({ os, connector, draining, readConfiguration }: StrategyDeps): ProofStrategy {
+export function haproxyStrategy({
+  os,
+  connector,
+  draining,
+  readConfiguration,
+  readEnvironment,
+}: StrategyDeps): ProofStrategy {
   const findMaster = async (main: ProcessInfo, signal: AbortSignal) =>
     (await connector.connect(main, signal).catch(() => undefined))?.master;
+
+  /** Resolves with undefined if HAProxy loads no server state. */
+  async function findStateDeps(main: ProcessInfo, signal: AbortSignal): Promise<StateDeps | undefined> {
+    const configuration = await readConfiguration(main);
+    if (!loadsState(configuration)) return undefined;
+    const environment = await readEnvironment(main).catch((): Variables => () => undefined);
+    const connect = () => connector.connectToWorker(main, configuration, signal);
+    return { configuration, environment, os, connect, signal };
+  }
+  const versionOf = (deps: StateDeps): Promise<string> => stateVersion(deps).catch(() => '');
+  /** Why the state wasn't saved before the last reload, and the version that its files had then. */
+  let unsaved: { cause: string; readonly version: string } | undefined;
 
   return {
     seesWorkers: true,
@@ -35,6 +62,21 @@ export function haproxyStrategy({ os, connector, draining, readConfiguration }: 
 
     isReloading: (main) => isReloading(main, os),
 
+    async saveState(main, signal) {
+      const deps = await findStateDeps(main, signal);
+      if (deps === undefined) return undefined;
+      const attempt = { cause: 'it took too long', version: await versionOf(deps) };
+      unsaved = attempt;
+      try {
+        const isPartial = await saveState(deps);
+        unsaved = undefined;
+        return isPartial ? { signal: 'SIGUSR2' } : undefined;
+      } catch (error) {
+        attempt.cause = messageOf(error);
+        return undefined;
+      }
+    },
+
     async reload(main, signal) {
       const master = await findMaster(main, signal);
       if (master === undefined || !answersReload(master.list.version)) return undefined;
@@ -42,9 +84,14 @@ export function haproxyStrategy({ os, connector, draining, readConfiguration }: 
     },
 
     async correct(main, signal) {
-      const configuration = await readConfiguration(main);
-      const connect = async () => (await connector.connectToWorker(main, configuration, signal)).socket;
-      return correctLoadedState(configuration, { os, connect, signal });
+      const deps = await findStateDeps(main, signal);
+      if (deps === undefined) return undefined;
+      const corrected = await correctLoadedState(deps);
+      // The reload command may have saved the state in confetd's place.
+      const version = await versionOf(deps);
+      if (unsaved?.version !== version) return corrected;
+      const text = `it may have loaded an outdated server state, because confetd can't save the current one (${unsaved.cause}): correct that, or save the state in the unit's ExecReload=`;
+      return { ok: false, text };
     },
   };
 }

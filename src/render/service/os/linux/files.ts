@@ -1,4 +1,15 @@
-import { closeSync, constants, lstatSync, read, readlinkSync, statSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  fchownSync,
+  ftruncate,
+  lstatSync,
+  openSync,
+  read,
+  readlinkSync,
+  statSync,
+  writeFile as writeToDescriptor,
+} from 'node:fs';
 import { access, chmod, chown, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,8 +20,9 @@ import {
   type OpenFile,
   openFile,
   readToEnd,
+  withEntry,
 } from '../../../../lib/fs/index.js';
-import { compileGlob, messageOf, systemCode } from '../../../../lib/index.js';
+import { compileGlob, messageOf, systemCode, systemError } from '../../../../lib/index.js';
 import { searchPath } from '../../../../lib/subprocess/index.js';
 import { isShortage } from '../errors.js';
 import type { OsFiles } from '../operating-system.js';
@@ -22,8 +34,7 @@ const MAX_LINES_BYTES = 1 << 20;
 export const linuxFiles: OsFiles = {
   async read(path, maxBytes = MAX_SMALL_BYTES) {
     let opened: OpenFile;
-    // Links below the root directory of a process are resolved as that process sees them.
-    const [, root = '', inside = path] = /^(\/proc\/\d+\/root)(\/.*)$/s.exec(path) ?? [];
+    const { root, inside } = splitAtRoot(path);
     try {
       opened = openFile(inside, constants.O_RDONLY, { follow: true, root });
     } catch (error) {
@@ -34,6 +45,32 @@ export const linuxFiles: OsFiles = {
     try {
       const text = (await readToEnd(file, maxBytes)).toString();
       return { text, changedMs: stats.mtimeMs, untrustedUid: isTrusted(stats.uid) ? undefined : stats.uid };
+    } finally {
+      closeSync(file);
+    }
+  },
+
+  async write(path, text, onBehalfOf) {
+    const { root, inside } = splitAtRoot(path);
+    const requireOwner = (uid: number): void => {
+      if (onBehalfOf !== undefined && uid !== onBehalfOf)
+        throw systemError('EACCES', `${inside} or its directory doesn't belong to user ${onBehalfOf}`);
+    };
+    withEntry(inside, { follow: true, root }, ({ stats, directory, handle }) => {
+      if (stats !== undefined) return;
+      requireOwner(directory.stats.uid);
+      const created = openSync(handle, 'wx', 0o644);
+      try {
+        if (onBehalfOf !== undefined) fchownSync(created, onBehalfOf, -1);
+      } finally {
+        closeSync(created);
+      }
+    });
+    const { file, stats } = openFile(inside, constants.O_WRONLY, { follow: true, root });
+    try {
+      requireOwner(stats.uid);
+      await promisify(ftruncate)(file, 0);
+      await promisify(writeToDescriptor)(file, text);
     } finally {
       closeSync(file);
     }
@@ -143,6 +180,12 @@ export const linuxFiles: OsFiles = {
     return false;
   },
 };
+
+/** Links below the root directory of a process have to be resolved as that process sees them. */
+function splitAtRoot(path: string): { readonly root: string; readonly inside: string } {
+  const [, root = '', inside = path] = /^(\/proc\/\d+\/root)(\/.*)$/s.exec(path) ?? [];
+  return { root, inside };
+}
 
 /** Resolves with undefined if the path doesn't exist. */
 async function examineLocal<T>(path: string, examine: () => T | Promise<T>): Promise<T | undefined> {

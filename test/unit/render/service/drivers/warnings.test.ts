@@ -61,3 +61,12 @@ Warnings were found.`;
     expect(readHaproxyWarnings(log, 4)).toMatchObject([{ text: expect.stringMatching(/^log format/) }]);
   });
 });
+
+it.each([
+  'Server web/a is DOWN, changed from server-state after a reload. 4 active and 1 backup servers left.',
+  'Backup Server web/t is DOWN via web/a. 3 active and 1 backup servers left.',
+  'Server web/e remains in forced drain mode.',
+  "config: Can't open global server state file 'state': No such file or directory",
+])('HAProxy’s saved state is no warning about a file: %s', (text) => {
+  expect(readHaproxyWarnings(`[WARNING]  (7) : config : ${text}\n`)).toEqual([]);
+});

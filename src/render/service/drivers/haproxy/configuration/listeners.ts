@@ -128,12 +128,12 @@ function disabledProxies(sources: readonly Source[]): (section: Section) => bool
   };
 }
 
-function expand(line: Line, variables: Variables): Line {
+export function expand(line: Line, variables: Variables): Line {
   return line.hasVariables ? tokenize(line.text, variables) : line;
 }
 
 /** Applies `setenv` and its kin. A variable that they change more than once, or under a condition, isn't known. */
-function variablesOf(sources: readonly Source[], environment: Variables): Variables {
+export function variablesOf(sources: readonly Source[], environment: Variables): Variables {
   const values = new Map<string, string | undefined>();
   let isReset = false;
   const lookUp: Variables = (name) => (values.has(name) || isReset ? values.get(name) : environment(name));

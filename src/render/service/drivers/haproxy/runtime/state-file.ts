@@ -1,125 +1,202 @@
-import { messageOf, runInSlices } from '../../../../../lib/index.js';
+// With `load-server-state-from-file`, a reload restores the servers from a file that HAProxy never writes itself.
+import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import type { OperatingSystem } from '../../../os/operating-system.js';
 import type { StepResult } from '../../../report/steps.js';
 import { type Configuration, joinPath } from '../configuration/configuration.js';
 import {
-  describeStatement,
-  findDirectives,
-  inheritance,
-  isBackendServer,
-  nameOf,
-} from '../configuration/document.js';
-import { argumentOf, decode } from '../configuration/tokenizer.js';
-import { type CommandSocket, parseServerStates, type RunningServer } from './command-socket.js';
+  type DeclaredServer,
+  declaredBackends,
+  declaredServers,
+  settingOf,
+} from '../configuration/declared-servers.js';
+import { describeStatement, findDirectives } from '../configuration/document.js';
+import { expand, variablesOf } from '../configuration/listeners.js';
+import { decode, type Line, type Variables } from '../configuration/tokenizer.js';
+import { parseServerStates, type RunningServer } from './command-socket.js';
+import type { Connection } from './connection.js';
+import { inheritsAddress, outdatedSettings, rowToSave } from './state-overrides.js';
 
 const MAX_STATE_BYTES = 64 << 20;
+const SERVERS_PER_SLICE = 200;
+/** A file without servers may consist of its version. */
+const NO_SERVERS = /^\d?\s*$/;
+const HEADER = /^\s*\d\n# be_id /;
 
-interface CorrectionDeps {
+export interface StateDeps {
+  readonly configuration: Configuration;
+  readonly environment: Variables;
   readonly os: Pick<OperatingSystem, 'files' | 'clock'>;
-  readonly connect: () => Promise<CommandSocket>;
+  readonly connect: () => Promise<Connection>;
   readonly signal: AbortSignal;
 }
 
+/** The servers of the backends that load a state, by `BACKEND/SERVER`. */
+type Servers = ReadonlyMap<string, DeclaredServer>;
+
+export function loadsState({ after }: Configuration): boolean {
+  return findDirectives(after, ['load-server-state-from-file']).some(({ line }) => line.words[1] !== 'none');
+}
+
 /**
- * With `load-server-state-from-file`, HAProxy silently takes each server's port and check port from the state file,
- * and a server without checks stays down after its `disabled` was removed. Sets these as the configuration says.
- * Resolves with undefined if nothing differed.
+ * Writes the state of the running servers to the state files, except for what would override the configuration.
+ * Resolves with whether anything had to be left out.
  */
-export async function correctLoadedState(
-  configuration: Configuration,
-  { os, connect, signal }: CorrectionDeps,
-): Promise<StepResult | undefined> {
-  const loads = findDirectives(configuration.after, ['load-server-state-from-file']);
-  if (loads.every(({ line }) => line.words[1] === 'none')) return undefined;
+export async function saveState(deps: StateDeps): Promise<boolean> {
+  const { configuration, os, connect, signal } = deps;
+  const { socket, recipient } = await connect();
+  const response = await socket.run(['show servers state'], signal);
+  const { header, lines, isPartial } = await runInSlices(selectState(response, configuration), () =>
+    os.clock.yield(),
+  );
+  for (const [path, backends] of findStateFiles(deps)) {
+    // The path comes from a rendered file, so a file with any other content must not be overwritten.
+    await readStateFile(path, os);
+    signal.throwIfAborted();
+    const text = [...header, ...backends.flatMap((backend) => lines.get(backend) ?? []), ''].join('\n');
+    await os.files.write(path, text, recipient);
+  }
+  return isPartial;
+}
+
+/** Returns a text that differs after a state file was written. */
+export async function stateVersion(deps: StateDeps): Promise<string> {
+  const paths = [...findStateFiles(deps).keys()];
+  return (await Promise.all(paths.map(async (path) => (await deps.os.files.identify(path))?.version))).join();
+}
+
+/**
+ * Corrects the servers after HAProxy has loaded a state that `saveState` hasn't written, as at a start. Resolves with
+ * undefined if nothing differed from the configuration.
+ */
+export async function correctLoadedState(deps: StateDeps): Promise<StepResult | undefined> {
+  const { configuration, os, connect, signal } = deps;
+  const servers = await runInSlices(findServers(configuration), () => os.clock.yield());
+  const saved = await readSavedStates(deps).catch(() => undefined);
+  let result: StepResult | undefined;
   try {
     const [condition] = findDirectives(configuration.after, ['.if']);
     if (condition !== undefined)
       throw new Error(`${describeStatement(condition)} can only be evaluated by HAProxy`);
-    const socket = await connect();
-    const commands = findCorrections(configuration, await socket.allServers(signal));
-    if (commands.length === 0) return undefined;
-    const responses = new Map<string, string>();
-    for (const command of commands) responses.set(command, await socket.run([command], signal));
-    const [left] = findCorrections(configuration, await socket.allServers(signal));
-    if (left !== undefined) throw new Error(`${left}: ${responses.get(left) || 'no effect'}`);
-    return { ok: true, text: `outdated values from its server state file: ${commands.length} corrected` };
+    const { socket } = await connect();
+    const commands = findCorrections(servers, await socket.allServers(signal));
+    if (commands.length > 0) {
+      const responses = new Map<string, string>();
+      for (const command of commands) responses.set(command, await socket.run([command], signal));
+      const [left] = findCorrections(servers, await socket.allServers(signal));
+      if (left !== undefined) throw new Error(`${left}: ${responses.get(left) || 'no effect'}`);
+      result = { ok: true, text: `outdated values from its server state file: ${commands.length} corrected` };
+    }
   } catch (error) {
-    const saved = await readSavedStates(configuration, os).catch(() => undefined);
-    if (saved !== undefined && findCorrections(configuration, saved).length === 0) return undefined;
     const text = `its servers may have outdated ports from its server state file, and confetd can't correct them (${messageOf(error)}): compare "show servers state" with the file`;
-    return { ok: false, text };
+    if (saved === undefined || findCorrections(servers, saved).length > 0) return { ok: false, text };
   }
+  return findInheritedAddress(servers, saved ?? []) ?? result;
 }
 
-/** Reads the state files that the configuration can refer to. Rejects if it isn't certain which they are. */
-async function readSavedStates(
-  { after, invocation }: Configuration,
-  { files, clock }: CorrectionDeps['os'],
-): Promise<readonly RunningServer[]> {
-  const valuesOf = (keyword: string): readonly string[] =>
-    findDirectives(after, [keyword]).map((statement) => {
-      if (statement.line.hasVariables) throw new Error(`${describeStatement(statement)} has a variable`);
-      return decode(statement.line.words[1] ?? '');
-    });
-  const backends = after.flatMap(({ document }) =>
-    document.sections.filter(({ kind }) => kind === 'backend' || kind === 'listen').map(nameOf),
-  );
-  const isLocal = valuesOf('load-server-state-from-file').includes('local');
-  const names = [
-    ...valuesOf('server-state-file'),
-    ...(isLocal ? [...valuesOf('server-state-file-name'), ...backends] : []),
-  ];
-  const bases = valuesOf('server-state-base');
-  const states: (readonly RunningServer[])[] = [];
-  for (const base of bases.length > 0 ? bases : ['']) {
-    for (const name of names.filter(Boolean)) {
-      const path = `${invocation.root}${joinPath(invocation.directory, joinPath(base, name))}`;
-      const text = (await files.read(path, MAX_STATE_BYTES))?.text ?? '';
-      // A file without servers may consist of its version.
-      if (!/^\d*\s*$/.test(text))
-        states.push(await runInSlices(parseServerStates(text), () => clock.yield()));
+/** Such an address can't be corrected, because HAProxy may resolve names differently than confetd. */
+function findInheritedAddress(servers: Servers, saved: readonly RunningServer[]): StepResult | undefined {
+  const moved = saved.find((state) => {
+    const server = servers.get(fullName(state));
+    return server !== undefined && inheritsAddress(server, state);
+  });
+  if (moved === undefined) return undefined;
+  const text = `${fullName(moved)} has the address of its previous host, from the server state file: give it "init-addr libc,last"`;
+  return { ok: false, text };
+}
+
+/** Returns the commands that bring servers with these states to the configuration. */
+function findCorrections(servers: Servers, states: readonly RunningServer[]): readonly string[] {
+  return states.flatMap((state) => {
+    const server = servers.get(fullName(state));
+    const settings = server === undefined ? [] : outdatedSettings(server, state);
+    return settings.map((setting) => `set server ${fullName(state)} ${setting}`);
+  });
+}
+
+/** Divides the response to `show servers state` into its header and, by backend, the lines to save. */
+function* selectState(
+  response: string,
+  configuration: Configuration,
+): Sliced<{ header: readonly string[]; lines: ReadonlyMap<string, readonly string[]>; isPartial: boolean }> {
+  const servers = yield* findServers(configuration);
+  const states = yield* parseServerStates(response);
+  const [version = '', names = '', ...rest] = response.split('\n');
+  const columns = names.split(' ').slice(1);
+  const lines = new Map<string, string[]>();
+  const budget = new SliceBudget(SERVERS_PER_SLICE);
+  let isPartial = false;
+  for (const [index, state] of states.entries()) {
+    const values = rest[index]?.split(' ') ?? [];
+    if (values.length !== columns.length) throw new Error('incomplete response from HAProxy');
+    const row = Object.fromEntries(columns.map((column, at) => [column, values[at]]));
+    const server = servers.get(fullName(state));
+    const saved = server === undefined ? row : rowToSave(server, state, row);
+    isPartial ||= saved !== row;
+    const ofBackend = lines.get(state.backend) ?? [];
+    lines.set(state.backend, ofBackend);
+    if (saved !== undefined) ofBackend.push(columns.map((column) => saved[column]).join(' '));
+    if (budget.consume(1)) yield;
+  }
+  return { header: [version, names], lines, isPartial };
+}
+
+function* findServers({ after }: Configuration): Sliced<Servers> {
+  const servers = new Map<string, DeclaredServer>();
+  const budget = new SliceBudget(SERVERS_PER_SLICE);
+  for (const backend of declaredBackends(after)) {
+    if ((settingOf(backend, 'load-server-state-from-file')?.words[1] ?? 'none') === 'none') continue;
+    for (const server of declaredServers(backend)) {
+      servers.set(`${backend.name}/${server.name}`, server);
+      if (budget.consume(1)) yield;
     }
+  }
+  return servers;
+}
+
+function fullName({ backend, name }: RunningServer): string {
+  return `${backend}/${name}`;
+}
+
+/** The paths of the state files, each with the backends that load it. Throws if it isn't certain which they are. */
+function findStateFiles({ configuration, environment }: StateDeps): ReadonlyMap<string, readonly string[]> {
+  const { after, invocation } = configuration;
+  const variables = variablesOf(after, environment);
+  const argument = (written: Line | undefined): string => {
+    const line = written && expand(written, variables);
+    if (line?.hasVariables === true) throw new Error(`${line.words[0]} has an unknown variable`);
+    return decode(line?.words[1] ?? '');
+  };
+  const base = argument(findDirectives(after, ['server-state-base'])[0]?.line);
+  const global = argument(findDirectives(after, ['server-state-file'])[0]?.line);
+  const files = new Map<string, string[]>();
+  for (const backend of declaredBackends(after)) {
+    const scope = argument(settingOf(backend, 'load-server-state-from-file'));
+    const stated = argument(settingOf(backend, 'server-state-file-name'));
+    const local = stated === '' || stated === 'use-backend-name' ? backend.name : stated;
+    const name = scope === 'local' ? local : global;
+    if (scope === '' || scope === 'none' || name === '') continue;
+    const path = `${invocation.root}${joinPath(invocation.directory, joinPath(base, name))}`;
+    const backends = files.get(path) ?? [];
+    files.set(path, backends);
+    backends.push(backend.name);
+  }
+  return files;
+}
+
+async function readSavedStates(deps: StateDeps): Promise<readonly RunningServer[]> {
+  const { os } = deps;
+  const states: (readonly RunningServer[])[] = [];
+  for (const path of findStateFiles(deps).keys()) {
+    const text = await readStateFile(path, os);
+    if (text !== undefined) states.push(await runInSlices(parseServerStates(text), () => os.clock.yield()));
   }
   return states.flat();
 }
 
-/** Returns the commands that bring servers with these states to the configuration. */
-function findCorrections({ after }: Configuration, states: readonly RunningServer[]): readonly string[] {
-  const byName = new Map(states.map((state) => [`${state.backend}/${state.name}`, state]));
-  const commands: string[] = [];
-  for (const [section, parents] of inheritance(after)) {
-    const defaults = parents
-      .flatMap((parent) => parent.section.directives)
-      .flatMap(({ words }) => (words[0] === 'default-server' ? words.slice(1) : []));
-    for (const line of section.lines) {
-      if (line.words[0] === 'default-server') defaults.push(...line.words.slice(1));
-      if (!isBackendServer(section, line)) continue;
-      const [, server, endpoint = '', ...own] = line.words;
-      const name = `${nameOf(section)}/${server}`;
-      const state = byName.get(name);
-      const settings = state === undefined ? [] : outdatedSettings(endpoint, [...defaults, ...own], state);
-      commands.push(...settings.map((setting) => `set server ${name} ${setting}`));
-    }
-  }
-  return commands;
-}
-
-/** Reads only the words that it needs, so that it also works with host names and unknown keywords. */
-function outdatedSettings(
-  endpoint: string,
-  words: readonly string[],
-  running: RunningServer,
-): readonly string[] {
-  const number = (word: string | undefined) => (/^\d+$/.test(word ?? '') ? Number(word) : undefined);
-  const port = number(/:(\d+)$/.exec(endpoint)?.[1]);
-  const checkPort = number(argumentOf(words, 'port'));
-  const found: string[] = [];
-  if (port !== undefined && port !== running.port) found.push(`addr ${running.address} port ${port}`);
-  if (checkPort !== undefined && checkPort !== running.checkPort) found.push(`check-port ${checkPort}`);
-  // `addr` can set the check's port too, and a variable can stand for any keyword.
-  const maySetCheckPort = words.some((word) => word === 'port' || word === 'addr' || word.includes('$'));
-  if (!maySetCheckPort && running.checkPort !== 0) found.push('check-port 0');
-  const isMonitored = running.isChecked || words.includes('track') || words.includes('agent-check');
-  if (running.isStopped && !isMonitored && !words.includes('disabled')) found.push('health up');
-  return found;
+/** Resolves with undefined if the file is missing or has no servers, and rejects if it is another kind of file. */
+async function readStateFile(path: string, { files }: StateDeps['os']): Promise<string | undefined> {
+  const text = (await files.read(path, MAX_STATE_BYTES))?.text ?? '';
+  if (NO_SERVERS.test(text)) return undefined;
+  if (!HEADER.test(text)) throw new Error(`${path} isn't a server state file`);
+  return text;
 }

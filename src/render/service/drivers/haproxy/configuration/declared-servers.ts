@@ -1,0 +1,55 @@
+import { inheritance, isBackendServer, nameOf, type Section, type Source } from './document.js';
+import type { Line } from './tokenizer.js';
+
+const MAX_TEMPLATE_SERVERS = 10_000;
+
+/** A `backend` or `listen` section, with what it inherits. */
+export interface DeclaredBackend {
+  readonly name: string;
+  readonly section: Section;
+  /** The directives of its `defaults` sections. */
+  readonly inherited: readonly Line[];
+}
+
+/** A server as its words describe it. Unlike `Server`, it may have a host name, variables and any keyword. */
+export interface DeclaredServer {
+  readonly name: string;
+  readonly endpoint: string;
+  /** The words after the endpoint, those of `default-server` first. */
+  readonly words: readonly string[];
+}
+
+export function declaredBackends(sources: readonly Source[]): readonly DeclaredBackend[] {
+  return [...inheritance(sources)]
+    .filter(([{ kind }]) => kind === 'backend' || kind === 'listen')
+    .map(([section, parents]) => ({
+      name: nameOf(section),
+      section,
+      inherited: parents.flatMap((parent) => parent.section.directives),
+    }));
+}
+
+/** The line with this keyword that applies to a backend. */
+export function settingOf({ section, inherited }: DeclaredBackend, keyword: string): Line | undefined {
+  const matches = ({ words }: Line): boolean => words[0] === keyword;
+  return section.directives.findLast(matches) ?? inherited.findLast(matches);
+}
+
+/** Leaves out a `server-template` without `resolvers`, whose servers get their addresses through the runtime API. */
+export function* declaredServers({ section, inherited }: DeclaredBackend): Generator<DeclaredServer> {
+  const defaults: string[] = [];
+  for (const line of [...inherited, ...section.lines]) {
+    if (line.words[0] === 'default-server') defaults.push(...line.words.slice(1));
+    else if (isBackendServer(section, line)) {
+      const [, name = '', endpoint = '', ...own] = line.words;
+      yield { name, endpoint, words: [...defaults, ...own] };
+    } else if (line.words[0] === 'server-template') {
+      const [, prefix, range = '', endpoint = '', ...own] = line.words;
+      const words = [...defaults, ...own];
+      const [last = 0, first = 1] = range.split('-').map(Number).reverse();
+      const count = words.includes('resolvers') ? Math.min(last - first + 1, MAX_TEMPLATE_SERVERS) : 0;
+      for (let index = 0; index < count; index++)
+        yield { name: `${prefix}${first + index}`, endpoint, words };
+    }
+  }
+}
