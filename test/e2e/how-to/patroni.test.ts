@@ -1,15 +1,19 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { PASSWORD, PatroniNode } from '../../compat/clients/patroni-node.js';
+import { haproxyPrograms } from '../../compat/haproxy/programs.js';
 import { CLUSTER_TEST_TIMEOUT_MS } from '../../support/cluster.js';
 import { peers } from '../../support/peers.js';
 import { Reader } from './reader.js';
 
-test.skipIf(!peers('patroni', 'postgres', 'haproxy'))(
+const haproxy = (await haproxyPrograms()).find(({ version }) => /^3\.[24]\./.test(version))?.path ?? '';
+
+test.skipIf(!peers('patroni', 'postgres') || haproxy === '')(
   'HAProxy leads to the primary, also after a server has joined and taken over',
   async () => {
+    vi.stubEnv('PATH', `${dirname(haproxy)}:${process.env.PATH}`);
     const reader = await Reader.open('patroni', [5000]);
     const daemon = await reader.startDaemon();
     reader.stopServiceAfterTest();
@@ -27,7 +31,9 @@ test.skipIf(!peers('patroni', 'postgres', 'haproxy'))(
 
     one.start();
     await expect.poll(servers, { timeout: CLUSTER_TEST_TIMEOUT_MS }).toEqual(['    server one']);
-    expect(await reader.run(reader.block('start'))).toMatchObject({ code: 0 });
+    expect(await reader.run(reader.block('start').replace('/usr/sbin/haproxy', haproxy))).toMatchObject({
+      code: 0,
+    });
     await expectQueriesAt(one);
 
     two.start();

@@ -1,12 +1,11 @@
 import type { ServiceWarning } from '../../../types.js';
+import { HASH_ALGORITHMS } from './allowlist.js';
 import type { Configuration } from './configuration.js';
 import { type DeclaredBackend, declaredBackends, declaredServers, settingOf } from './declared-servers.js';
 import { findDirectives } from './document.js';
 import { argumentOf } from './tokenizer.js';
 
 type Versions = Pick<Configuration, 'before' | 'after'>;
-
-const HASHING = /^(?:source|uri|url_param|hdr|rdp-cookie|hash)\b/;
 
 /** Warns about what HAProxy loses at the reload for a change, and doesn't mention itself. */
 export function findReloadLosses(configuration: Versions): readonly ServiceWarning[] {
@@ -32,7 +31,8 @@ function findHashingByPosition({ before, after }: Versions): readonly ServiceWar
 /** By name, the positions of the servers that consistent hashing identifies by nothing else. */
 function hashedPositions(backend: DeclaredBackend | undefined): ReadonlyMap<string, number> {
   if (backend === undefined || settingOf(backend, 'hash-type')?.words[1] !== 'consistent') return new Map();
-  if (!HASHING.test(settingOf(backend, 'balance')?.words[1] ?? '')) return new Map();
+  const [algorithm = ''] = settingOf(backend, 'balance')?.words[1]?.split('(') ?? [];
+  if (!HASH_ALGORITHMS.includes(algorithm)) return new Map();
   const numbered = [...declaredServers(backend)].filter(({ words }) => !words.includes('id'));
   return new Map(
     numbered.flatMap(({ name, words }, position) =>
