@@ -38,6 +38,7 @@ export {
   type Cause,
   groupByCause,
   headingOf,
+  isStaleList,
   type Occurrence,
   occurrencesOf,
 } from './hosts/causes.js';

@@ -8,6 +8,8 @@ export const FINDINGS = [
   'skipped',
   // No follower keeps a followed prefix current. Only a command that concerns all files counts this.
   'stale',
+  // A follower would undo the change.
+  'undone',
   // A file has a check that couldn't run.
   'unchecked',
   // The change would overwrite an edit by hand.
@@ -41,6 +43,7 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
     case 'unchecked':
       return check || strict;
     case 'stale':
+    case 'undone':
     case 'edited':
     case 'unconfirmed':
     case 'warned':

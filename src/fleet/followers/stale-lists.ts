@@ -107,6 +107,7 @@ function explain(
   if (running.length === 0)
     return Reason.fromPartial({
       code: 'FollowerGone',
+      item: prefix,
       message: `${heading}: its follower, ${follower.by}, isn't running, or is cut off`,
       steps: [
         { text: 'Start the follower again' },
@@ -123,6 +124,7 @@ function explain(
   );
   return Reason.fromPartial({
     code: 'FollowerFailing',
+    item: prefix,
     message: `${heading}: ${[...causes].sort().slice(0, MAX_NAMED_FOLLOWERS).join('; ')}`,
     steps: [{ text: "See the follower's log, which has the source's own messages" }],
   });

@@ -54,6 +54,11 @@ export function occurrencesOf(host: string, details: HostDetails = NO_DETAILS): 
   ];
 }
 
+/** Whether a problem belongs to a followed prefix, which is the reason's `item`, and not to the hosts that report it. */
+export function isStaleList({ code }: Pick<ReportedReason, 'code'>): boolean {
+  return code === 'FollowerFailing' || code === 'FollowerGone';
+}
+
 /** Returns the causes, the most severe first. Every occurrence is in exactly one of them, or in one of their consequences. */
 export function groupByCause<One extends Occurrence>(occurrences: readonly One[]): readonly Cause<One>[] {
   const sorted = occurrences.toSorted((a, b) => SEVERITIES.indexOf(a.state) - SEVERITIES.indexOf(b.state));
@@ -71,7 +76,8 @@ const MAX_NAMED_HOSTS = 10;
 
 /** Says what is affected, such as `/etc/nginx/nginx.conf failed on lb1, lb2` or `hook purge#1 is blocked on lb1`. */
 export function headingOf({ occurrences }: Cause): string {
-  const [{ state, dest, host }] = occurrences;
+  const [{ state, dest, host, reason }] = occurrences;
+  if (isStaleList(reason)) return 'a list is stale';
   const names = [
     ...new Set(occurrences.map((one) => (one.dest.startsWith('/') ? one.dest : `hook ${one.dest}`))),
   ];
@@ -128,6 +134,8 @@ const CONFDIR = /^\/\S*(?=\/(?:conf\.d|templates)\/)/;
 
 /** Leaves out what differs between hosts and files that have the same problem: paths, the item, times and process IDs. */
 function fingerprint({ dest, state, reason: { code, message, by, item = '' } }: Occurrence): string {
+  // Each host counts the age of a list by itself.
+  if (isStaleList({ code })) return JSON.stringify([item]);
   // A hook of the cluster is pending on every host, and each names the part of the wait that it knows.
   if (state === 'pending' && dest !== '' && !dest.startsWith('/')) return JSON.stringify([dest, code]);
   const path = by || dest;

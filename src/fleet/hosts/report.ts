@@ -17,10 +17,12 @@ export function buildReport(status: ReportedStatus): HostReport {
   const details = buildDetails(status);
   const states = [
     ...[...details.files, ...details.hooks].map(({ state }) => state),
-    details.errors.length + status.staleLists.length > 0 && 'failed',
+    details.errors.length > 0 && 'failed',
     !filesKnown && 'pending',
   ];
-  const warnings = files.reduce((sum, { status }) => sum + (status?.warnings.length ?? 0), 0);
+  // A stale list is no failure of this host. The count tells readers that the details have something to say.
+  const warnings =
+    status.staleLists.length + files.reduce((sum, { status }) => sum + (status?.warnings.length ?? 0), 0);
   return {
     summary: {
       state: STATES.find((state) => states.includes(state)) ?? 'up_to_date',

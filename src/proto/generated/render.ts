@@ -86,7 +86,7 @@ export interface Reason {
   errno: string;
   /** ConfigInvalid and TemplateFailed: the last valid version of what has the error stays in use. */
   usesLastValid: boolean;
-  /** TemplateFailed: the key of the file's `for_each` item. */
+  /** TemplateFailed: the key of the file's `for_each` item. FollowerFailing, FollowerGone: the prefix. */
   item: string;
   /** A warning that is normal with --demo, whose samples need no services. It is shown as a note, but --strict counts it. */
   isExpected: boolean;

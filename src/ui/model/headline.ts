@@ -1,4 +1,4 @@
-import { type Cause, hostState, isUnconfirmed } from '../../fleet/index.js';
+import { type Cause, hostState, isStaleList, isUnconfirmed } from '../../fleet/index.js';
 import type { HostView } from './host.js';
 import { allOccurrences, countingTitle, hostsOf } from './problems.js';
 
@@ -21,6 +21,7 @@ export function headline(
   if (count > 1) return `${count} problems on ${describeHosts(affected)}`;
   if (problems[0] !== undefined) {
     const { subject, predicate } = countingTitle(problems[0]);
+    if (isStaleList(problems[0].occurrences[0].reason)) return `${subject} ${predicate}`;
     return `${subject} ${predicate} on ${describeHosts(hostsOf(problems[0]))}`;
   }
   if (offline.length > 0)

@@ -120,8 +120,8 @@ export function viewState({ host, isBehind }: HostView): HostState {
 export function hostBadge({ host, details, isRunning, isBehind }: HostView): Badge | undefined {
   if (!isRunning) return hostState(host);
   if (details === undefined && hostState(host) !== 'up_to_date') return hostState(host);
-  const { errors = [], staleLists = [], hooks = [] } = details ?? {};
-  if (errors.length + staleLists.length > 0 || hooks.some(({ state }) => state === 'failed')) return 'failed';
+  const { errors = [], hooks = [] } = details ?? {};
+  if (errors.length > 0 || hooks.some(({ state }) => state === 'failed')) return 'failed';
   return isBehind ? 'pending' : undefined;
 }
 

@@ -4,6 +4,7 @@ import {
   buildReport,
   type Cause,
   groupByCause,
+  isStaleList,
   type Occurrence,
   occurrencesOf,
   type ReportedStatus,
@@ -80,8 +81,7 @@ export function countingTitle(cause: Cause): Title {
   const [{ state, reason }] = cause.occurrences;
   const dests = destsOf(cause);
   if (dests.length > 0) return { subject: countDests(dests), predicate: predicateOf(cause, dests.length) };
-  if (['FollowerFailing', 'FollowerGone'].includes(reason.code))
-    return { subject: 'A list', predicate: 'is stale' };
+  if (isStaleList(reason)) return { subject: 'A list', predicate: 'is stale' };
   return state === 'warning'
     ? { subject: 'confetd', predicate: 'has a warning' }
     : { subject: 'The configuration or the backend', predicate: 'has an error' };

@@ -99,6 +99,10 @@ describe('apply follows a source', () => {
       code: 1,
       stderr: expect.stringMatching(/nothing was stored: .*"\/web\/a".*change the source/),
     });
+    expect(await ctl('put /web/a 1 --wait --strict')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/nothing was stored: .*--strict/),
+    });
     expect(await ctl('put /web/b 1 --wait')).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('warning: /web/ follows a source'),
@@ -116,6 +120,7 @@ describe('apply follows a source', () => {
       expect([code, stdout + stderr], line).toEqual([1, expect.stringContaining('/web/ is stale')]);
       expect(stdout + stderr).not.toContain('secret');
     }
+    expect(JSON.parse((await ctl('fleet status -w json')).stdout).totals.failed).toBe(0);
     expect(await ctl('fleet wait')).toMatchObject({ code: 0 });
     expect((await ctl('fleet forget /web/')).stderr).toContain('is running');
     await child.end('SIGTERM');

@@ -8,7 +8,7 @@ import { badArguments, command } from '../command.js';
 import { storeConnection } from '../suggestions.js';
 import { readHostsAndLag } from './lag.js';
 import { NO_HOSTS, printIgnored, reader, reportedReasonJson } from './reports.js';
-import { type FleetStatus, formatStatus } from './status-text.js';
+import { type FleetStatus, formatStatus, type HostStatus } from './status-text.js';
 import { checkStoreSpace, STORE_FULL_TEXT } from './store-space.js';
 
 const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
@@ -47,9 +47,14 @@ export const fleetStatus = command({
     await printIgnored(invocation, [...fleet.ignored, ...details.ignored]);
     for (const warning of store.warnings) await deps.stderr(`warning: ${warning}\n`);
     if (hosts.length === 0) throw failure(store.isFull ? STORE_FULL_TEXT : NO_HOSTS);
-    if (store.isFull || hosts.some(({ state }) => state === 'failed' || state === 'blocked')) throw failure();
+    if (store.isFull || hosts.some(needsAttention)) throw failure();
   },
 });
+
+function needsAttention({ host, state, details }: HostStatus): boolean {
+  if (state === 'failed' || state === 'blocked') return true;
+  return host.presence === 'running' && Boolean(details?.staleLists?.length);
+}
 
 function formatJson({ hosts, store }: FleetStatus): string {
   return jsonLine({

@@ -25,7 +25,7 @@ export async function findUndone(
   { puts, readPrevious }: PlannedChange,
 ): Promise<readonly UndoneWrites[]> {
   const working = listFollowed(await readFollowerKeys(api).catch(noneIfDenied)).filter(
-    ({ isClaimed }) => isClaimed,
+    ({ isClaimed, isStale }) => isClaimed && !isStale,
   );
   if (working.length === 0) return [];
   const before = new Map(

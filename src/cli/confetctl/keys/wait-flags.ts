@@ -10,7 +10,7 @@ import { ENDPOINT, endpointHost, hostAt } from '../hosts/endpoint.js';
 import type { Report } from '../report.js';
 
 export const STRICT_FLAG = flag.boolean(
-  'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, or if del finds no key',
+  'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, if a follower would undo the change, or if del finds no key',
 );
 
 export const HOSTS_FLAG = flag.string(
@@ -87,16 +87,18 @@ export async function prepareWait(
   };
 }
 
-/** Warns of a change that a follower would undo. Refuses it with --drain, because the server would get requests again. */
+/** Warns of a change that a follower would undo. Refuses it with --strict, and with --drain, which wouldn't last. */
 export async function checkFollowers(
   invocation: Invocation,
-  { drain }: Pick<WaitFlags, 'drain'>,
+  flags: Pick<WaitFlags, 'drain' | 'strict'>,
   planned: PlannedChange,
 ): Promise<void> {
   const { describeUndone, findUndone } = await import('./followed.js');
+  const { enforceContract } = await import('../change.js');
   for (const undone of await findUndone(await invocation.client(), planned)) {
-    if (drain !== '') throw failure(describeUndone(undone));
+    if (flags.drain !== '') throw failure(describeUndone(undone));
     await invocation.deps.stderr(`warning: ${describeUndone(undone)}\n`);
+    enforceContract(['undone'], flags, (clause) => clause);
   }
 }
 

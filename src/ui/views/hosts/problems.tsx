@@ -1,4 +1,4 @@
-import { ALIVE_PREFIX, type Cause, type ReportedReason } from '../../../fleet/index.js';
+import { ALIVE_PREFIX, type Cause, isStaleList, type ReportedReason } from '../../../fleet/index.js';
 import { plural, shellOperand, shellQuote } from '../../../lib/text/index.js';
 import { warningLabel } from '../../../proto/index.js';
 import { fetchHistory } from '../../api/history.js';
@@ -84,7 +84,12 @@ function Card({ cause }: { readonly cause: Cause }) {
           ) : (
             displayOutput(subject)
           )}{' '}
-          {predicate} on <HostNames names={names} /> <CausingChange occurrence={first} />
+          {predicate}{' '}
+          {!isStaleList(reason) && (
+            <>
+              on <HostNames names={names} /> <CausingChange occurrence={first} />
+            </>
+          )}
         </span>
       </h2>
       <div class="explanation">

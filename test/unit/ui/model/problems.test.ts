@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Cause } from '../../../../src/fleet/index.js';
+import { headline } from '../../../../src/ui/model/headline.js';
 import { hostBadge, hostsThatSkip } from '../../../../src/ui/model/host.js';
 import { findNotices, findProblems, hostsOf, namingTitle } from '../../../../src/ui/model/problems.js';
 import { failed, halted, host, waitingHost } from './support.js';
@@ -18,11 +19,13 @@ test('a hook and an error of the configuration have different titles', () => {
   ]);
 });
 
-test('a stale list is one problem for all hosts', () => {
-  const details = { staleLists: [{ code: 'FollowerGone', message: 'the list at /web/ is stale' }] };
-  const [a, b] = [host('a', ['/x'], [], { details }), host('b', ['/x'], [], { details })];
-  expect(findProblems([a, b]).map(titleOf)).toEqual(['A list is stale on a,b']);
-  expect(hostBadge(a)).toBe('failed');
+test('a stale list is one problem of its prefix, whatever age each host reports', () => {
+  const reporting = (name: string, item: string, message: string) =>
+    host(name, ['/x'], [], { details: { staleLists: [{ code: 'FollowerGone', item, message }] } });
+  const [a, b] = [reporting('a', '/web/', '1 hour old'), reporting('b', '/web/', '30 seconds old')];
+  expect(headline([a, b], findProblems([a, b]))).toBe('A list is stale');
+  expect(findProblems([a, reporting('c', '/api/', '1 hour old')])).toHaveLength(2);
+  expect(hostBadge(a)).toBeUndefined();
 });
 
 test('a failed hook marks its host', () => {

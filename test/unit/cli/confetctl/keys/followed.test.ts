@@ -11,6 +11,7 @@ interface Case {
   readonly put?: Partial<PlannedPut>;
   readonly prunes?: boolean;
   readonly isClaimed?: boolean;
+  readonly isStale?: boolean;
 }
 
 const pair = (key: string, value: string, lease = 0n) =>
@@ -29,10 +30,19 @@ test.each<[string, boolean, Case]>([
   ['a put with --ttl', false, { put: { hasNewLease: true } }],
   ['a key beside the prefix', false, { key: '/website', lease: 0n }],
   ['a repair while the source fails', false, { lease: 0n, isClaimed: false }],
+  ['a repair of a list that the follower fails to store', false, { lease: 0n, isStale: true }],
 ])(
   '%s is undone: %s',
-  async (_name, expected, { key = '/web/a', lease, put, prunes = true, isClaimed = true }) => {
+  async (_name, expected, {
+    key = '/web/a',
+    lease,
+    put,
+    prunes = true,
+    isClaimed = true,
+    isStale = false,
+  }) => {
     const kvs = [
+      ...(isStale ? [] : [pair('/_confetd/followers/web/current', '', 2n)]),
       ...(isClaimed ? [pair('/_confetd/followers/web/', 'ci@lb1', 1n)] : []),
       pair('/_confetd/followers/web/followed', JSON.stringify({ by: 'ci@lb1', prefix: '/web', prunes })),
     ];
