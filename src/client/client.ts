@@ -207,7 +207,8 @@ export class Client {
       since = 0,
       includesEarlier = false,
       skipsHooks = false,
-    }: Partial<Pick<RenderWaitRequest, 'keys' | 'since' | 'includesEarlier' | 'skipsHooks'>> = {},
+      awaitsServers = false,
+    }: Partial<Omit<RenderWaitRequest, 'revision' | 'timeoutMs' | 'reveal'>> = {},
   ): Promise<RenderWaitResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
@@ -215,7 +216,7 @@ export class Client {
     const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
     return await connection.unary(
       RenderService.wait,
-      { revision, timeoutMs, keys, since, reveal: true, includesEarlier, skipsHooks },
+      { revision, timeoutMs, keys, since, reveal: true, includesEarlier, skipsHooks, awaitsServers },
       options,
     );
   }

@@ -45,6 +45,7 @@ import {
   TimerQueue,
 } from './reconcile/index.js';
 import {
+  awaitServers,
   awaitsReloads,
   type DrainQuery,
   type HostDrainState,
@@ -413,9 +414,11 @@ export class Renderer {
       if (options.isForDrain) this.#controller.expedite(files, last, done.signal);
       return this.#examine(files, deadlineMs);
     };
-    const waited = await this.#progress
+    const applied = await this.#progress
       .wait({ since: revision, ...options, revision: last, timeoutMs, examine })
       .finally(() => done.abort());
+    const notUp = await this.#awaitServers(revision, options, applied, deadlineMs);
+    const waited = { ...applied, notices: [...notUp, ...applied.notices] };
     return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
   }
 
@@ -516,6 +519,25 @@ export class Renderer {
     await Promise.all([this.#retention.idle(), this.#parts.pauses.idle()]);
     timer.cancel();
     await this.#progress.close();
+  }
+
+  async #awaitServers(
+    revision: number,
+    { since = revision, keys = [], serversTimeoutMs }: WaitOptions,
+    applied: RenderWaitResponse,
+    deadlineMs: number,
+  ): ReturnType<typeof awaitServers> {
+    if (serversTimeoutMs === undefined || !this.#policy.runsCommands) return [];
+    const { clock, services } = this.#deps;
+    const endMs = Math.min(deadlineMs, clock.monotonicMs() + serversTimeoutMs);
+    const deps = {
+      clock,
+      services,
+      files: this.#controller.files,
+      mirror: this.#mirror,
+      stopping: this.#stopping.signal,
+    };
+    return await awaitServers({ since, revision, keys }, applied, endMs, deps);
   }
 
   /** Like {@link checkDrift} and {@link checkHealth}, but only for some files and their services. Returns whether all services have answered. */

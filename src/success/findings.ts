@@ -16,6 +16,8 @@ export const FINDINGS = [
   'edited',
   // A file is written, but its service is stopped, doesn't include it, or shows no proof that it has loaded it.
   'unconfirmed',
+  // A server that the change has put into service isn't up. Only a strict wait finds that out.
+  'unhealthy',
   // A service accepts the change, but has a warning that it didn't have before; DNS hasn't answered a template; an
   // invalid or shadowed certificate or revocation list is written; a check can't see the new file; a template has a
   // mistake or reads a converted value; or every account can read a new secret.
@@ -46,6 +48,7 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
     case 'undone':
     case 'edited':
     case 'unconfirmed':
+    case 'unhealthy':
     case 'warned':
     case 'unread':
     case 'unmatched':
@@ -55,7 +58,7 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
 }
 
 /** The findings that a warning of a file stands for if a change concerns that file. */
-const CAVEATS = ['unconfirmed', 'unchecked', 'warned'] as const;
+const CAVEATS = ['unconfirmed', 'unchecked', 'unhealthy', 'warned'] as const;
 export type Caveat = (typeof CAVEATS)[number];
 
 /** Undefined for a warning that doesn't put in doubt that the file's service runs with all of it. */

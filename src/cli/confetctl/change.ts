@@ -24,6 +24,8 @@ export interface RequestedChange {
   readonly unmatched?: readonly Buffer[];
   /** Set for a change with --drain that has no server to drain. As in a drain, its hooks are only warnings. */
   readonly skipsHooks?: boolean;
+  /** Set by --strict, with which the hosts also judge the health of servers. */
+  readonly strict?: boolean;
 }
 
 /** With --wait or --drain, waits until a change has been applied, and fails unless that is a success. */
@@ -95,6 +97,7 @@ const CLAUSES: Readonly<Record<Finding, string>> = {
   unchecked: 'a check could not run',
   edited: 'an edit by hand would be overwritten',
   unconfirmed: 'a service is stopped, is unverified, or doesn’t include its file',
+  unhealthy: 'a server that it puts into service isn’t up',
   warned: 'a file has a warning, or its service has a new warning',
   unread: 'a key is read by no file or hook',
   unmatched: 'a deletion has found no key',

@@ -1,9 +1,9 @@
 import { parseServerAddress } from '../../lib/index.js';
 import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
-import { plural } from '../../lib/text/index.js';
+import { plural, truncatedList } from '../../lib/text/index.js';
 import type { DrainQuery, HostDrainState } from '../../render/index.js';
 import { truncateMiddle } from '../hosts/bounds.js';
-import { awaitRequest, type RequestedRenderer } from './handlers.js';
+import { awaitRequest, type RequestedRenderer, SERVERS_MS, whyServersPending } from './handlers.js';
 import type { FleetAnswer } from './records.js';
 import type { ProgressHandler } from './responder.js';
 
@@ -16,6 +16,7 @@ const POLL_MS = 100;
 const MAX_POLL_MS = 1_000;
 /** The minimum time between two pending answers. */
 const PROGRESS_MS = 1_000;
+const MAX_NAMED_BACKENDS = 3;
 
 /** Waits until the host's files have a change, and then until its load balancers are done with the servers. */
 export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressHandler<'drain'> {
@@ -36,16 +37,38 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
 
     const addresses = request.addresses.flatMap((text) => parseServerAddress(text) ?? []);
     let query: DrainQuery = { addresses, keys: request.change?.keys ?? [], since: request.change?.since };
-    let told = { reason: '', atMs: Number.NEGATIVE_INFINITY };
+    let told = { reason: '', down: '', atMs: Number.NEGATIVE_INFINITY };
     while (!signal.aborted) {
       const startMs = clock.monotonicMs();
       const observation = renderer.drainState(query);
       if (told.reason === '' && (await withTimeout(clock, PROGRESS_MS, observation)) === undefined)
         await progress({ state: 'pending', reason: 'its connections are being counted' });
-      const { baselines, unlisted = [], unconfirmed = [], ...found } = await observation;
+      const {
+        baselines,
+        unlisted = [],
+        unconfirmed = [],
+        downBackends = [],
+        uncheckedBackends = [],
+        ...found
+      } = await observation;
       query = { ...query, baselines };
       const reason = 'reason' in found ? truncateMiddle(found.reason ?? '') : '';
-      let answer: FleetAnswer<'drain'> = { ...found, ...(reason && { reason }), applied };
+      const down = found.state === 'routed' ? '' : listBackends(downBackends);
+      let answer: FleetAnswer<'drain'> = {
+        ...found,
+        ...(reason && { reason }),
+        ...(down && { downBackends: down }),
+        applied,
+      };
+      if (request.strict && down !== '') return { state: 'outage', downBackends: down, applied };
+      if (request.strict && answer.state === 'drained') {
+        if (whyServersPending(applied) !== undefined)
+          applied =
+            (await awaitRequest(renderer, request, revision, { ...options, serversTimeoutMs: SERVERS_MS })) ??
+            applied;
+        const awaited = whyServersPending(applied) ?? whyUnchecked(uncheckedBackends);
+        answer = { ...answer, applied, ...(awaited && { state: 'pending', reason: awaited }) };
+      }
       if (answer.state === 'drained') return failure ?? { ...answer, unlisted, unconfirmed };
       if (answer.state !== 'pending') failure ??= answer;
       if (failure !== undefined) {
@@ -56,12 +79,28 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
         answer = { ...answer, state: 'pending', reason: open, failure: cause };
       }
       const endMs = clock.monotonicMs();
-      if (answer.reason !== told.reason && endMs - told.atMs >= PROGRESS_MS) {
+      if (down !== told.down || (answer.reason !== told.reason && endMs - told.atMs >= PROGRESS_MS)) {
         await progress(answer);
-        told = { reason: answer.reason ?? '', atMs: endMs };
+        told = { reason: answer.reason ?? '', down, atMs: endMs };
       }
       await sleep(clock, Math.min(Math.max(POLL_MS, endMs - startMs), MAX_POLL_MS), signal);
     }
     return undefined;
   };
+}
+
+function listBackends(names: readonly string[]): string {
+  return truncateMiddle(
+    truncatedList(
+      names.map((name) => `backend ${name}`),
+      MAX_NAMED_BACKENDS,
+    ),
+  );
+}
+
+/** After a reload, HAProxy takes even a dead server for up, until the server's first check. */
+function whyUnchecked(backends: readonly string[]): string | undefined {
+  return backends.length === 0
+    ? undefined
+    : `no server in ${listBackends(backends)} has passed a health check yet`;
 }

@@ -10,7 +10,6 @@ import type { WaitOptions } from '../../render/index.js';
 import { isWarning, outcomeOfChange, outcomeOfRevision, type WaitOutcome } from '../../success/index.js';
 import { reportedReason } from '../hosts/reason.js';
 import { type AnswerMessage, type FleetAnswer, type FleetRequest, toKeyBitmap } from './records.js';
-import type { Handlers } from './responder.js';
 
 /** The calls of a host's own API that requests stand for. */
 export interface RequestedRenderer {
@@ -22,6 +21,8 @@ export interface RequestedRenderer {
 
 /** A call of `wait` can't be cancelled, so this is how long one may outlast its request. */
 const WAIT_MS = 30_000;
+/** How often the reason why a server isn't up is brought up to date. */
+export const SERVERS_MS = 500;
 /** Bounds for the size of an answer: about 25 KB. */
 const MAX_MESSAGES = 5;
 const MAX_SUBJECT_LENGTH = 200;
@@ -29,10 +30,35 @@ const MAX_SUBJECT_LENGTH = 200;
 /** A request is handled repeatedly until it has an answer, but needs only one successful read of the polled inputs. */
 const requestsWithInputs = new WeakSet<FleetRequest<'wait'>>();
 
-export function requestHandlers(renderer: RequestedRenderer): Pick<Handlers, 'wait'> {
+export function requestHandlers(renderer: RequestedRenderer) {
   return {
-    wait: (request, revision) => awaitRequest(renderer, request, revision),
+    /** While a server isn't up, `progress` gets the reason, so that the caller has it when its time is up. */
+    async wait(
+      request: FleetRequest<'wait'>,
+      revision: number,
+      signal: AbortSignal,
+      progress?: (answer: FleetAnswer<'wait'>) => Promise<void>,
+    ): Promise<FleetAnswer<'wait'> | undefined> {
+      let answer = await awaitRequest(renderer, request, revision);
+      let told: string | undefined;
+      while (answer !== undefined) {
+        const reason = whyServersPending(answer);
+        if (reason === undefined) return answer;
+        if (signal.aborted) return undefined;
+        if (reason !== told) await progress?.({ ...answer, state: 'pending' });
+        told = reason;
+        answer = await awaitRequest(renderer, request, revision, { serversTimeoutMs: SERVERS_MS });
+      }
+      return undefined;
+    },
   };
+}
+
+/** Undefined unless the files and hooks are done, and a strict wait has found a server that isn't up. */
+export function whyServersPending({ problems = [], warnings = [] }: FleetAnswer<'wait'>): string | undefined {
+  return problems.length > 0
+    ? undefined
+    : warnings.find(({ reason }) => reason.code === 'ServerNotUp')?.reason.message;
 }
 
 /** Resolves with undefined if the host hasn't applied what a request waits for within `timeoutMs`. */
@@ -43,9 +69,14 @@ export async function awaitRequest(
   options: WaitOptions = {},
   timeoutMs = WAIT_MS,
 ): Promise<FleetAnswer<'wait'> | undefined> {
-  const { revision = requestRevision, change, digest } = request;
+  const { revision = requestRevision, change, digest, strict } = request;
   if (change !== undefined)
-    return await awaitChange(renderer, revision, { ...options, ...change }, timeoutMs);
+    return await awaitChange(
+      renderer,
+      revision,
+      { ...(strict && { serversTimeoutMs: 0 }), ...options, ...change },
+      timeoutMs,
+    );
   if (!requestsWithInputs.has(request) && !(await renderer.reread(timeoutMs))) return undefined;
   requestsWithInputs.add(request);
   return await awaitAllFiles(renderer, revision, digest, timeoutMs, options);

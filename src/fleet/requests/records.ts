@@ -36,6 +36,8 @@ const WaitRequestSchema = v.object({
   ),
   /** A host answers only when it has loaded the conf.d and the templates that have this digest. */
   digest: v.optional(v.string()),
+  /** The servers that the `change` has put into service have to be up, and a drain has to leave each backend one that is. */
+  strict: v.optional(v.boolean()),
 });
 
 const MessageSchema = v.object({
@@ -46,8 +48,8 @@ const MessageSchema = v.object({
 });
 
 const WaitAnswerSchema = v.object({
-  /** The most severe state of the files and hooks that the wait concerns. */
-  state: v.picklist(['failed', 'blocked', 'paused', 'up_to_date']),
+  /** The most severe state of the files and hooks that the wait concerns; `pending` while a server isn't up. */
+  state: v.picklist(['pending', 'failed', 'blocked', 'paused', 'up_to_date']),
   /** Complete, unlike the messages. One that only a newer version knows counts as a failure. */
   findings: v.optional(v.array(v.fallback(v.picklist(FINDINGS), 'failed'))),
   /** The first problems, the most severe first, and the first warnings. `more` is the number of the others. */
@@ -104,13 +106,15 @@ const DrainRequestSchema = v.object({
 });
 
 const DrainAnswerSchema = v.object({
-  /** As in `HostDrainState`, or `unapplied` if the wait has failed. */
-  state: v.picklist(['pending', 'drained', 'unconcerned', 'routed', 'unobservable', 'unapplied']),
+  /** As in `HostDrainState`, `unapplied` if the wait has failed, or `outage` if a strict drain has `downBackends`. */
+  state: v.picklist(['pending', 'drained', 'unconcerned', 'routed', 'unobservable', 'unapplied', 'outage']),
   reason: v.optional(v.string()),
   connections: v.optional(v.number()),
   /** As in `HostDrainState`, with `drained`. */
   unlisted: v.optional(v.array(v.string())),
   unconfirmed: v.optional(v.array(v.string())),
+  /** Lists the backends that had one of the servers, are still in use, and have no server that is up. */
+  downBackends: v.optional(v.string()),
   /** With `pending` and `stopsAnyway`: why the drain is going to fail. */
   failure: v.optional(v.string()),
   /** The outcome of the wait, once there is one. */

@@ -35,7 +35,7 @@ export type ProgressHandler<Kind extends RequestKind> = (
 ) => ReturnType<Handler<Kind>>;
 
 export interface Handlers {
-  readonly wait: Handler<'wait'>;
+  readonly wait: ProgressHandler<'wait'>;
   readonly control: Handler<'control'>;
   readonly files: ProgressHandler<'files'>;
   readonly drain: ProgressHandler<'drain'>;

@@ -30,4 +30,5 @@ export { shellOperand, shellQuote } from './shell-quote.js';
 export { TRIGGER_TEXT } from './trigger-text.js';
 export { truncated, truncatedList } from './truncate.js';
 export { withoutUserinfo } from './userinfo.js';
+export { addressesInValue, parseAddressOrUrl } from './value-addresses.js';
 export { REDACTION_REFERENCE, withoutVolatile } from './volatile.js';

@@ -904,6 +904,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"includes_earlier","jsonName":"includesEarlier","number":5,"type":"bool"},
     {"name":"since","number":6,"type":"int64"},
     {"name":"skips_hooks","jsonName":"skipsHooks","number":7,"type":"bool"},
+    {"name":"awaits_servers","jsonName":"awaitsServers","number":8,"type":"bool"},
   ],
   "confetdpb.RenderWaitResponse": [
     {"name":"files","number":1,"type":"message","typeName":"confetdpb.RenderedFile","repeated":true},

@@ -53,7 +53,7 @@ export interface Reason {
   summary: string;
   /** What to do, the safest step first. */
   steps: NextStep[];
-  /** How a warning counts for a command whose change concerns the file: unconfirmed, unchecked, warned, or empty. */
+  /** How a warning counts for a command whose change concerns the file: unconfirmed, unchecked, unhealthy, warned, or empty. */
   caveat: string;
   quotes: Reason_Quotes;
   /** How a command ended, and the end of what it or a service has written; redacted if it may quote a sensitive file. */
@@ -790,6 +790,8 @@ export interface RenderWaitRequest {
   since: number;
   /** Doesn't wait for hooks, and reports their problems as notices. */
   skipsHooks: boolean;
+  /** Also waits until HAProxy has the servers up that the change has put into service, or else reports ServerNotUp. */
+  awaitsServers: boolean;
 }
 
 export interface RenderWaitResponse {
@@ -5624,7 +5626,16 @@ export const RenderRefreshResponse: MessageFns<RenderRefreshResponse> = {
 };
 
 function createBaseRenderWaitRequest(): RenderWaitRequest {
-  return { revision: 0, timeoutMs: 0, keys: [], reveal: false, includesEarlier: false, since: 0, skipsHooks: false };
+  return {
+    revision: 0,
+    timeoutMs: 0,
+    keys: [],
+    reveal: false,
+    includesEarlier: false,
+    since: 0,
+    skipsHooks: false,
+    awaitsServers: false,
+  };
 }
 
 export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
@@ -5649,6 +5660,9 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     }
     if (message.skipsHooks !== false) {
       writer.uint32(56).bool(message.skipsHooks);
+    }
+    if (message.awaitsServers !== false) {
+      writer.uint32(64).bool(message.awaitsServers);
     }
     return writer;
   },
@@ -5708,6 +5722,12 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
             message.skipsHooks = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 64) throw wrongWireType(tag);
+
+            message.awaitsServers = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -5730,6 +5750,7 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     message.includesEarlier = object.includesEarlier ?? false;
     message.since = object.since ?? 0;
     message.skipsHooks = object.skipsHooks ?? false;
+    message.awaitsServers = object.awaitsServers ?? false;
     return message;
   },
 };

@@ -26,7 +26,13 @@ export { UNIT_USER } from './check/context.js';
 export { StartInspector } from './check/inspector.js';
 export { type CommandFiles, runForFiles } from './check/run.js';
 export { commandService } from './command.js';
-export type { DrainObservation, DrainRequest, DrainState, Identification } from './drain/types.js';
+export type {
+  BackendHealth,
+  DrainObservation,
+  DrainRequest,
+  DrainState,
+  Identification,
+} from './drain/types.js';
 export type { FileUses } from './drivers/driver.js';
 export { createDriver } from './drivers/select.js';
 export { importLinuxOs } from './lazy.js';
@@ -40,6 +46,7 @@ export type { ProcessId } from './process/tree.js';
 export type { ProbeBaseline } from './proof/change-probes.js';
 export { type ComparedService, compareFiles } from './proof/compare.js';
 export { probe } from './proof/probe.js';
+export type { Readiness, ReadinessRequest } from './readiness.js';
 export { PROBE_ADDRESSES, probeKey, probesTimeoutMs } from './recipe/probe-settings.js';
 export { findMatches } from './recipe/regex-search.js';
 export { loadingOf } from './recipe/roles.js';

@@ -7,6 +7,7 @@ import type { FileUses } from './drivers/driver.js';
 import type { Plan } from './plan/plan.js';
 import type { ProbeBaseline } from './proof/change-probes.js';
 import type { ProofPoll } from './proof/strategy.js';
+import type { Readiness, ReadinessRequest } from './readiness.js';
 import type {
   CheckContext,
   FileChange,
@@ -45,6 +46,8 @@ export interface Service {
   readonly balancesLoad?: boolean;
   /** Whether a load balancer still uses these servers. Undefined for other services, whose connections can't be seen. */
   drainState?(request: DrainRequest): Promise<DrainObservation | undefined>;
+  /** Observes once whether the servers that a change has put into service pass the load balancer's health checks. */
+  readiness?(request: ReadinessRequest): Promise<Readiness>;
   /** Finds out what a change would mean, before its swap. May be called more than once. Doesn't change the service. */
   prepare(files: readonly FileChange[], probes?: readonly Probe[]): Promise<Preparation>;
   /**

@@ -33,6 +33,7 @@ import { ifAlive } from './process/tree.js';
 import { defaultProbes, planProbes, probeBaseline } from './proof/change-probes.js';
 import { ReplacedVersions } from './proof/replaced-versions.js';
 import type { ProofPoll } from './proof/strategy.js';
+import type { Readiness, ReadinessRequest } from './readiness.js';
 import { loadKey, planLoads } from './recipe/roles.js';
 import { StepRecorder } from './report/steps.js';
 import type { ActivationContext, Preparation, Service, Services } from './service.js';
@@ -110,6 +111,8 @@ class ManagedService implements Service {
   #driver: Driver;
   readonly #replaced = new ReplacedVersions();
   readonly #drains: DrainObserver;
+  /** When the last activation has ended. An earlier process of confetd may have made one just before this one began. */
+  #changedAtMs: number;
   /** Drains are examined one at a time, which bounds their cost. */
   readonly #drainMutex = new Mutex();
   /** The `Analysis.reloadWarnings` of the last activation. */
@@ -127,6 +130,7 @@ class ManagedService implements Service {
     this.#driver = driverOf(spec, os, this.#inspector);
     const holders = new SocketHolders(os);
     this.#observer = new ServiceObserver(os, this.#inspector, holders);
+    this.#changedAtMs = os.clock.monotonicMs();
     this.#drains = new DrainObserver(os, holders);
     this.#state = {
       lastMain: undefined,
@@ -212,6 +216,19 @@ class ManagedService implements Service {
     return observation ?? { state: { state: 'pending', reason } };
   }
 
+  async readiness({ hasWritten, ...request }: ReadinessRequest): Promise<Readiness> {
+    const driver = this.#driver;
+    if (driver.readiness === undefined) return { state: 'ready' };
+    const versions = hasWritten ? this.#drains.changes.around(request.since, request.revision) : undefined;
+    const observe = async (signal: AbortSignal) => {
+      const spec = await this.#locate();
+      const main = await this.#findMain(spec, signal);
+      return driver.readiness?.({ ...request, spec, main, versions, changedAtMs: this.#changedAtMs }, signal);
+    };
+    const found = await this.#drainMutex.run(() => this.#inspect(observe));
+    return found ?? { state: 'pending', detail: "its servers can't be examined just now" };
+  }
+
   prepare(files: readonly FileChange[], probes = defaultProbes(this.#spec)): Promise<Preparation> {
     return this.#locks.of(this.#spec).run(async () => {
       const { baseline, ...prepared } =
@@ -255,10 +272,7 @@ class ManagedService implements Service {
     if (this.#driver.findShadowed === undefined) return new Map();
     return this.#inspect(async (signal) => {
       const spec = await this.#locate();
-      // A process that is already known saves a lookup, which could run systemctl.
-      const known = await ifAlive(this.#state.lastMain, this.#os.processes);
-      const lookup = known === undefined ? await this.#observer.find(this.#subject(spec), signal) : undefined;
-      const main = lookup?.state === 'running' ? lookup.main : known;
+      const main = await this.#findMain(spec, signal);
       return this.#driver.findShadowed?.({ spec: this.#observer.withUnit(spec), main }, dests, signal);
     });
   }
@@ -315,6 +329,13 @@ class ManagedService implements Service {
 
   #subject(spec: ServiceSpec): Subject {
     return { spec, driver: this.#driver, lastMain: this.#state.lastMain };
+  }
+
+  async #findMain(spec: ServiceSpec, signal: AbortSignal): Promise<ProcessInfo | undefined> {
+    // A process that is already known saves a lookup, which could run systemctl.
+    const known = await ifAlive(this.#state.lastMain, this.#os.processes);
+    const lookup = known === undefined ? await this.#observer.find(this.#subject(spec), signal) : undefined;
+    return lookup?.state === 'running' ? lookup.main : known;
   }
 
   async #find(signal: AbortSignal): Promise<Found> {
@@ -440,6 +461,7 @@ class ManagedService implements Service {
       } finally {
         this.#isActivating = false;
         this.#isRechecked = false;
+        this.#changedAtMs = this.#os.clock.monotonicMs();
         this.#drains.accepted.endChange();
       }
     });
@@ -462,7 +484,8 @@ class ManagedService implements Service {
       planChange(driver, service, change, preparation?.plan, deadline),
     );
     if (change.purpose === 'change') this.#state.wasStopped = staysStopped(plan.action);
-    if (this.balancesLoad) this.#drains.changes.add(change, plan.analysis.resolvedServers);
+    if (this.balancesLoad)
+      this.#drains.changes.add(change, plan.analysis.resolvedServers, plan.action.type === 'reload');
     this.#reloadWarnings = plan.analysis.reloadWarnings ?? [];
     if (driver.workers !== undefined) {
       const main = lookup.state === 'running' ? lookup.main : undefined;

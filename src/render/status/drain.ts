@@ -2,7 +2,14 @@ import { formatServerAddress, type ServerAddress } from '../../lib/index.js';
 import { cleanKey } from '../backends/index.js';
 import { type FileSet, type ManagedFile, reloaderOf } from '../desired/index.js';
 import type { ReloadGroup } from '../reconcile/index.js';
-import type { DrainObservation, DrainRequest, DrainState, Service, Services } from '../service/index.js';
+import type {
+  BackendHealth,
+  DrainObservation,
+  DrainRequest,
+  DrainState,
+  Service,
+  Services,
+} from '../service/index.js';
 
 export interface DrainQuery {
   readonly addresses: readonly ServerAddress[];
@@ -18,12 +25,13 @@ export interface DrainQuery {
 type Baselines = ReadonlyMap<string, DrainObservation>;
 
 /** `unconcerned`: the host has no load balancer, and no file that reads the keys. */
-export type HostDrainState = (DrainState | { readonly state: 'unconcerned' }) & {
-  /** The addresses that all load balancers of the host have as `unlisted`, and that any has as `unconfirmed`. */
-  readonly unlisted?: string[];
-  readonly unconfirmed?: string[];
-  readonly baselines?: Baselines;
-};
+export type HostDrainState = (DrainState | { readonly state: 'unconcerned' }) &
+  BackendHealth & {
+    /** The addresses that all load balancers of the host have as `unlisted`, and that any has as `unconfirmed`. */
+    readonly unlisted?: string[];
+    readonly unconfirmed?: string[];
+    readonly baselines?: Baselines;
+  };
 
 export interface DrainDeps {
   readonly files: FileSet;
@@ -44,6 +52,7 @@ export async function observeDrain(
 ): Promise<HostDrainState> {
   const concerned = keys.length === 0 ? [...deps.files] : readersOf(keys, deps.files);
   const states: DrainState[] = [];
+  const healths: BackendHealth[] = [];
   const observed = new Map<string, DrainObservation>();
   for (const group of [...deps.serviceGroups]) {
     const spec = group.managedFiles.resources.find(({ service }) => service !== undefined)?.service;
@@ -55,6 +64,7 @@ export async function observeDrain(
     if (found === undefined) continue;
     observed.set(spec.id, found.baseline);
     states.push(found.state);
+    healths.push(found.health ?? {});
   }
 
   // Beside a load balancer, a file is taken for another one's only if it reads the keys and something is reloaded for it.
@@ -81,6 +91,8 @@ export async function observeDrain(
     ...combine(states),
     unlisted: texts.filter((text) => identified.every(({ unlisted }) => unlisted.includes(text))),
     unconfirmed: texts.filter((text) => identified.some(({ unconfirmed }) => unconfirmed.includes(text))),
+    downBackends: healths.flatMap(({ downBackends = [] }) => downBackends),
+    uncheckedBackends: healths.flatMap(({ uncheckedBackends = [] }) => uncheckedBackends),
     baselines: observed,
   };
 }
@@ -95,17 +107,21 @@ export async function observeService(
   service: Pick<Service, 'drainState'>,
   request: Omit<DrainRequest, 'identification'>,
   earlier: DrainObservation | undefined,
-): Promise<{ readonly state: DrainState; readonly baseline: DrainObservation } | undefined> {
+): Promise<
+  (Pick<DrainObservation, 'state' | 'health'> & { readonly baseline: DrainObservation }) | undefined
+> {
   const identification = earlier?.identification;
   const observe = async () => service.drainState?.({ ...request, identification });
   if (earlier !== undefined && hasRoutes(earlier.state) !== undefined) {
-    const state = (await observe())?.state;
+    const { state, health } = (await observe()) ?? {};
     if (state !== undefined && hasRoutes(state) === hasRoutes(earlier.state))
-      return { state, baseline: earlier };
+      return { state, health, baseline: earlier };
   }
   // Between two reconciles, a group is busy only if it has stalled, as on a full disk.
-  const found = await group.exclusively(async () => (group.isIdle ? observe() : { state: STALLED }));
-  return found && { state: found.state, baseline: { identification, ...found } };
+  const found: DrainObservation | undefined = await group.exclusively(async () =>
+    group.isIdle ? observe() : { state: STALLED },
+  );
+  return found && { state: found.state, health: found.health, baseline: { identification, ...found } };
 }
 
 /** Undefined if an observation hasn't got as far as counting connections. */
@@ -116,7 +132,7 @@ function hasRoutes(found: DrainState): boolean | undefined {
   return isCounted ? false : undefined;
 }
 
-function readersOf(keys: readonly string[], files: FileSet): readonly ManagedFile[] {
+export function readersOf(keys: readonly string[], files: FileSet): readonly ManagedFile[] {
   return files
     .candidates(new Set(keys.map(cleanKey)))
     .flatMap(([file, names]) => ([...names].some((name) => file.mayRead(name)) ? file : []));

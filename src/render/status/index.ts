@@ -12,6 +12,7 @@ export { type DrainQuery, type HostDrainState, observeDrain } from './drain.js';
 export { encodeReason } from './encode.js';
 export { hookEvent, withHookOutcomes, withHooks } from './hooks.js';
 export { Progress } from './progress.js';
+export { awaitServers } from './readiness.js';
 export { Reporter, type ReporterDeps } from './reporter.js';
 export { awaitsReloads, type RenderSummary, summaryText } from './summary.js';
 export { terminal } from './terminal.js';

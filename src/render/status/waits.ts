@@ -32,6 +32,11 @@ export interface WaitOptions {
   readonly isForDrain?: boolean;
   /** Doesn't wait for hooks, and reports their problems as notices. */
   readonly skipsHooks?: boolean | undefined;
+  /**
+   * How long to wait, after the files and within the timeout, until the servers that the change has put into service are
+   * up. With 0, they are observed once. By default, they aren't judged.
+   */
+  readonly serversTimeoutMs?: number | undefined;
   /** A file that is behind its keys is only a notice, as long as its service runs with what is on disk. */
   readonly acceptsOldFiles?: boolean;
 }

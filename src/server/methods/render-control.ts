@@ -49,6 +49,7 @@ export interface RenderControl {
       readonly keys?: readonly string[];
       readonly since?: number;
       readonly includesEarlier?: boolean;
+      readonly serversTimeoutMs?: number | undefined;
       readonly skipsHooks?: boolean | undefined;
     },
     reveal?: boolean,

@@ -69,7 +69,7 @@ export function renderMethods(
       permission: 'user',
       check: checkWait,
       run: async (
-        { revision, timeoutMs, keys, since, reveal, includesEarlier, skipsHooks },
+        { revision, timeoutMs, keys, since, reveal, includesEarlier, skipsHooks, awaitsServers },
         principal,
         caller,
       ) => {
@@ -78,7 +78,13 @@ export function renderMethods(
         const isRevealed = maySee(viewer, 'secrets', WHOLE_HOST);
         // The response tells which keys the templates read.
         const names = authorizer.mayWrite(principal, keys) ? keys.map((key) => byteText(key)) : [];
-        const change = { keys: names, since: since || revision, includesEarlier, skipsHooks };
+        const change = {
+          keys: names,
+          since: since || revision,
+          includesEarlier,
+          skipsHooks,
+          ...(awaitsServers && { serversTimeoutMs: limitMs }),
+        };
         const result = await render.wait(revision, limitMs, change, isRevealed);
         if (seesAllQuotes(viewer) || result.problems.length + result.notices.length === 0) return result;
         return (await redactorFor(viewer)).wait(result, (await render.status()).hooks, includesEarlier);

@@ -1,10 +1,11 @@
-import { expect, test } from 'vitest';
+import { setTimeout as delay } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
 import { eventually, writeFiles } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
 import { Reader } from './reader.js';
 
 test.skipIf(!peers('haproxy'))(
-  'a rolling deployment and a blue/green switch let requests finish',
+  'a rolling deployment and a blue/green switch let requests finish, and a bad release is stopped',
   async () => {
     const reader = await Reader.open('deploy', [8080, 8001, 8002, 8003]);
     const daemon = await reader.startDaemon([
@@ -29,6 +30,40 @@ test.skipIf(!peers('haproxy'))(
       reader.expectOutput('drain', stdout);
       await reader.follow('answers');
     });
+
+    const answers = new Set<string>();
+    const traffic = new AbortController();
+    onTestFinished(() => traffic.abort());
+    const client = (async () => {
+      while (!traffic.signal.aborted) {
+        const response = await fetch(quick.replace('curl -sS ', '')).catch(() => undefined);
+        await response?.text();
+        answers.add(`${response?.status}`);
+        await delay(10);
+      }
+    })();
+    const badRoll = reader.block('roll').replace('v2-', 'bad-').replace('--timeout 30s', '--timeout 5s');
+    const stopped = await reader.runWithJobs(`exec 2>&1\n${badRoll}`);
+    traffic.abort();
+    await client;
+    reader.expectOutput('bad release', stopped.slice(stopped.indexOf('warning:')));
+    expect([[...answers], await versions()]).toEqual([['200'], 'v1 v1 ']);
+
+    // A repeated command judges the server again, also if it asks the hosts through the store.
+    const repeated = await reader.run(`${reader.block('bad release').trim()} --hosts lb1 --timeout 2s`);
+    expect(repeated).toMatchObject({ code: 1, stderr: expect.stringContaining('L7STS 500') });
+
+    const ready = reader.block('ready').replace('--retry 30', '--retry 0');
+    const tested = await reader.run(`${badRoll.split('\n')[0]}\n${ready}echo added\ndone`);
+    expect(tested).toMatchObject({ stdout: '', stderr: expect.stringContaining('500') });
+
+    // The loop puts the last healthy server back, instead of stopping it.
+    const refusal = await reader.run(badRoll.replace(/in \d+/, 'in'));
+    expect(refusal.stderr).toMatch(
+      /no server is up in backend web.*\n.*confetctl rollback --revision=\d+ --wait \/web\//,
+    );
+    expect(await versions()).toBe('v1 v1 ');
+    await reader.run('for file in bad-*.pid; do mv $file $(echo $file | sed s/bad/v1/); done');
 
     const request = reader.run(`${quick}slow`);
     await reader.followWithJobs('roll');

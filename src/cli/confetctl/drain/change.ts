@@ -1,4 +1,4 @@
-import { byteText, goQuote } from '../../../lib/text/index.js';
+import { addressesInValue, byteText, goQuote } from '../../../lib/text/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { isFailure, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
@@ -8,7 +8,7 @@ import type { Invocation } from '../command.js';
 import { prepareWaitRequest } from '../hosts/request.js';
 import { requestForChange } from '../hosts/wait.js';
 import { waitCommand } from '../hosts/wait-again.js';
-import { addressesInValue, compareAddresses, limited, parseAddressList } from './addresses.js';
+import { compareAddresses, limited, parseAddressList } from './addresses.js';
 import { requestDrain } from './request.js';
 import { awaitDrain, whyUndrained } from './wait.js';
 

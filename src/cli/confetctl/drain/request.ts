@@ -7,6 +7,7 @@ import { abbreviateList, formatElapsed } from '../../progress.js';
 import type { Invocation } from '../command.js';
 import { ask, type KnownFleet, NO_ANSWER_TEXT } from '../hosts/request.js';
 import { describeAnswer } from '../hosts/wait.js';
+import { downBackendWarner } from './down-backends.js';
 
 /** Where there is no terminal, lines are printed at most this often. */
 const LINE_INTERVAL_MS = 2_000;
@@ -39,7 +40,9 @@ export async function requestDrain(
     pause = deps.clock.schedule(LINE_INTERVAL_MS, printLine);
   };
   const warned = new Set<string>();
+  const warnOfDownBackends = downBackendWarner(invocation, request);
   const onProgress = (replies: Replies<'drain'>): void => {
+    warnOfDownBackends(replies);
     for (const [name, { failure }] of replies.pending) {
       if (failure === undefined || warned.has(name)) continue;
       warned.add(name);
@@ -56,10 +59,12 @@ export async function requestDrain(
   progress.show(
     (elapsedMs) => `${subject} for ${formatElapsed(elapsedMs)}: ${status || 'waiting for the hosts'}`,
   );
-  return await ask(invocation, fleet, 'drain', request, { ...limits, onProgress }).finally(() => {
+  const replies = await ask(invocation, fleet, 'drain', request, { ...limits, onProgress }).finally(() => {
     pause?.cancel();
     progress.done();
   });
+  warnOfDownBackends(replies);
+  return replies;
 }
 
 /** The result of each host that counts, by name. */
@@ -79,7 +84,7 @@ export function isDone({ state }: HostDrain): boolean {
   return state === 'drained' || state === 'unconcerned';
 }
 
-function messageOf({ state, reason = '', applied }: FleetAnswer<'drain'>): string {
+function messageOf({ state, reason = '', applied, downBackends }: FleetAnswer<'drain'>): string {
   switch (state) {
     case 'drained':
       return reason === '' ? 'drained' : `drained: ${reason}`;
@@ -89,6 +94,8 @@ function messageOf({ state, reason = '', applied }: FleetAnswer<'drain'>): strin
       return `can't be observed: ${reason}`;
     case 'unapplied':
       return applied === undefined ? 'failed' : describeAnswer(applied).message;
+    case 'outage':
+      return `no server is up in ${downBackends}`;
     case 'pending':
     case 'routed':
       return reason;

@@ -19,13 +19,16 @@ const ADVICE: Readonly<Partial<Record<HostDrain['state'], string>>> = {
   unobservable: `Only the connections of service = "nginx" and service = "haproxy" can be seen. If a host balances no load, leave it out with --hosts '!NAME'. Otherwise use --wait, and allow time for the longest request.`,
 };
 
+const NEW_SERVER_DOWN =
+  "A server that the change puts into service isn't up. Keep the old server running, and repair the new one or undo the change.";
+
 const WITHOUT_CHANGE =
   "The command below waits only until nginx and HAProxy don't use the address. It succeeds even if they never had it, or if another service still uses it.";
 
 type Drain = FleetWait & { readonly request: FleetRequest<'drain'> };
 
 /**
- * Has every host apply a change and drain servers, prints the result of each, and fails unless that is a success. Every
+ * Has every host apply a change and drain servers, prints the result of each, and fails unless that is a success. An
  * error ends with the command that waits again: the previous values are gone, so repeating the change wouldn't.
  */
 export async function awaitDrain(invocation: Invocation, report: Report, drain: Drain): Promise<void> {
@@ -35,6 +38,11 @@ export async function awaitDrain(invocation: Invocation, report: Report, drain: 
     replies = await requestDrain(invocation, fleet, request, { timeoutMs });
     await judgeDrain(invocation, report, drain, replies);
   } catch (error) {
+    // Waiting again would prolong the outage. The warning has named the backends and the rollback.
+    if (replies?.answered.some(({ answer }) => answer.state === 'outage'))
+      throw failure(
+        "a backend is left without a server that is up (--strict): don't stop the server, but put it back",
+      );
     const hosts = (replies && concernedHosts(replies)) || fleet.pattern;
     const again = { ...request, ...strictness, confdir, hosts };
     const advice = replies === undefined ? [] : absentHostsAdvice(invocation, again, replies);
@@ -77,9 +85,12 @@ async function judgeDrain(
   for (const sentence of unverified) await invocation.deps.stderr(`warning: ${printableLine(sentence)}\n`);
 
   if (problem !== undefined) {
+    const isUnhealthy = [...replies.pending.values()].some(({ applied }) =>
+      applied?.findings?.includes('unhealthy'),
+    );
     const lines = [
       `${abbreviateList(addresses)} may still be in use: ${problem}`,
-      ...new Set(results.flatMap(({ state }) => ADVICE[state] ?? [])),
+      ...(isUnhealthy ? [NEW_SERVER_DOWN] : new Set(results.flatMap(({ state }) => ADVICE[state] ?? []))),
     ];
     throw failure(lines.map(printableLine).join('\n'));
   }

@@ -62,7 +62,11 @@ export async function awaitRender(
   const request =
     change === undefined
       ? { includesEarlier: true }
-      : { ...waitRequestOf(change), skipsHooks: change.skipsHooks === true };
+      : {
+          ...waitRequestOf(change),
+          skipsHooks: change.skipsHooks === true,
+          awaitsServers: change.strict === true,
+        };
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   try {
     for (;;) {
@@ -72,7 +76,9 @@ export async function awaitRender(
       // If the daemon returns early, retrying would be a busy loop.
       const returnedEarly =
         deadlineMs - clock.monotonicMs() > remainingMs - requestedMs + EARLY_RETURN_TOLERANCE_MS;
-      if (!response.timedOut || remainingMs <= MAX_CALL_MS || returnedEarly) return response;
+      const isPending =
+        response.timedOut || response.notices.some(({ reason }) => reason?.caveat === 'unhealthy');
+      if (!isPending || remainingMs <= MAX_CALL_MS || returnedEarly) return response;
     }
   } finally {
     done.abort();

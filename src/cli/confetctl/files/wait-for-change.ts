@@ -43,7 +43,11 @@ export async function waitForRender(
   enforceContract(
     unread === undefined ? findings : [...findings, 'unread'],
     strictness,
-    (clause, finding) => `${clause}: ${finding === 'unread' ? 'check the name of the key' : `see ${status}`}`,
+    // The status doesn't show the health of servers.
+    (clause, finding) =>
+      finding === 'unhealthy'
+        ? clause
+        : `${clause}: ${finding === 'unread' ? 'check the name of the key' : `see ${status}`}`,
   );
 }
 

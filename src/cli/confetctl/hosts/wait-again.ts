@@ -12,7 +12,7 @@ export interface RepeatedWait {
   readonly revision?: number | undefined;
   readonly addresses?: readonly string[];
   readonly confdir?: string | undefined;
-  readonly strict?: boolean;
+  readonly strict?: boolean | undefined;
 }
 
 export function waitCommand(

@@ -54,7 +54,8 @@ export const fleetWait = command({
         );
       const fleet = await prepareWaitRequest(invocation, addresses ? 'drain' : 'wait', hosts);
       if (addresses === undefined) await awaitHosts(invocation, report, { ...wait, fleet });
-      else await awaitDrain(invocation, report, { ...wait, fleet, request: { ...request, addresses } });
+      else
+        await awaitDrain(invocation, report, { ...wait, fleet, request: { ...request, addresses, strict } });
     });
   },
 });

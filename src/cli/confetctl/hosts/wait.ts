@@ -52,10 +52,11 @@ export interface FleetWait {
 
 export function requestForChange(change: RequestedChange, hosts: string): FleetRequest<'wait'> {
   const { keys, since } = waitRequestOf(change);
-  const { revision, skipsHooks } = change;
+  const { revision, skipsHooks, strict } = change;
   return {
     hosts,
     revision,
+    ...(strict && { strict }),
     change: { keys: keys.map((key) => byteText(key)), since, ...(skipsHooks && { skipsHooks }) },
   };
 }
@@ -63,7 +64,19 @@ export function requestForChange(change: RequestedChange, hosts: string): FleetR
 /** Has every host wait for its files and hooks, prints the result of each, and fails unless that is a success. */
 export async function awaitHosts(invocation: Invocation, report: Report, wait: FleetWait): Promise<void> {
   const replies = await sendRequest(invocation, wait.fleet, 'wait', wait.request, wait.timeoutMs);
-  await judgeReplies(invocation, report, wait, replies);
+  await judgeReplies(invocation, report, wait, withPendingAnswers(replies));
+}
+
+/** A host with a pending answer has applied the change, and its findings say that a server isn't up. */
+function withPendingAnswers(replies: Replies<'wait'>): Replies<'wait'> {
+  const late = replies.silent.flatMap(({ name }) => {
+    const answer = replies.pending.get(name);
+    return answer?.findings?.includes('unhealthy')
+      ? { name, answer: { ...answer, state: 'up_to_date' as const } }
+      : [];
+  });
+  const silent = replies.silent.filter((host) => !late.some(({ name }) => name === host.name));
+  return { ...replies, answered: [...replies.answered, ...late], silent };
 }
 
 export async function judgeReplies(
@@ -146,6 +159,7 @@ export function describeAnswer({
   if (state !== 'up_to_date')
     return { state, message: `${state}: ${first?.dest || (first?.reason.message.split('\n')[0] ?? '')}` };
   if (findings.includes('skipped')) return { state, message: 'written, but skips a value' };
+  if (findings.includes('unhealthy')) return { state, message: 'loaded, but a server isn’t up' };
   if (findings.includes('stale')) return { state, message: 'written, but a list is stale' };
   const success = activation === undefined ? 'up to date' : `up to date (${activation})`;
   const isUnconfirmed = findings.includes('unconfirmed');

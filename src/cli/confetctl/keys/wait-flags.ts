@@ -10,7 +10,7 @@ import { ENDPOINT, endpointHost, hostAt } from '../hosts/endpoint.js';
 import type { Report } from '../report.js';
 
 export const STRICT_FLAG = flag.boolean(
-  'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, if a follower would undo the change, or if del finds no key',
+  'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, if a follower would undo the change, if del finds no key, or if HAProxy has a new server or a drained backend down',
 );
 
 export const HOSTS_FLAG = flag.string(
@@ -83,7 +83,7 @@ export async function prepareWait(
         flags,
         (clause) => `${describeStored(change)} ${clause}: check the name of the key`,
       );
-    await wait(report, change).catch(rethrowAfter(describeStored(change)));
+    await wait(report, { ...change, strict: flags.strict }).catch(rethrowAfter(describeStored(change)));
   };
 }
 

@@ -14,11 +14,12 @@ import {
   isEndedBy,
   shellExitCode,
 } from '../../../lib/subprocess/index.js';
+import { addressesInValue } from '../../../lib/text/index.js';
 import { EXEC_DEFAULTS, PROBE_ADDRESSES, type Probe } from '../../../render/service/index.js';
 import { ExitError } from '../../exit-error.js';
 import { badArguments, command } from '../command.js';
 import type { CliDeps, RegisterDeps } from '../deps.js';
-import { addressesInValue, parseAddressList } from '../drain/addresses.js';
+import { parseAddressList } from '../drain/addresses.js';
 import { drainRemoved, earlyDrainWarning } from '../drain/registration.js';
 import { HOSTS_FLAG } from '../keys/wait-flags.js';
 

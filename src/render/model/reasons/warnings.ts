@@ -45,6 +45,19 @@ export const WARNINGS = {
     message: ({ service, output }) => `${service} warns: ${output}`,
   }),
 
+  /** Only a strict wait reports this, about the servers that its change has put into service. */
+  ServerNotUp: entry<{ service: string; detail: string }>({
+    summary: "a server isn't up",
+    quotes: 'ownFile',
+    caveat: 'unhealthy',
+    message: ({ service, detail }) => `${service}: ${detail}`,
+    steps: () => [
+      {
+        text: 'Nothing was rolled back. Repair the server or allow a longer --timeout, and repeat the command',
+      },
+    ],
+  }),
+
   CheckSkipped: entry<{ program?: string | undefined; isExpected?: true }>({
     summary: 'check skipped',
     quotes: 'names',

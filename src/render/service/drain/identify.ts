@@ -32,7 +32,9 @@ export async function identify(
     const { host, port } = address;
     const named = byHost.get(withoutRoot(host))?.filter((one) => one.port === port || one.port === 0) ?? [];
     const told = named.flatMap(({ resolved }) => resolved ?? []);
-    const hosts = told.length > 0 ? told : await resolver.addresses(host);
+    const hosts = (
+      await Promise.all((told.length > 0 ? told : [host]).map((name) => resolver.addresses(name)))
+    ).flat();
     if (hosts.length === 0 && isRunning)
       throw new Unobservable(`this host can't resolve ${host}: name the server by its IP address`);
     const peers = [...new Set(hosts)].map((ip) => ({ host: ip, port }));
@@ -44,12 +46,15 @@ export async function identify(
     resolver,
   );
   const listed = new Set<string>();
+  const backends = new Set<string>();
   const budget = new SliceBudget(SERVERS_PER_SLICE);
-  for (const { host, port, resolved = host } of servers) {
+  for (const { host, port, backend, resolved = host } of servers) {
     if (budget.consume(1)) await clock.yield();
     signal.throwIfAborted();
-    for (const peer of (await targets.match({ host: resolved, port })) ?? [])
+    for (const peer of (await targets.match({ host: resolved, port })) ?? []) {
       listed.add(formatServerAddress(peer));
+      if (backend !== undefined) backends.add(backend);
+    }
   }
 
   const unlisted: string[] = [];
@@ -61,7 +66,7 @@ export async function identify(
     if (isRunning && hasHostName(address) && (!hasAllResolved || (isListed && !isTold)))
       unconfirmed.push(formatServerAddress(address));
   }
-  return { peers: targets.peers, unlisted, unconfirmed };
+  return { peers: targets.peers, unlisted, unconfirmed, backends: [...backends] };
 }
 
 /** `web1.example.` and `web1.example` are the same name. */

@@ -68,7 +68,10 @@ export class DrainObserver {
       const main = lookup.state === 'running' ? lookup.main : undefined;
       identification ??= await this.#identify(service, main, request, signal);
       const targets = new Targets(identification.peers, this.#resolver);
-      return { state: await this.#observe(service, main, targets, request.dests, signal), identification };
+      const query = main && { spec, main, targets, backends: identification.backends };
+      const { routes = [], ...health } = (query && (await service.driver.routing?.(query, signal))) ?? {};
+      const state = await this.#observe(service, main, { targets, routes }, request.dests, signal);
+      return { state, identification, health };
     } catch (error) {
       const state = error instanceof Unobservable ? 'unobservable' : 'pending';
       return { state: { state, reason: `${spec.name}: ${messageOf(error)}` }, identification };
@@ -92,7 +95,7 @@ export class DrainObserver {
   async #observe(
     { spec, driver, wasSeen }: DrainedService,
     main: ProcessInfo | undefined,
-    targets: Targets,
+    { targets, routes }: { readonly targets: Targets; readonly routes: readonly string[] },
     dests: readonly string[],
     signal: AbortSignal,
   ): Promise<DrainState> {
@@ -107,7 +110,6 @@ export class DrainObserver {
     }
 
     const query = main && { spec, main, targets };
-    const { routes = [] } = (query && (await driver.routing?.(query, signal))) ?? {};
     if (routes.length > 0) {
       const where = truncatedList([...new Set(routes)], MAX_NAMED_ROUTES);
       const reason = `${spec.name} still sends new requests there, through ${where}`;

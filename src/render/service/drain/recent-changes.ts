@@ -1,4 +1,5 @@
 import { ownedBytes } from '../../../lib/index.js';
+import type { FileVersions } from '../readiness.js';
 import type { FileChange, ServiceChange } from '../types.js';
 import type { ListedServer } from './types.js';
 
@@ -12,19 +13,24 @@ interface Entry {
   readonly revision: number;
   readonly files: readonly FileChange[];
   readonly bytes: number;
+  readonly isReload: boolean;
   readonly resolved: readonly ListedServer[];
 }
 
-/** What a load balancer had before its latest changes. Nothing is parsed until a drain asks, so a change isn't slowed. */
+/** What a load balancer had before its latest changes. Nothing is parsed until a drain or a strict wait asks, so a change isn't slowed. */
 export class RecentChanges {
   readonly #entries: Entry[] = [];
 
   /** `resolved` is `Analysis.resolvedServers`. */
-  add({ files, revision = 0, purpose }: ServiceChange, resolved: readonly ListedServer[] = []): void {
+  add(
+    { files, revision = 0, purpose }: ServiceChange,
+    resolved: readonly ListedServer[] = [],
+    isReload = false,
+  ): void {
     if (purpose !== 'change') return;
     // Certificates are left out, so that no private key stays in memory for this.
     const replaced = files
-      .filter(({ before, role }) => before !== undefined && role !== 'certificate')
+      .filter(({ before, isNew, role }) => (before !== undefined || isNew === true) && role !== 'certificate')
       .map(({ dest, role, before }) => ({
         dest,
         role,
@@ -33,9 +39,18 @@ export class RecentChanges {
       }));
     const bytes = replaced.reduce((sum, { before }) => sum + (before?.length ?? 0), 0);
     const entries = this.#entries;
-    entries.push({ revision, files: replaced, bytes, resolved });
+    entries.push({ revision, files: replaced, bytes, resolved, isReload });
     const isTooLarge = (): boolean => entries.reduce((sum, entry) => sum + entry.bytes, 0) > MAX_BYTES;
     while (entries.length > MAX_CHANGES || (entries.length > MIN_CHANGES && isTooLarge())) entries.shift();
+  }
+
+  /** The versions of the files around the change of some revisions. Undefined if no such change is remembered. */
+  around(since: number, last: number): FileVersions | undefined {
+    const entries = this.#entries.filter(({ revision }) => revision >= since);
+    const final = entries.find(({ revision }) => revision >= last) ?? entries.at(-1);
+    if (final === undefined) return undefined;
+    const isReload = entries.findLast(({ revision }) => revision === final.revision)?.isReload === true;
+    return { before: this.before(since).files, after: this.before(final.revision + 1).files, isReload };
   }
 
   /** The files as they were before a revision, and how host names were resolved from then on. Nothing without a revision. */

@@ -5,6 +5,14 @@ import type { OperatingSystem } from '../os/operating-system.js';
 const LOOKUP_TTL_MS = 10_000;
 const MAX_LOOKUPS = 4_096;
 
+/**
+ * Whether a server's address is `0.0.0.0` or `::`, which no connection has as its peer. nginx then connects to the loopback
+ * address, and HAProxy to whichever address of this host the client has connected to.
+ */
+function isUnspecified(host: string): boolean {
+  return host === '0.0.0.0' || canonicalHost(host) === '::';
+}
+
 /** Resolves host names as this host does. The results are kept for a while, because a drain polls. */
 export class Resolver {
   readonly #os: Pick<OperatingSystem, 'sockets' | 'clock'>;
@@ -17,6 +25,7 @@ export class Resolver {
 
   /** Empty if the name can't be resolved. */
   async addresses(name: string): Promise<readonly string[]> {
+    if (isUnspecified(name)) return this.#os.sockets.ownAddresses().map(canonicalHost);
     if (isIP(name) !== 0) return [canonicalHost(name)];
     const nowMs = this.#os.clock.monotonicMs();
     if (nowMs >= this.#expiresAtMs || this.#lookups.size >= MAX_LOOKUPS) {
@@ -45,6 +54,8 @@ export class Targets {
    * known, because its name can't be resolved.
    */
   async match({ host, port }: ServerAddress): Promise<readonly ServerAddress[] | undefined> {
+    // Such a server of a transparent proxy stands for the client's own destination.
+    if (port === 0 && isUnspecified(host)) return [];
     const onPort = this.peers.filter((peer) => port === 0 || peer.port === port);
     if (onPort.length === 0) return [];
     const addresses = await this.#resolver.addresses(host);

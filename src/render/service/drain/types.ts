@@ -22,7 +22,16 @@ export interface DrainRequest {
   readonly identification: Identification | undefined;
 }
 
+/** What is left of the backends that had the drained servers, and that are still in use. Only HAProxy can tell. */
+export interface BackendHealth {
+  /** The backends without a server that is up. */
+  readonly downBackends?: readonly string[];
+  /** The backends whose servers are up only because they haven't been checked yet. */
+  readonly uncheckedBackends?: readonly string[];
+}
+
 export interface DrainObservation {
+  readonly health?: BackendHealth | undefined;
   readonly state: DrainState;
   readonly identification?: Identification | undefined;
 }
@@ -35,6 +44,8 @@ export interface Identification {
   readonly unlisted: readonly string[];
   /** The addresses with a host name that it may have resolved to something else than `peers`. */
   readonly unconfirmed: readonly string[];
+  /** The backends of HAProxy that had one of the addresses, before or after the change. */
+  readonly backends?: readonly string[];
 }
 
 export interface ServersQuery {
@@ -50,6 +61,7 @@ export interface ServersQuery {
 export interface ListedServer extends ServerAddress {
   /** The IP address that the load balancer says it uses for the server. */
   readonly resolved?: string;
+  readonly backend?: string;
 }
 
 export interface ServerList {
@@ -63,10 +75,12 @@ export interface RoutingQuery {
   readonly spec: ServiceSpec;
   readonly main: ProcessInfo;
   readonly targets: Targets;
+  /** See `Identification.backends`. */
+  readonly backends?: readonly string[] | undefined;
 }
 
 /** What a driver knows about the requests that its running service sends to some servers. */
-export interface Routing {
+export interface Routing extends BackendHealth {
   /** Where new requests can still reach one of them, such as `upstream web`. */
   readonly routes: readonly string[];
 }

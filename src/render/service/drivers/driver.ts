@@ -3,6 +3,7 @@ import type { ListedServer, LoadBalancer } from '../drain/types.js';
 import type { ProcessInfo } from '../os/operating-system.js';
 import type { Running } from '../process/find.js';
 import type { ProofStrategy } from '../proof/strategy.js';
+import type { Readiness, ReadinessQuery } from '../readiness.js';
 import type { Address, FileAddress } from '../recipe/addresses.js';
 import type { StepResult } from '../report/steps.js';
 import type { FileChange, KeyPair, ServiceSpec, ServiceWarning, ShadowedFiles } from '../types.js';
@@ -46,6 +47,8 @@ export interface Driver extends LoadBalancer {
   analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis>;
   /** See `Service.keyPairs`. `main` is also undefined if the process hasn't been seen yet. */
   keyPairs?(change: Omit<AnalyzedChange, 'mayUpdate'>, signal: AbortSignal): Promise<readonly KeyPair[]>;
+  /** See `Service.readiness`. Only for a load balancer that checks its servers. */
+  readiness?(query: ReadinessQuery, signal: AbortSignal): Promise<Readiness>;
   /** See `Service.findShadowed`. */
   findShadowed?(
     service: Pick<AnalyzedChange, 'spec' | 'main'>,

@@ -175,6 +175,8 @@ export interface Sockets {
   ): Promise<ReadonlyMap<number, Traffic>>;
   /** Like `openedBy`, but rejects if even one descriptor can't be examined, and suits a process that has very many. */
   heldBy(pid: number): Promise<ReadonlySet<number>>;
+  /** The IP addresses of this host's interfaces. */
+  ownAddresses(): readonly string[];
   /** The IP addresses of a host name; empty if they can't be found. */
   resolve(name: string): Promise<readonly string[]>;
   /** The listeners in the network namespace of a process, by default confetd's. Asking for one protocol is faster. */

@@ -49,3 +49,26 @@ test.each([
     expect([observations, told]).toEqual([expected, warnings]);
   },
 );
+
+test.each([
+  [false, 'drained', 1],
+  [true, 'outage', 3],
+])(
+  'strict: %s, a drain that leaves only an unchecked, dead server ends as %s',
+  async (strict, state, expected) => {
+    const { clock } = await fleetStore();
+    let observations = 0;
+    const renderer: DrainedRenderer = {
+      status: async () => RenderStatusResponse.fromPartial({}),
+      reread: async () => true,
+      wait: async () => RenderWaitResponse.fromPartial({}),
+      drainState: async () => ({
+        state: 'drained',
+        [++observations < 3 ? 'uncheckedBackends' : 'downBackends']: ['web'],
+      }),
+    };
+    const request = { hosts: '', addresses: ['a:1'], strict };
+    const answer = drainHandler(renderer, clock)(request, 1, new AbortController().signal, async () => {});
+    expect([(await clock.until(answer))?.state, observations]).toEqual([state, expected]);
+  },
+);

@@ -212,6 +212,7 @@ export class SimulatedHost implements OperatingSystem {
     traffic: () => Promise.resolve(this.traffic),
     heldBy: (pid) => this.sockets.openedBy(pid),
     resolve: (name) => Promise.resolve(name === 'localhost' ? ['::1', '127.0.0.1'] : []),
+    ownAddresses: () => ['127.0.0.1', '::1'],
     isIpv6Only: () => Promise.resolve(false),
     lacksAddress: (address) => Promise.resolve(this.foreignAddresses.has(address)),
     openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),

@@ -125,6 +125,7 @@ describe('in a cluster with users', () => {
           reveal: false,
           includesEarlier: false,
           skipsHooks: false,
+          awaitsServers: false,
         },
         as('web'),
       ),
@@ -204,6 +205,7 @@ describe('in a cluster with users', () => {
           reveal: false,
           includesEarlier: false,
           skipsHooks: false,
+          awaitsServers: false,
         },
         caller,
       );
@@ -415,6 +417,7 @@ test('a daemon that logs in to its store shows its files only to root and its ow
       reveal: false,
       includesEarlier: false,
       skipsHooks: false,
+      awaitsServers: false,
     },
     remote,
   );

@@ -26,6 +26,7 @@ import { findReloadLosses } from './configuration/reload-losses.js';
 import type { Variables } from './configuration/tokenizer.js';
 import { findDirectlyReadFiles, findUnusedFiles } from './configuration/unused.js';
 import { UpdatePlanner } from './planner.js';
+import { ServerReadiness } from './readiness.js';
 import { HostNames } from './runtime/certificates.js';
 import { Connector } from './runtime/connection.js';
 import { DrainingServers } from './runtime/draining-servers.js';
@@ -163,6 +164,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
   const mainFileReader = new ConfigurationReader(os);
   const routingReader = new ConfigurationReader(os);
   const stoppedReader = new ConfigurationReader(os);
+  const readiness = new ServerReadiness(os, connector);
   const hostNames = new HostNames(os);
 
   return {
@@ -194,6 +196,10 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     async findShadowed({ spec, main }, dests, signal) {
       const configuration = await reader.read(await findInvocation(spec, main), []);
       return findShadowed(configuration, dests, { files, hostNames, signal });
+    },
+
+    async readiness(query, signal) {
+      return readiness.observe(query, await findInvocation(query.spec, query.main), signal);
     },
 
     async routing(query, signal) {

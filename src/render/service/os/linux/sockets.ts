@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readlinkSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { connect, createServer, isIPv6, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { describeUser, withSocket } from '../../../../lib/fs/index.js';
 import { systemCode, systemError } from '../../../../lib/index.js';
 import { importTcpSockets } from '../../../../lib/linux/index.js';
@@ -25,6 +26,9 @@ export const linuxSockets: Sockets = {
   traffic: (pids, inodes, clock) => readTraffic(pids, inodes, readListeners, clock),
   heldBy: readHeldSockets,
   resolve: (name) => nodeDns.addresses(name),
+
+  ownAddresses: () =>
+    Object.values(networkInterfaces()).flatMap((entries = []) => entries.map(({ address }) => address)),
 
   // Only the kernel knows all that allows an address: interfaces, local routes, and the setting ip_nonlocal_bind.
   async lacksAddress(address, pid) {

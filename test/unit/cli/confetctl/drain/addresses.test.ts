@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { addressesInValue, parseAddressList } from '../../../../../src/cli/confetctl/drain/addresses.js';
+import { parseAddressList } from '../../../../../src/cli/confetctl/drain/addresses.js';
+import { addressesInValue } from '../../../../../src/lib/text/value-addresses.js';
 
 test.each([
   ['10.0.0.5:80\n', '10.0.0.5:80'],

@@ -129,6 +129,7 @@ describe('a daemon that renders', () => {
       since: 7,
       includesEarlier: false,
       skipsHooks: false,
+      awaitsServers: false,
       reveal: true,
     });
     const { stdout: json } = await run('put', '--wait', '--timeout=2s', 'k', 'v', '-w', 'json');

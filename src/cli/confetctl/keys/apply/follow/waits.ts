@@ -1,9 +1,10 @@
 import { MAX_DRAIN_ADDRESSES } from '../../../../../fleet/index.js';
 import { messageOf } from '../../../../../lib/index.js';
+import { addressesInValue } from '../../../../../lib/text/index.js';
 import { abbreviateList } from '../../../../progress.js';
 import type { RequestedChange } from '../../../change.js';
 import type { Invocation } from '../../../command.js';
-import { addressesInValue, compareAddresses } from '../../../drain/addresses.js';
+import { compareAddresses } from '../../../drain/addresses.js';
 import { chooseWait } from '../../wait-flags.js';
 import type { Plan } from '../plan.js';
 import type { List } from './list.js';

@@ -1,4 +1,5 @@
 import type { OsFiles } from '../../../os/operating-system.js';
+import type { NewContent } from '../../../types.js';
 import { type Configuration, joinPath } from './configuration.js';
 import { findDirectives, inheritance, nameOf } from './document.js';
 import { decode } from './tokenizer.js';
@@ -11,6 +12,7 @@ export const PERSISTENCE = ['cookie', 'stick', 'persist', 'use-server'];
 
 /** What HAProxy's configuration says about the requests that its backends can get. */
 export interface Backends {
+  exists(name: string): boolean;
   isInUse(name: string): boolean;
   hasPersistence(name: string): boolean;
 }
@@ -37,7 +39,9 @@ export async function analyzeBackends(configuration: Configuration, files: OsFil
     else selected.add(name);
   }
 
+  const names = new Set(sections.filter(({ kind }) => kind === 'backend' || kind === 'listen').map(nameOf));
   return {
+    exists: (name) => names.has(name),
     isInUse: (name) => selected.has(name) || prefixes.some((prefix) => name.startsWith(prefix)),
     hasPersistence(name) {
       const defaults = inheritance(sources);
@@ -51,4 +55,16 @@ export async function analyzeBackends(configuration: Configuration, files: OsFil
         );
     },
   };
+}
+
+/** A view of the disk in which some files, such as maps, have other versions. */
+export async function withVersions(disk: OsFiles, files: readonly NewContent[]): Promise<OsFiles> {
+  const byId = new Map<string | undefined, NewContent>();
+  for (const file of files) byId.set((await disk.identify(file.dest))?.id ?? file.dest, file);
+  const read: OsFiles['read'] = async (path, maxBytes) => {
+    const file = byId.get((await disk.identify(path))?.id);
+    if (file === undefined) return disk.read(path, maxBytes);
+    return file.after && { text: file.after.toString(), changedMs: 0, untrustedUid: undefined };
+  };
+  return { ...disk, read };
 }

@@ -36,6 +36,8 @@ export interface RunningServer {
   readonly isDrained: boolean;
   /** Whether it is down, but not in any kind of maintenance. */
   readonly isStopped: boolean;
+  /** `assumedUp`: HAProxy sends the server requests, but hasn't checked it yet, as just after a reload. */
+  readonly health: 'up' | 'assumedUp' | 'down';
   /** Whether its health check is configured and enabled. */
   readonly isChecked: boolean;
   /** 0 if checks go to `port`. */
@@ -48,6 +50,9 @@ const FORCED_MAINTENANCE = 0x01;
 const ANY_MAINTENANCE = 0x63;
 const FORCED_DRAIN = 0x08;
 const CHECK_ENABLED = 0x04;
+/** The values of srv_op_state for a server that takes requests, and that of srv_check_status before the first check. */
+const STARTING_OR_RUNNING = ['1', '2'];
+const CHECK_INITIALIZING = '1';
 
 const SERVERS_PER_SLICE = 1_000;
 
@@ -197,6 +202,8 @@ export function* parseServerStates(text: string): Sliced<readonly RunningServer[
     const row = line.split(' ');
     const field = (column: string): string => row[columns.get(column) ?? row.length] ?? '';
     const hasBits = (column: string, bits: number): boolean => (Number(field(column)) & bits) !== 0;
+    const isChecked = hasBits('srv_check_state', CHECK_ENABLED);
+    const up = isChecked && field('srv_check_status') === CHECK_INITIALIZING ? 'assumedUp' : 'up';
     servers.push({
       backend: field('be_name'),
       backendId: Number(field('be_id')),
@@ -209,7 +216,8 @@ export function* parseServerStates(text: string): Sliced<readonly RunningServer[
       disabled: hasBits('srv_admin_state', FORCED_MAINTENANCE),
       isDrained: hasBits('srv_admin_state', FORCED_DRAIN),
       isStopped: field('srv_op_state') === '0' && !hasBits('srv_admin_state', ANY_MAINTENANCE),
-      isChecked: hasBits('srv_check_state', CHECK_ENABLED),
+      health: STARTING_OR_RUNNING.includes(field('srv_op_state')) ? up : 'down',
+      isChecked,
       checkPort: Number(field('srv_check_port')),
     });
     if (budget.consume(1)) yield;

@@ -11,7 +11,7 @@ import { withDeadline } from '../../../../../lib/io/index.js';
 import type { ListedServer, ServerList, ServersQuery } from '../../../drain/types.js';
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
 import type { Configuration, ConfigurationFile } from '../configuration/configuration.js';
-import { isBackendServer, memoize, type Section } from '../configuration/document.js';
+import { isBackendServer, memoize, nameOf, type Section } from '../configuration/document.js';
 import type { Line } from '../configuration/tokenizer.js';
 import { parseServerStates, type RunningServer } from './command-socket.js';
 import type { Connection, Connector } from './connection.js';
@@ -109,10 +109,10 @@ async function askWorker(
 }
 
 /** A Unix socket, or a name that HAProxy hasn't resolved, has no address. */
-function toListed({ hostName, address, port }: RunningServer): readonly ListedServer[] {
+function toListed({ backend, hostName, address, port }: RunningServer): readonly ListedServer[] {
   if (isIP(address) === 0) return [];
   const resolved = canonicalHost(address);
-  return [{ host: hostName === '-' ? resolved : hostName.toLowerCase(), port, resolved }];
+  return [{ host: hostName === '-' ? resolved : hostName.toLowerCase(), port, resolved, backend }];
 }
 
 function* serversIn(files: readonly ConfigurationFile[]): Sliced<readonly ListedServer[]> {
@@ -121,7 +121,7 @@ function* serversIn(files: readonly ConfigurationFile[]): Sliced<readonly Listed
   for (const section of new Set(files.flatMap(({ document }) => document.sections)))
     for (const line of section.lines) {
       if (budget.consume(1)) yield;
-      if (isBackendServer(section, line)) servers.push(addressOf(line));
+      if (isBackendServer(section, line)) servers.push({ ...addressOf(line), backend: nameOf(section) });
     }
   return servers;
 }

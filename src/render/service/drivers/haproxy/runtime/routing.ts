@@ -1,12 +1,12 @@
 import { isIP } from 'node:net';
 import { runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
-import { withDeadline } from '../../../../../lib/io/index.js';
+import { type Clock, withDeadline } from '../../../../../lib/io/index.js';
 import type { Targets } from '../../../drain/targets.js';
-import type { Routing, RoutingQuery } from '../../../drain/types.js';
+import type { BackendHealth, Routing, RoutingQuery } from '../../../drain/types.js';
 import { Unobservable } from '../../../drain/unobservable.js';
-import type { OperatingSystem, OsFiles } from '../../../os/operating-system.js';
+import type { OperatingSystem } from '../../../os/operating-system.js';
 import type { NewContent } from '../../../types.js';
-import { analyzeBackends } from '../configuration/backends.js';
+import { analyzeBackends, type Backends, withVersions } from '../configuration/backends.js';
 import type { Configuration } from '../configuration/configuration.js';
 import { nameOf } from '../configuration/document.js';
 import { argumentOf } from '../configuration/tokenizer.js';
@@ -20,14 +20,14 @@ const SERVERS_PER_SLICE = 1_000;
 
 type Server = Pick<
   RunningServer,
-  'backend' | 'name' | 'address' | 'port' | 'weight' | 'disabled' | 'isDrained'
+  'backend' | 'name' | 'address' | 'port' | 'weight' | 'disabled' | 'isDrained' | 'health'
 >;
 
 /**
  * Asks the current worker for its servers. Without a socket that answers, the servers are those of the files.
  */
 export async function readRouting(
-  { main, targets }: RoutingQuery,
+  { main, targets, backends: left = [] }: RoutingQuery,
   configuration: Configuration,
   { os, connector }: { readonly os: OperatingSystem; readonly connector: Connector },
   signal: AbortSignal,
@@ -37,7 +37,22 @@ export async function readRouting(
     askWorker((await connector.connectToWorker(main, configuration, deadline)).socket, deadline),
   ).catch(() => undefined);
   const servers = running ?? (await runInSlices(serversOfFiles(configuration), () => clock.yield()));
-  return { routes: await findRoutes(servers, configuration, targets, os) };
+  const backends = await analyzeBackends(configuration, os.files);
+  const inUse = left.filter((name) => backends.exists(name) && backends.isInUse(name));
+  return { routes: await findRoutes(servers, backends, targets, clock), ...judgeBackends(inUse, servers) };
+}
+
+function judgeBackends(names: readonly string[], servers: readonly Server[]): BackendHealth {
+  const enabled = servers.filter(({ weight, disabled, isDrained }) => weight > 0 && !disabled && !isDrained);
+  const backendsWith = (health: Server['health']) =>
+    new Set(enabled.filter((server) => server.health === health).map(({ backend }) => backend));
+  const [up, assumed] = [backendsWith('up'), backendsWith('assumedUp')];
+  const others = names.filter((name) => !up.has(name));
+  if (others.length === 0) return {};
+  return {
+    downBackends: others.filter((name) => !assumed.has(name)),
+    uncheckedBackends: others.filter((name) => assumed.has(name)),
+  };
 }
 
 /** See `Workers.routesWith`. `configuration` has the versions in `files`, which may also be those of maps. */
@@ -47,27 +62,20 @@ export async function routesWith(
   targets: Targets,
   { clock, files: disk }: OperatingSystem,
 ): Promise<boolean> {
-  const byId = new Map<string | undefined, NewContent>();
-  for (const file of files) byId.set((await disk.identify(file.dest))?.id ?? file.dest, file);
-  const read: OsFiles['read'] = async (path, maxBytes) => {
-    const file = byId.get((await disk.identify(path))?.id);
-    if (file === undefined) return disk.read(path, maxBytes);
-    return file.after && { text: file.after.toString(), changedMs: 0, untrustedUid: undefined };
-  };
+  const backends = await analyzeBackends(configuration, await withVersions(disk, files));
   // A host name may have pointed to any address when the worker was started.
   const servers = (await runInSlices(serversOfFiles(configuration), () => clock.yield())).flatMap((server) =>
     isIP(server.address) === 0 ? targets.peers.map(({ host }) => ({ ...server, address: host })) : server,
   );
-  return (await findRoutes(servers, configuration, targets, { clock, files: { ...disk, read } })).length > 0;
+  return (await findRoutes(servers, backends, targets, clock)).length > 0;
 }
 
 async function findRoutes(
   servers: readonly Server[],
-  configuration: Configuration,
+  backends: Backends,
   targets: Targets,
-  { clock, files }: Pick<OperatingSystem, 'clock' | 'files'>,
+  clock: Clock,
 ): Promise<readonly string[]> {
-  const backends = await analyzeBackends(configuration, files);
   const routes: string[] = [];
   const budget = new SliceBudget(SERVERS_PER_SLICE);
   for (const { backend, address, port, weight, disabled, isDrained } of servers) {
@@ -109,7 +117,7 @@ function* serversOfFiles({ after, problem }: Configuration): Sliced<readonly Ser
       const { host: address, port } = addressOf({ words });
       const weight = Number(argumentOf(options, 'weight') ?? 1);
       const disabled = options.lastIndexOf('disabled') > options.lastIndexOf('enabled');
-      servers.push({ backend, name, address, port, weight, disabled, isDrained: false });
+      servers.push({ backend, name, address, port, weight, disabled, isDrained: false, health: 'up' });
     }
   }
   return servers;

@@ -1,0 +1,42 @@
+// What a strict wait asks a load balancer that checks its servers: whether those that a change has put into service are up.
+
+import type { ProcessInfo } from './os/operating-system.js';
+import type { FileChange, ServiceSpec } from './types.js';
+
+/** A change that has been applied. A wait asks repeatedly about the same change. */
+export interface ReadinessRequest {
+  /** The first and the last revision of the change. */
+  readonly since: number;
+  readonly revision: number;
+  /** Whether one of the service's files has been written for the change. A repeated command writes none. */
+  readonly hasWritten: boolean;
+  /** The keys of the change, each with the digest of its value, and with the addresses in that value as `HOST:PORT`. */
+  readonly keys: readonly {
+    readonly name: string;
+    readonly digest: string;
+    readonly addresses: readonly string[];
+  }[];
+}
+
+export type Readiness =
+  | { readonly state: 'ready' }
+  /** `unobservable` doesn't end by itself. `detail` quotes nothing from the files but names of backends and servers. */
+  | { readonly state: 'pending' | 'unobservable'; readonly detail: string };
+
+/** The files that differed from those on disk before and after a change. Each has its content of that time in `before`. */
+export interface FileVersions {
+  readonly before: readonly FileChange[];
+  readonly after: readonly FileChange[];
+  /** Whether a new process has loaded the change. */
+  readonly isReload: boolean;
+}
+
+/** A request as a driver gets it. */
+export interface ReadinessQuery extends Omit<ReadinessRequest, 'hasWritten'> {
+  readonly spec: ServiceSpec;
+  readonly main: ProcessInfo | undefined;
+  /** Undefined if the change has written no file, or is no longer remembered. */
+  readonly versions: FileVersions | undefined;
+  /** The Clock.monotonicMs() at which the service's last change has ended. */
+  readonly changedAtMs: number;
+}
