@@ -34,7 +34,7 @@ export async function switchColors(kind: ServiceKind, scale: Scale): Promise<Rol
     await run(confetctl(store.endpoint, 'put', '/more', active.name));
     service = await Service.start(withColors(kind, [active, idle], other), {});
     start(await CONFETD.prepareHost(service, store.endpoint), service.directory);
-    const wait = confetctl(store.endpoint, 'fleet', 'wait', '--drain=127.0.0.1:1');
+    const wait = confetctl(store.endpoint, 'wait', '--drain=127.0.0.1:1');
     await until('the host is ready', () => run(wait).then(Boolean, () => false));
 
     const { port } = service;

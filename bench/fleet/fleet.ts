@@ -45,7 +45,7 @@ export async function fleet(bench: Bench): Promise<void> {
         measured,
         hosts,
       });
-      const status = ofMany(`read by \`fleet status\`, ${format(sites)} files`, many.statusBytes);
+      const status = ofMany(`read by \`status\`, ${format(sites)} files`, many.statusBytes);
       lines.push({ ...status, unit });
       lines.push({ ...ofMany('read by `put --wait`', many.waitBytes), unit });
       for (const [what, field] of [

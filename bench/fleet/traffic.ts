@@ -21,7 +21,7 @@ interface FleetTraffic {
   readonly heartbeatsPerSecond: number;
 }
 
-/** Measures a fleet of simulated hosts. For `fleet status`, each reports `files` files. */
+/** Measures a fleet of simulated hosts. For `status`, each reports `files` files. */
 export async function traffic(hosts: number, files: number): Promise<FleetTraffic> {
   const etcd = await MeasuredEtcd.start();
   const { endpoint } = etcd.server;
@@ -91,7 +91,7 @@ export async function traffic(hosts: number, files: number): Promise<FleetTraffi
     });
     await sum('reportFiles', files);
     await quiet();
-    const statusBytes = await confetctl(endpoint, 'fleet', 'status');
+    const statusBytes = await confetctl(endpoint, 'status');
     const heartbeats = (await sum('heartbeats')) - start.heartbeats;
     const heartbeatsPerSecond = heartbeats / hosts / ((performance.now() - start.atMs) / 1_000);
     await sum('reportFiles', 0);

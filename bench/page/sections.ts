@@ -23,7 +23,7 @@ confetd uses its built-in support for both services. confd checks the new file w
 The first half of a cell says whether clients were harmed. After the slip, we send real requests, which must all get the right answer. Among them are an upload of 2 MB and a page that takes 200 ms. Where “the API moves”, we store its new address and stop the old server. The starting program must get the intended settings; it refuses an empty value or a malformed number by itself. A program that doesn’t start counts as harm.
 
 The second half says whether the operator was told:
-- For confetd, only the command counts: \`confetctl put --wait\` or \`del --wait\`, or \`confetctl render wait\` after an edit. *Error* means an exit code other than 0, and *warning* a printed warning with exit code 0.
+- For confetd, only the command counts: \`confetctl put --wait\` or \`del --wait\`, or \`confetctl wait\` after an edit. *Error* means an exit code other than 0, and *warning* a printed warning with exit code 0.
 - confd has no command that waits, so we count every error or warning that it logs at its default level, as if the operator read the log after each change. We restart confd after each edit.
 - For the starting program, the exit code and the output of the whole entrypoint count.
 

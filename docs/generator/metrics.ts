@@ -43,7 +43,7 @@ const SECTIONS = [
   {
     names: /^confetd_hook_/,
     heading: 'Metrics of hooks',
-    text: 'A [hook](../how-to/hook.md) runs a command or calls a URL when keys change. The label `hook` is its name, as `confetctl render status` shows it.',
+    text: 'A [hook](../how-to/hook.md) runs a command or calls a URL when keys change. The label `hook` is its name, as `confetctl status` shows it.',
   },
   {
     names: /^confetd_/,

@@ -115,7 +115,7 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   if (flags.reveal && !RUN_ONCE.some((name) => flags[name])) {
     throw new ConfetdError(
       'usage',
-      '--reveal is not for a daemon, which would log secrets: run confetctl render why --reveal DEST, or write sensitive = false in the resource',
+      '--reveal is not for a daemon, which would log secrets: run confetctl why --reveal DEST, or write sensitive = false in the resource',
     );
   }
   rejectNegativeDurations(flags);

@@ -98,7 +98,7 @@ export const DAEMON_FLAGS = {
     ),
     demo: flag.boolean('render the samples; commands are skipped if their service is not installed'),
     'accept-source': flag.boolean(
-      'at startup, write the files that are blocked because their keys seem lost or outdated; see `confetctl render accept`',
+      'at startup, write the files that are blocked because their keys seem lost or outdated; see `confetctl accept`',
     ),
     'no-render': flag.boolean('only run the store, without rendering'),
     'watch-files': flag.boolean('reload conf.d and templates when they change', { default: true }),
@@ -106,7 +106,7 @@ export const DAEMON_FLAGS = {
       default: true,
     }),
     'report-ttl': flag.seconds(
-      'how long a host that has stopped or vanished stays in `confetctl fleet status`',
+      'how long a host that has stopped or vanished stays in `confetctl status`',
       3_600,
     ),
     'state-dir': flag.string(

@@ -110,7 +110,7 @@ export function subcommandHelp(
   return `${start}\nconfetd ${name} --help-all also lists the flags for TLS, logins and limits.\n`;
 }
 
-/** Returns a line that refers to confetctl if these words, such as `put` or `render status`, are one of its commands. */
+/** Returns a line that refers to confetctl if these words, such as `put` or `status`, are one of its commands. */
 export function referToConfetctl(words: string): string | undefined {
   return isConfetctlCommand(words) ? `Did you mean confetctl ${words}?\n` : undefined;
 }

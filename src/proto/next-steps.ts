@@ -4,8 +4,8 @@ import { shellQuote } from '../lib/text/index.js';
 import type { NextStep } from './generated/render.js';
 
 /** Commands of confetctl that act on the daemon that has the problem. With `--hosts`, they reach it through the store. */
-const HOST_COMMANDS = ['render retry', 'render accept', 'render resume'] as const;
-const STORE_COMMANDS = ['rollback', 'rollout resume', 'fleet forget', 'alarm list', 'alarm disarm'] as const;
+const HOST_COMMANDS = ['retry', 'accept', 'resume'] as const;
+const STORE_COMMANDS = ['rollback', 'rollout resume', 'forget', 'alarm list', 'alarm disarm'] as const;
 
 /** A step can name no other command, because steps also arrive in the reports of other hosts, which aren't trusted. */
 export const STEP_COMMANDS = [...HOST_COMMANDS, ...STORE_COMMANDS] as const;
@@ -30,7 +30,7 @@ export function commandLine(step: Step, connection: readonly string[] = []): str
   const command = STEP_COMMANDS.find((name) => name === step.command);
   if (command === undefined) return undefined;
   const flags = [
-    ...(command === 'render accept' && operands.length === 0 ? ['--all'] : []),
+    ...(command === 'accept' && operands.length === 0 ? ['--all'] : []),
     ...(revision ? ['--revision', String(revision)] : []),
     ...(hosts ? ['--hosts', hosts] : []),
     ...connection,
@@ -41,7 +41,7 @@ export function commandLine(step: Step, connection: readonly string[] = []): str
   return ['confetctl', command, ...words.map(shellQuote)].join(' ');
 }
 
-/** A step in one line, for somebody on the daemon's host, such as `To end the pause: confetctl render resume`. */
+/** A step in one line, for somebody on the daemon's host, such as `To end the pause: confetctl resume`. */
 export function stepText(step: Step): string {
   const command = commandLine(step, step.storeFlags);
   return command === undefined ? step.text : `${step.text}: ${command}`;

@@ -99,7 +99,7 @@ function noKeysHint([store]: readonly string[]): string {
 }
 
 function webPageHint([store]: readonly string[]): string {
-  const intro = 'This confetd only renders files, and `confetctl render status` shows them.';
+  const intro = 'This confetd only renders files, and `confetctl status` shows them.';
   return store === undefined
     ? intro
     : `${intro} With --proxy on, it serves the web page. If its keys are in another confetd, so does that one: ${store}/ui`;

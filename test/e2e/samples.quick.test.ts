@@ -99,7 +99,7 @@ describe('the samples', () => {
   test('an invalid registration is skipped with an error that names its key, and the others are still rendered', async () => {
     const warning = `skipped "/services/web/d": ${BAD_VALUE} IP:PORT`;
     const status = async (): Promise<string> =>
-      (await daemon.confetctl('render', 'status', '-w', 'fields')).stdout;
+      (await daemon.confetctl('status', '--local', '-w', 'fields')).stdout;
     const bad = await daemon.confetctl('put', '--wait', '/services/web/d', '1.2.3.4:1;\nevil on;');
     expect(bad.code).toBe(1);
     expect(bad.stderr).toContain(`nginx.conf: ${warning}`);
@@ -133,12 +133,12 @@ describe('the samples', () => {
     });
     expect(readFileSync(dest, 'utf8')).toBe(old);
     writeFileSync(template, source);
-    await eventually(async () => expect((await daemon.confetctl('render', 'wait')).code).toBe(0));
+    await eventually(async () => expect((await daemon.confetctl('wait', '--local')).code).toBe(0));
   });
 
-  test('render status shows the files as up to date, and a restart writes nothing', async () => {
+  test('status shows the files as up to date, and a restart writes nothing', async () => {
     const expectUpToDate = async (): Promise<void> => {
-      const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
+      const { stdout } = await daemon.confetctl('status', '--local', '-w', 'json');
       // Two files and the hook.
       expect(stdout.match(/"state":"up_to_date"/g)).toHaveLength(3);
     };

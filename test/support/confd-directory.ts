@@ -40,4 +40,4 @@ export function daemonIn(
 }
 
 /** The log message for a file that is blocked because its source may have lost the keys. */
-export const KEYS_LOST = /weren't seen being deleted.*app\.out is kept .*(render accept|--accept-source)/;
+export const KEYS_LOST = /weren't seen being deleted.*app\.out is kept .*(accept|--accept-source)/;

@@ -62,7 +62,7 @@ async function startConfetd({ directory }: Service, variables: Variables): Promi
   return {
     endpoint: daemon.endpoint,
     changeKeys: (args) => runClient(selected.confetctl, daemon, `${args} --wait`, variables),
-    loadFiles: () => runClient(selected.confetctl, daemon, 'render wait', variables),
+    loadFiles: () => runClient(selected.confetctl, daemon, 'wait --local', variables),
     remove: () => daemon.remove(),
   };
 }

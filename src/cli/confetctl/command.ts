@@ -30,7 +30,7 @@ export class Invocation {
   readonly #endpointError: Error | undefined;
   #client: Client | undefined;
   /** Every client that was created, so that `close` can close them. */
-  readonly #clients: Client[] = [];
+  readonly #clients: Pick<Client, 'close'>[] = [];
   #credentials: Promise<UserCredentials | undefined> | undefined;
 
   constructor(
@@ -116,6 +116,16 @@ export class Invocation {
     task.#client = this.#client;
     task.#credentials = this.#credentials;
     return task;
+  }
+
+  /** The same command with other connection settings. Its clients are closed with those of this one. */
+  at(settings: Partial<Globals>): Invocation {
+    const globals = { ...this.globals, ...settings };
+    const other = new Invocation(this.args, this.argsBeforeDashes, globals, this.deps, {
+      given: this.endpointsGiven,
+    });
+    this.#clients.push(other);
+    return other;
   }
 
   /** Loads the printer for `--write-out`. */

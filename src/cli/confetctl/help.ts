@@ -28,9 +28,9 @@ const MAIN_COMMANDS: Sections = {
     ['history, rollback', 'show who changed a key; restore an earlier revision'],
   ],
   'Rendered files': [
-    ['render status, render why', 'show the state of this host’s files, and the reason for it'],
-    ['render pause, render resume', 'stop and continue updates'],
-    ['fleet status, rollout status', 'show the files of all hosts, and how far a change has come'],
+    ['status, why', 'show the state of this host’s files, and the reason for it'],
+    ['pause, resume', 'stop and continue updates'],
+    ['status, rollout status', 'show the files of all hosts, and how far a change has come'],
   ],
   Cluster: [
     ['member, endpoint, snapshot', 'add and remove members; check their health; back up and restore'],
@@ -50,7 +50,7 @@ export const EXAMPLES: Sections[string] = [
   ['confetctl get /app/ --prefix', 'read all keys below /app/'],
   ['confetctl export /app > keys.yaml', 'save them, to edit them or keep them in git'],
   ['confetctl apply keys.yaml --dry-run', 'show and check what the file would change'],
-  ['confetctl render why /etc/app.conf', 'find out why a file has changed, or hasn’t'],
+  ['confetctl why /etc/app.conf', 'find out why a file has changed, or hasn’t'],
 ];
 
 const FURTHER_HELP = `
@@ -144,7 +144,7 @@ function hintForCommand(words: readonly string[]): string {
   const firstWords = names.map((name) => name.split(' ')[0] ?? name);
   const suggestion = closestMatch(words.join(' '), names) ?? closestMatch(first, firstWords);
   if (suggestion !== undefined && suggestion !== first) return `did you mean ${suggestion}?`;
-  // Such as `status`, for `render status` and others.
+  // Such as `status`, for `status` and others.
   const inGroups = Object.keys(COMMANDS).filter((name) => name.endsWith(` ${first}`));
   if (inGroups.length > 0) return `did you mean one of ${inGroups.join(', ')}?`;
   return hasCommandOrGroup(API_3, first) ? `see confetctl ${first} --help` : 'see confetctl --help';

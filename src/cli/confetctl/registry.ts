@@ -15,9 +15,6 @@ const elect = () => import('./leases/elect.js');
 const endpoint = () => import('./cluster/endpoint.js');
 const execWatch = () => import('./keys/exec-watch.js');
 const exportKeys = () => import('./keys/export.js');
-const fleetStatus = () => import('./hosts/status.js');
-const fleetWait = () => import('./hosts/wait-command.js');
-const fleetWhy = () => import('./hosts/why.js');
 const forget = () => import('./hosts/forget.js');
 const get = () => import('./keys/get.js');
 const history = () => import('./keys/history.js');
@@ -58,17 +55,13 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     watch: lazyCommand(watch, 'watch', 'prints changes to a key, a range or a prefix'),
   },
   'Rendered files and services on one host': {
-    'render accept': lazyCommand(
-      controls,
-      'renderAccept',
-      'releases a blocked file, or lets a hook continue',
-    ),
-    'render pause': lazyCommand(controls, 'renderPause', 'pauses a file or a hook, or all of them'),
-    'render resume': lazyCommand(controls, 'renderResume', 'resumes paused files and hooks'),
-    'render retry': lazyCommand(controls, 'renderRetry', 'retries files that have failed'),
-    'render status': lazyCommand(renderStatus, 'renderStatus', 'shows the state of each rendered file'),
-    'render wait': lazyCommand(renderWait, 'renderWait', 'waits until all files and hooks are up to date'),
-    'render why': lazyCommand(renderWhy, 'renderWhy', 'explains why a file has changed, or hasn’t'),
+    accept: lazyCommand(controls, 'accept', 'releases a blocked file, or lets a hook continue'),
+    pause: lazyCommand(controls, 'pause', 'pauses a file or a hook, or all of them'),
+    resume: lazyCommand(controls, 'resume', 'resumes paused files and hooks'),
+    retry: lazyCommand(controls, 'retry', 'retries files that have failed'),
+    status: lazyCommand(renderStatus, 'renderStatus', 'shows the state of each rendered file'),
+    wait: lazyCommand(renderWait, 'renderWait', 'waits until all files and hooks are up to date'),
+    why: lazyCommand(renderWhy, 'renderWhy', 'explains why a file has changed, or hasn’t'),
     'service list': lazyCommand(recipes, 'serviceList', 'lists the services for which confetd has a recipe'),
     'service show': lazyCommand(recipes, 'serviceShow', 'shows the recipe of a service'),
     'service try': lazyCommand(
@@ -78,22 +71,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     ),
   },
   'All hosts': {
-    'fleet forget': lazyCommand(
-      forget,
-      'fleetForget',
-      'removes hosts or followers that no longer exist from the status',
-    ),
-    'fleet status': lazyCommand(
-      fleetStatus,
-      'fleetStatus',
-      'shows for each host whether its files match the keys',
-    ),
-    'fleet wait': lazyCommand(
-      fleetWait,
-      'fleetWait',
-      'waits until every host has applied a revision, or a deployment',
-    ),
-    'fleet why': lazyCommand(fleetWhy, 'fleetWhy', 'shows the problems of all hosts, and how to fix them'),
+    forget: lazyCommand(forget, 'forget', 'removes hosts or followers that no longer exist from the status'),
     'rollout abort': lazyCommand(rollout, 'rolloutAbort', 'halts a rollout'),
     'rollout now': lazyCommand(rollout, 'rolloutNow', 'lets all hosts change at once'),
     'rollout pause': lazyCommand(rollout, 'rolloutPause', 'pauses a rollout'),

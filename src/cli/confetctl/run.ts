@@ -8,7 +8,6 @@ import { srvConflicts } from '../srv-discovery.js';
 import { Invocation } from './command.js';
 import type { CliDeps } from './deps.js';
 import { GLOBAL_FLAGS, resolveEndpoints } from './globals.js';
-import { ENDPOINT } from './hosts/endpoint.js';
 import { API_3, COMMANDS } from './registry.js';
 
 /** Environment variables that etcdctl or a command reads and that don't correspond to a global flag. */
@@ -106,6 +105,7 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
 
 /** With globs in --hosts, a `render` command goes through the store, which a daemon's socket doesn't serve. */
 function asksDaemonDirectly(name: string, { given }: GivenFlags): boolean {
-  const hosts = given.get('hosts');
-  return name.startsWith('render ') && (!hosts || hosts === ENDPOINT);
+  return (
+    ['status', 'why', 'wait', 'retry', 'accept', 'pause', 'resume'].includes(name) && !given.get('hosts')
+  );
 }

@@ -66,7 +66,7 @@ export function daemonConnection(
   };
 }
 
-/** A command line of confetctl for the same server, such as `confetctl fleet forget lb1 --endpoints=10.0.0.5:2379`. */
+/** A command line of confetctl for the same server, such as `confetctl forget lb1 --endpoints=10.0.0.5:2379`. */
 export function suggest({ flags }: Connection, ...words: readonly string[]): string {
   const all = words.includes('--') ? [...flags, ...words] : [...words, ...flags];
   return ['confetctl', ...all.map(shellQuote)].join(' ');

@@ -15,7 +15,7 @@ export interface FleetReportsOptions extends Omit<HostReporterOptions, 'memberId
 }
 
 /**
- * Publishes the state of this host's files for `confetctl fleet`. The store is opened at the renderer's first event. A
+ * Publishes the state of this host's files for `confetctl status`. The store is opened at the renderer's first event. A
  * single member writes nothing until there is another host.
  */
 export class FleetReports {

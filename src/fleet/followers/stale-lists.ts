@@ -113,7 +113,7 @@ function explain(
         { text: 'Start the follower again' },
         {
           text: 'If the prefix no longer needs one',
-          command: 'fleet forget',
+          command: 'forget',
           operands: [prefix],
           storeFlags: [...storeFlags],
         },

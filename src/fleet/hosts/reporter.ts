@@ -182,7 +182,7 @@ export class HostReporter {
     if (isUnreachable(error) || this.#warning !== undefined) return;
     const hints: Readonly<Record<string, string>> = {
       permission_denied: `; ${PERMISSION_HINT}`,
-      resource_exhausted: '; if the store is full, see `confetctl fleet status`',
+      resource_exhausted: '; if the store is full, see `confetctl status`',
     };
     this.#warning = `the store rejects this host's reports, so \`confetctl fleet\` can't show its state or wait for it: ${messageOf(error)}${hints[codeOf(error) ?? ''] ?? ''}`;
     this.#deps.log.warn({ host: this.name }, this.#warning);

@@ -1,4 +1,4 @@
-// What `fleet status` and the page say about all hosts, from their summaries alone.
+// What `status` and the page say about all hosts, from their summaries alone.
 
 import { plural } from '../../lib/text/index.js';
 import { stateText } from '../../proto/index.js';

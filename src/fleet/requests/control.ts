@@ -7,7 +7,7 @@ import type { RequestedRenderer } from './handlers.js';
 import type { FleetAnswer, FleetRequest } from './records.js';
 import type { Handler } from './responder.js';
 
-/** What an operator wants of a host: `render pause`, `resume`, `retry` or `accept`. */
+/** What an operator wants of a host: `pause`, `resume`, `retry` or `accept`. */
 export type Control = Omit<FleetRequest<'control'>, 'hosts'>;
 
 /** The operator's calls of a host's API. `dest` is the path of a file, the name of a hook, or '' for all of them. */

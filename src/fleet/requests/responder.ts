@@ -63,7 +63,7 @@ interface Task {
   readonly abort: AbortController;
 }
 
-/** Answers the requests of commands such as `confetctl fleet wait`, for one host. */
+/** Answers the requests of commands such as `confetctl wait`, for one host. */
 export class Responder {
   readonly #handlers: Handlers;
   readonly #deps: ResponderDeps;

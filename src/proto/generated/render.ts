@@ -108,7 +108,7 @@ export enum Reason_Quotes {
 export interface NextStep {
   /** With a command, its purpose, such as "To end the pause". Otherwise a whole instruction. */
   text: string;
-  /** A command of confetctl, such as "render retry" or "rollback"; empty: the step is done by hand. */
+  /** A command of confetctl, such as "retry" or "rollback"; empty: the step is done by hand. */
   command: string;
   /** The command's files, hooks, keys or rollout. Without any, a command of `render` is for all files. */
   operands: string[];
@@ -527,7 +527,7 @@ export interface RenderStatusResponse {
   hidden: number;
   /** The keys that sensitive files and hooks may read; '' is every key. */
   sensitiveSubtrees: string[];
-  /** The name of this host in `confetctl fleet status`; empty: it doesn't report now. */
+  /** The name of this host in `confetctl status`; empty: it doesn't report now. */
   reportedAs: string;
   hooks: HookStatus[];
   /** Hooks that the response leaves out, because the user may not read all of their keys. */

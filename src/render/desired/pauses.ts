@@ -58,7 +58,7 @@ export class Pauses {
     } catch (error) {
       log.warn(
         { path },
-        `${path} can't be read, so nothing is paused: ${messageOf(error)}; repeat \`confetctl render pause\`, or remove the file`,
+        `${path} can't be read, so nothing is paused: ${messageOf(error)}; repeat \`confetctl pause\`, or remove the file`,
       );
     }
   }

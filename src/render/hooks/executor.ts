@@ -61,7 +61,7 @@ export class Executor {
     if (result.is !== 'succeeded' && signal.aborted) return undefined;
     const output = result.output.trim().slice(-MAX_OUTPUT_LENGTH);
     const { revision, count, gap } = input;
-    const redacted = `[redacted: see confetctl render why --reveal ${shellOperand(hook.name)}]`;
+    const redacted = `[redacted: see confetctl why --reveal ${shellOperand(hook.name)}]`;
     const isHidden =
       output !== '' && (sensitive ?? this.#deps.hasSensitiveKey(input.events.map(({ key }) => key)));
     const shown = { ...result, output: isHidden ? redacted : output };

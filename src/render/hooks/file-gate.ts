@@ -292,7 +292,7 @@ export class FileGate {
     const earlier = events.filter((event) => before?.rejected.has(event));
     const through = this.#wakeUp.signal.aborted ? -1 : revision;
     this.#state = { is: 'Held', by, through, rejected: new Set(earlier.length > 0 ? earlier : events) };
-    // `render accept` skips what only this host holds, but delivers what waits for all hosts.
+    // `accept` skips what only this host holds, but delivers what waits for all hosts.
     const reason: Reason =
       this.hosts === undefined ? { code: 'HookHeld', by } : { code: 'HookAwaitsHosts', hosts: [], count: 0 };
     if (by !== before?.by)

@@ -20,7 +20,7 @@ export interface ChangeFacts {
   readonly isRepair?: boolean | undefined;
   /** Whether the file that was in place has vanished or been emptied, as on a tmpfs at a boot. */
   readonly isGone?: boolean | undefined;
-  /** Whether the change follows `render retry`, so that the file is written even if no service can judge it. */
+  /** Whether the change follows `retry`, so that the file is written even if no service can judge it. */
   readonly isForced?: boolean | undefined;
   /** An operator has asked to try the change now, or has resumed a paused file that the change may have needed. */
   readonly request?: 'retry' | 'resume' | undefined;

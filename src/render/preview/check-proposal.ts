@@ -185,7 +185,7 @@ async function reportOutdated(
   const check = {
     result: Result.UNCHECKED,
     unavailable: true,
-    detail: 'its configuration has an error: see confetctl render status',
+    detail: 'its configuration has an error: see confetctl status',
   };
   const files = outdated
     .filter((_file, index) => isReadable[index])

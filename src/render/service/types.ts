@@ -273,7 +273,7 @@ export interface ServiceChange {
    * else will start the service.
    */
   readonly isRestarting?: boolean;
-  /** Whether an operator has asked for this reload with `render retry`. */
+  /** Whether an operator has asked for this reload with `retry`. */
   readonly isRequested?: boolean;
 }
 

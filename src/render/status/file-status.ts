@@ -22,7 +22,7 @@ export interface StatusInput extends Schedule {
   readonly situation: Situation;
 }
 
-/** The status of a file, as shown by `render status`. */
+/** The status of a file, as shown by `status`. */
 export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): ResourceStatus {
   const { resource, history, dest } = file;
   const { revision, configFailure, sensitive, options, health, loop, retryAtMs, dueReload } = input;

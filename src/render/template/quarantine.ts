@@ -91,7 +91,7 @@ export class Quarantine {
           this.#refused.set(context.dest, path);
           throw new ConfetdError(
             'template',
-            `${path} exceeded the renderer's memory limit, and isn't run again: edit it, or correct its keys and run confetctl render retry ${shellQuote(context.dest)}`,
+            `${path} exceeded the renderer's memory limit, and isn't run again: edit it, or correct its keys and run confetctl retry ${shellQuote(context.dest)}`,
           );
         }
         this.#current.path = path;

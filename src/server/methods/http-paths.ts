@@ -166,7 +166,7 @@ export function publicStatus(
   };
 }
 
-const REDACTED = 'see confetctl render status';
+const REDACTED = 'see confetctl status';
 
 function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
   const { sourceAuthError, sourceError } = status;

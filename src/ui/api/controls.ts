@@ -1,4 +1,4 @@
-// Sends `render retry`, `accept` and `resume` to hosts, and returns what each has answered.
+// Sends `retry`, `accept` and `resume` to hosts, and returns what each has answered.
 
 import {
   answerPrefix,

@@ -139,7 +139,7 @@ export function toChangedKey({
 /** One entry of a file's history: an attempt to bring the file up to date, and its outcome. */
 export type FileHistoryEntry = GatewayJson<RenderReconcile>;
 
-/** The state, dependencies, last diff and history of a file, as `confetctl render why` shows them. */
+/** The state, dependencies, last diff and history of a file, as `confetctl why` shows them. */
 export type FileDetails = GatewayJson<RenderWhyResponse>;
 
 /** Maximum number of entries in each list of a file's dependencies. */

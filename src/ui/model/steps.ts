@@ -32,7 +32,7 @@ export function groupSteps(steps: readonly Step[]): readonly StepGroup[] {
 }
 
 function actionOf({ command }: Step): HostControl['action'] | undefined {
-  return CONTROL_ACTIONS.find((action) => command === `render ${action}`);
+  return CONTROL_ACTIONS.find((action) => command === action);
 }
 
 /** What the steps ask of the hosts named `running`. The list is empty if no button can do that. */

@@ -267,7 +267,7 @@ describe.skipIf(!CAN_ISOLATE || DNSMASQ === undefined)('lookups', { timeout: 120
         stderr: expect.stringContaining(DNS_UNANSWERED),
       });
     await nameServer('--local=/#/', '--host-record=app.test,10.0.0.3');
-    expect((await host.run(0, ...CONFETCTL, 'render', 'wait', '--strict')).code).toBe(0);
+    expect((await host.run(0, ...CONFETCTL, 'wait', '--local', '--strict')).code).toBe(0);
     expect(text()).toBe('3 [10.0.0.3]');
   });
 });

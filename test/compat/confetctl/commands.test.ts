@@ -27,12 +27,12 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
       stdout: 'OK\n',
       stderr: expect.stringContaining('is stored, but no host has reported'),
     });
-    expect(await run('put', '--wait', '--hosts', '@endpoint', 'w', 'v')).toMatchObject({
+    expect(await run('put', '--wait', '--local', 'w', 'v')).toMatchObject({
       exitCode: 1,
       stdout: '',
       stderr: expect.stringContaining(`nothing was stored: ${NO_RENDERER}`),
     });
-    expect(await run('render', 'status')).toMatchObject({ exitCode: 1 });
+    expect(await run('status', '--local')).toMatchObject({ exitCode: 1 });
   });
 
   test('watch -- cmd runs for each event with quoted variables', async () => {

@@ -30,7 +30,7 @@ describe.each(eachStore())('controls through $name', { timeout: TIMEOUT_MS }, ({
   const lastPurge = () => readFileSync(join(root, 'purges'), 'utf8').trimEnd().split('\n').at(-1);
   const until = (check: () => Promise<void>) => eventually(check, { timeoutMs: TIMEOUT_MS / 2 });
   const untilReported = (pattern: RegExp) =>
-    until(async () => expect((await ctl('fleet why')).stdout.replaceAll(/\s+/g, ' ')).toMatch(pattern));
+    until(async () => expect((await ctl('why')).stdout.replaceAll(/\s+/g, ' ')).toMatch(pattern));
 
   function startHost(name: string): void {
     const cwd = join(root, name);
@@ -44,7 +44,7 @@ describe.each(eachStore())('controls through $name', { timeout: TIMEOUT_MS }, ({
     root = scratch();
     await ctl('put /web 0');
     for (const name of ['a', 'b', 'c']) startHost(name);
-    await until(async () => expect((await ctl('fleet wait')).stdout.match(/up to date/g)).toHaveLength(3));
+    await until(async () => expect((await ctl('wait')).stdout.match(/up to date/g)).toHaveLength(3));
   }, TIMEOUT_MS);
 
   afterAll(async () => {
@@ -55,24 +55,22 @@ describe.each(eachStore())('controls through $name', { timeout: TIMEOUT_MS }, ({
   test('a hook that runs once waits for a paused host, until that is resumed or the hook is accepted', async () => {
     expect(await ctl('put --wait /web 1')).toMatchObject({ exitCode: 0 });
     expect(lastPurge()).toBe('1 1');
-    expect((await ctl('render pause web --hosts b')).stdout).toMatch(
-      /^b {2}paused: \S+web.conf\nnot asked: a, c /,
-    );
+    expect((await ctl('pause web --hosts b')).stdout).toMatch(/^b {2}paused: \S+web.conf\nnot asked: a, c /);
     await ctl('put /web 2');
     await untilReported(reasonPattern({ code: 'HookAwaitsHosts', hosts: ['b'], count: 1 }));
     expect(lastPurge()).toBe('1 1');
-    expect(await ctl('render accept purge#1 --hosts b')).toMatchObject({ exitCode: 0 });
+    expect(await ctl('accept purge#1 --hosts b')).toMatchObject({ exitCode: 0 });
     await until(async () => expect(lastPurge()).toBe('2 1'));
     await ctl('put /web 3');
-    expect(await ctl('render resume --hosts *')).toMatchObject({ exitCode: 0 });
-    expect(await ctl('fleet wait')).toMatchObject({ exitCode: 0 });
+    expect(await ctl('resume --hosts *')).toMatchObject({ exitCode: 0 });
+    expect(await ctl('wait')).toMatchObject({ exitCode: 0 });
     expect(lastPurge()).toBe('3 3');
   });
 
   test('a pause of a hook keeps its author across a restart, and a host that isn’t reached is a failure', async () => {
-    expect(await ctl('render pause purge#1 --hosts c')).toMatchObject({ exitCode: 0 });
+    expect(await ctl('pause purge#1 --hosts c')).toMatchObject({ exitCode: 0 });
     await hosts.get('c')?.end('SIGTERM');
-    expect(await ctl('render resume --hosts c,d')).toMatchObject({
+    expect(await ctl('resume --hosts c,d')).toMatchObject({
       exitCode: 1,
       stderr: expect.stringMatching(/c {2}not reached.*\nd {2}matches no host/),
     });

@@ -39,8 +39,8 @@ describe('two members that report, one that does not, and one without files', {
     });
   });
 
-  test('--hosts @endpoint reaches it, but picks none of several endpoints', async () => {
-    const line = 'put --wait --hosts @endpoint /web 3';
+  test('--local reaches it, but picks none of several endpoints', async () => {
+    const line = 'put --wait --local /web 3';
     expect(await ctl(line, cluster.endpoints)).toMatchObject({ exitCode: 128, stdout: '' });
     expect(await ctl(line, cluster.member('m3').endpoint)).toMatchObject({
       exitCode: 0,
@@ -57,7 +57,7 @@ describe('two members that report, one that does not, and one without files', {
       stdout: 'OK\nm1  up to date\n',
       stderr: expect.stringContaining('were removed: m2'),
     });
-    expect(await ctl('fleet wait --drain=127.0.0.1:1 --hosts !m3 --timeout 1s')).toMatchObject({
+    expect(await ctl('wait --drain=127.0.0.1:1 --hosts !m3 --timeout 1s')).toMatchObject({
       exitCode: 1,
       stdout: expect.stringMatching(/^m2 /m),
     });

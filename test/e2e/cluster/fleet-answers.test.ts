@@ -85,7 +85,7 @@ test.each<[string, Answer, number, number]>([
 test('a problem of many lines, with control characters, takes one line of the list', async () => {
   const problems = [found('failed', '', 'a.toml:1:1: \u001b[2Jbad\n1 | bad')];
   await startHosts({ m1: DONE, m2: { state: 'failed', findings: ['failed'], problems } });
-  expect(await daemon.confetctl('fleet', 'wait')).toMatchObject({
+  expect(await daemon.confetctl('wait')).toMatchObject({
     code: 1,
     stdout: 'm1  up to date\nm2  failed: a.toml:1:1: \ufffd[2Jbad\n',
     stderr: expect.stringMatching(/^.*m2.*\n +a.toml:1:1: \ufffd\[2Jbad\n +1 \| bad\n/),
@@ -108,7 +108,7 @@ test('many hosts share lines and warnings, and the exception comes last', async 
 
 test('a host that does not answer is named within 80 columns, also with a timeout of 0', async () => {
   await startHosts({ 'web-17.frontend.eu-west-1.example.com': undefined });
-  const { code, stdout } = await daemon.confetctl('fleet', 'wait', '--timeout', '0s');
+  const { code, stdout } = await daemon.confetctl('wait', '--timeout', '0s');
   expect({ code, long: stdout.split('\n').filter(({ length }) => length > 80) }).toEqual({
     code: 1,
     long: [],
@@ -134,7 +134,7 @@ test('a host that does not answer is explained by its last report', async () => 
 
 test('a revision that the store has never had is not waited for', async () => {
   await startHosts({ a: DONE });
-  expect(await daemon.confetctl('fleet', 'wait', '1000000')).toMatchObject({
+  expect(await daemon.confetctl('wait', '1000000')).toMatchObject({
     code: 1,
     stderr: expect.stringContaining(`a can't be asked: ${STORE_AT_REVISION}`),
   });

@@ -51,13 +51,10 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
   }
 
   const allAnswer = () =>
-    eventually(
-      async () => expect((await ctl('fleet', 'wait')).stdout).toBe('a  up to date\nb  up to date\n'),
-      {
-        timeoutMs: TEST_TIMEOUT_MS,
-        what: () => [...hosts.values()].map(({ process }) => process.output).join('\n'),
-      },
-    );
+    eventually(async () => expect((await ctl('wait')).stdout).toBe('a  up to date\nb  up to date\n'), {
+      timeoutMs: TEST_TIMEOUT_MS,
+      what: () => [...hosts.values()].map(({ process }) => process.output).join('\n'),
+    });
 
   beforeAll(async () => {
     store = await start();
@@ -101,7 +98,7 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
         new RegExp(`^\\S+new.conf.*warning\\s+on\\s+a,\\s+b\\n +${checkFailed()}`, 's'),
       ),
     });
-    expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 1 });
+    expect(await ctl('wait')).toMatchObject({ exitCode: 1 });
     expect(await ctl('del', '--wait', '--prefix', '/sites/new')).toMatchObject({ exitCode: 0 });
   });
 
@@ -120,17 +117,17 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     const deploy = (name: string, text: string) =>
       writeFiles(directoryOf(name), { 'templates/web.tmpl': text });
     deploy('a', 'bad\n');
-    expect(await ctl('fleet', 'wait')).toMatchObject({
+    expect(await ctl('wait')).toMatchObject({
       exitCode: 1,
       stdout: expect.stringMatching(/^a +failed: \S+web.conf\nb +up to date\n$/),
     });
     const good = 'new {{getv "/web"}}\n';
     deploy('a', good);
-    expect(await ctl('fleet', 'wait', '--confdir', directoryOf('a'), '--timeout', '1s')).toMatchObject({
+    expect(await ctl('wait', '--confdir', directoryOf('a'), '--timeout', '1s')).toMatchObject({
       exitCode: 1,
       stdout: expect.stringMatching(/\nb +pending: has the configuration \w{12}, not \w{12}\n$/),
     });
-    const waited = ctl('fleet', 'wait', '--confdir', directoryOf('a'));
+    const waited = ctl('wait', '--confdir', directoryOf('a'));
     deploy('b', good);
     expect(await waited).toMatchObject({ exitCode: 0 });
     expect(textOn('b')).toBe('new 3\n');
@@ -171,12 +168,12 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     expect(textOn('b')).toBe('new 6\n');
   });
 
-  test('render accept --hosts fails if no host has the file', async () => {
-    expect(await ctl('render', 'accept', '--all', '--hosts', '*')).toMatchObject({
+  test('accept --hosts fails if no host has the file', async () => {
+    expect(await ctl('accept', '--all', '--hosts', '*')).toMatchObject({
       exitCode: 0,
       stdout: ['a', 'b'].map((name) => `${name}  ${NOTHING_TO_ACCEPT}\n`).join(''),
     });
-    expect(await ctl('render', 'accept', '--hosts', '*', '/nowhere')).toMatchObject({
+    expect(await ctl('accept', '--hosts', '*', '/nowhere')).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining(`b  ${UNKNOWN_TARGET} /nowhere`),
     });
@@ -202,19 +199,19 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
       ['--user', 'root:secret'],
       ['--user', 'ci:secret'],
     ];
-    await eventually(async () => expect((await ctl('fleet', 'wait', ...asRoot)).exitCode).toBe(0), {
+    await eventually(async () => expect((await ctl('wait', ...asRoot)).exitCode).toBe(0), {
       timeoutMs: TEST_TIMEOUT_MS,
     });
     expect(await put('/web', '7', ...asCi)).toMatchObject({
       exitCode: 1,
       stdout: '',
       stderr: expect.stringMatching(
-        /nothing was stored: .*ROLE write \/_confetd\/requests\/wait\/ --prefix.*--hosts @endpoint/s,
+        /nothing was stored: .*ROLE write \/_confetd\/requests\/wait\/ --prefix.*--local/s,
       ),
     });
     await ctl('role', 'grant-permission', 'ci', 'write', '/_confetd/requests/wait/', '--prefix', ...asRoot);
     expect(await put('/web', '7', ...asCi)).toMatchObject({ exitCode: 0, stdout: 'OK\na  up to date\n' });
-    expect(await ctl('render', 'accept', '--all', '--hosts', '*', ...asCi)).toMatchObject({
+    expect(await ctl('accept', '--all', '--hosts', '*', ...asCi)).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining('/_confetd/requests/control/'),
     });

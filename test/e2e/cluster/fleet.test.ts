@@ -40,7 +40,7 @@ test(
   'any host can report which revision every host has applied',
   async () => {
     await eventually(
-      async () => expect((await ctl('fleet', 'status')).stdout.match(/^up to date m\d/gm)).toHaveLength(3),
+      async () => expect((await ctl('status')).stdout.match(/^up to date m\d/gm)).toHaveLength(3),
       { timeoutMs: 30_000, what: () => cluster.output },
     );
     expect(await ctl('put', '--wait', '/web', '1')).toMatchObject({
@@ -49,7 +49,7 @@ test(
     });
     // Unrelated keys and the reports themselves affect no file.
     await ctl('put', '/other', '1');
-    expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 0 });
+    expect(await ctl('wait')).toMatchObject({ exitCode: 0 });
 
     const rejected = await ctl('put', '--wait', '/web', 'odd');
     expect(rejected).toMatchObject({
@@ -59,10 +59,10 @@ test(
       ),
       stderr: expect.stringContaining("is stored, but 1 of 3 hosts hasn't applied it"),
     });
-    const why = (await ctl('fleet', 'why')).stdout;
+    const why = (await ctl('why')).stdout;
     expect(why).toMatch(/^\S+\/web\.conf failed on m3\n/);
     expect(why).toContain(`    ${checkFailed('exit 1: odd is unknown')}\n`);
-    expect(why).toMatch(/confetctl rollback \/web --revision .*confetctl render retry \S+ --hosts m3 /s);
+    expect(why).toMatch(/confetctl rollback \/web --revision .*confetctl retry \S+ --hosts m3 /s);
   },
   CLUSTER_TEST_TIMEOUT_MS,
 );
@@ -71,10 +71,10 @@ test(
   'a host that was stopped stays in the list until it is removed',
   async () => {
     await cluster.member('m2').stop();
-    expect((await ctl('fleet', 'status')).stdout).toMatch(/^stopped +m2$/m);
-    expect(await ctl('fleet', 'forget', 'm1')).toMatchObject({ exitCode: 1 });
-    expect(await ctl('fleet', 'forget', 'm2')).toMatchObject({ exitCode: 0 });
-    expect((await ctl('fleet', 'status')).stdout).not.toContain('m2');
+    expect((await ctl('status')).stdout).toMatch(/^stopped +m2$/m);
+    expect(await ctl('forget', 'm1')).toMatchObject({ exitCode: 1 });
+    expect(await ctl('forget', 'm2')).toMatchObject({ exitCode: 0 });
+    expect((await ctl('status')).stdout).not.toContain('m2');
   },
   CLUSTER_TEST_TIMEOUT_MS,
 );

@@ -134,12 +134,12 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
 
     test('serves the render API of its own host on the same port', async () => {
       const waited = await runConfetctl([
-        ...['--endpoints', `127.0.0.1:${port}`, 'put', '--wait', '--hosts=@endpoint', '/app/v99', 'last'],
+        ...['--endpoints', `127.0.0.1:${port}`, 'put', '--wait', '--local', '/app/v99', 'last'],
       ]);
       expect(waited, proxy.output).toMatchObject({ code: 0, stdout: expect.stringContaining(out) });
       put.push('last');
       expect(readFileSync(out, 'utf8')).toContain('last');
-      const status = await runConfetctl(['--endpoints', `127.0.0.1:${port}`, 'render', 'status']);
+      const status = await runConfetctl(['--endpoints', `127.0.0.1:${port}`, 'status', '--local']);
       expect(status.stdout).toMatch(/^up to date /m);
       expect([await (await get('/readyz/render')).text(), (await get('/livez')).status]).toEqual([
         'ok\n',

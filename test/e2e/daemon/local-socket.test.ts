@@ -70,12 +70,12 @@ test.each([
   const host = newHost();
   const daemon = await host.start(...args);
   writeFiles(host.cwd, { 'keys.json': '{"a":"two"}' });
-  expect(await host.ctl('render wait')).toMatchObject({ exitCode: 0 });
+  expect(await host.ctl('wait --local')).toMatchObject({ exitCode: 0 });
   expect(host.content()).toBe('two');
   const forStore = { ETCDCTL_USER: 'a:b', ETCDCTL_CACERT: '/missing', ETCDCTL_INSECURE_TRANSPORT: 'false' };
-  expect(await host.ctl('render status', forStore)).toMatchObject(upToDate);
+  expect(await host.ctl('status --local', forStore)).toMatchObject(upToDate);
   writeFiles(host.cwd, { 'keys.json': '{"a":' });
-  expect(await host.ctl('render wait --timeout 1s --command-timeout 2s')).toMatchObject(
+  expect(await host.ctl('wait --local --timeout 1s --command-timeout 2s')).toMatchObject(
     failsWith('may be outdated'),
   );
   await daemon.end('SIGTERM');
@@ -102,12 +102,12 @@ test('clients of another store answer, and the endpoint of that store leads to t
   await store.confetctl('--user=root:pw', 'put', '/a', 'two');
   await store.confetctl('--user=root:pw', 'put', '/other', 'key');
   for (const host of [watching, polling, proxy]) {
-    const { exitCode, stdout, stderr } = await host.ctl('render wait -w json');
+    const { exitCode, stdout, stderr } = await host.ctl('wait --local -w json');
     expect(exitCode, stderr).toBe(0);
     expect([JSON.parse(stdout).revision, host.content()]).toEqual([4, 'two']);
   }
   for (const ETCDCTL_ENDPOINTS of [store.url, `${store.url},${store.endpoint}`]) {
-    const { exitCode, stderr } = await watching.ctl(`render status ${watching.dest}`, { ETCDCTL_ENDPOINTS });
+    const { exitCode, stderr } = await watching.ctl(`status --local ${watching.dest}`, { ETCDCTL_ENDPOINTS });
     expect(exitCode).toBe(1);
     expect(await watching.shell(suggestions(stderr).join(), { ETCDCTL_ENDPOINTS })).toMatchObject({
       code: 0,
@@ -120,8 +120,8 @@ test('the socket of a member serves no keys, and requires a user as its port doe
   const host = newHost();
   const member = await startMember({ args: ['--confdir', '.'], cwd: host.cwd, env: host.env });
   await enableAuth(member, 'put /a two');
-  expect(await host.ctl('render status')).toMatchObject(failsWith('user name is empty'));
-  expect(await host.ctl('render wait --user root:pw')).toMatchObject({ exitCode: 0 });
+  expect(await host.ctl('status --local')).toMatchObject(failsWith('user name is empty'));
+  expect(await host.ctl('wait --local --user root:pw')).toMatchObject({ exitCode: 0 });
   expect(host.content()).toBe('two');
   const path = join(host.env.CONFETD_RUNTIME_DIR, `confetd-${process.geteuid?.()}`, ...host.sockets());
   expect(await host.ctl(`get /a --user root:pw --endpoints unix://${path}`)).toMatchObject(
@@ -137,7 +137,7 @@ test('a new member that waits for its cluster says so', async () => {
     .spawn('--listen-peer-urls', own, '--initial-advertise-peer-urls', own, ...cluster)
     .printed(NEW_MEMBER);
   await eventually(async () =>
-    expect(await host.ctl('render status --command-timeout 500ms')).toMatchObject(
+    expect(await host.ctl('status --local --command-timeout 500ms')).toMatchObject(
       failsWith('still starting'),
     ),
   );
@@ -150,16 +150,16 @@ test('several daemons are listed with commands that work, and a killed one is le
     first.start('--backend', 'env'),
     second.start('--backend', 'file=keys.json'),
   ]);
-  const { exitCode, stderr } = await first.ctl('render wait --timeout 1m');
+  const { exitCode, stderr } = await first.ctl('wait --local --timeout 1m');
   expect(exitCode).toBe(1);
   expect(suggestions(stderr)).toHaveLength(2);
   expect(await first.shell(suggestions(stderr).join(' && '))).toMatchObject({ code: 0 });
   const before = first.sockets();
   await daemon.end('SIGKILL');
-  expect((await first.ctl('render status')).stdout).toContain(second.dest);
+  expect((await first.ctl('status --local')).stdout).toContain(second.dest);
   first.spawn('--backend', 'env');
   await eventually(async () =>
-    expect(await first.ctl('render status')).toMatchObject(failsWith('2 daemons')),
+    expect(await first.ctl('status --local')).toMatchObject(failsWith('2 daemons')),
   );
   expect(first.sockets()).toEqual(before);
 });

@@ -34,7 +34,7 @@ test.each(['json', 'text'])(
     await ctl('auth', 'enable');
     const before = Date.now();
     await ctl('--user', 'root:r', 'del', '/services/web/3');
-    await ctl('--user', 'root:r', 'render', 'wait');
+    await ctl('--user', 'root:r', 'wait', '--local');
     const after = Date.now();
     expect(readFileSync(dest, 'utf8')).toBe('server 10.0.0.4:80;\n');
     await daemon.stop();

@@ -58,7 +58,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       const error = await put('lb', `${main}\n  maxconn 1 "$PASSWORD"`);
       expect(error).toContain('${PASSWORD}');
       expect(
-        error + (await host.sh('confetctl render status -w json || true; journalctl -u confetd')),
+        error + (await host.sh('confetctl status -w json || true; journalctl -u confetd')),
       ).not.toContain('correct-horse');
     });
 

@@ -117,7 +117,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     expect((await c.run('systemctl restart confetd')).stderr).toContain('masked');
     expect(await c.sh('systemctl show --value --property MainPID confetd')).toBe('0\n');
 
-    await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^up to date +c /m);
+    await expect.poll(() => c.sh('confetctl status')).toMatch(/^up to date +c /m);
     const output = await c.sh(installation.block('ask the renderer').replace('/web/', '/second/'));
     expect(output).toContain('checked on c: 1 passed');
     expect(output).toMatch(/^up to date +\/etc\/nginx\/nginx\.conf/m);

@@ -181,7 +181,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     expect(await show('confetd', 'StatusText')).toContain(message);
     expect(await host.sh(`journalctl -u confetd -o cat | grep -c -e '${message}'`)).toBe('2\n');
     const confetctl = '. certs/admin/env; ETCDCTL_ENDPOINTS=https://127.0.0.11:2379 confetctl';
-    expect((await host.sh(`${confetctl} render status 2>&1`)).replace(/\s+/g, ' ')).toContain(message);
+    expect((await host.sh(`${confetctl} status --local 2>&1`)).replace(/\s+/g, ' ')).toContain(message);
     expect(await host.sh(`${confetctl} get --print-value-only /alice`)).toBe('1\n');
   });
 

@@ -36,7 +36,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
       'server { listen 8080; return 200 {{getv "/greeting"}}; }',
       'dest = "/run/site.conf"\nreload_cmd = "systemctl reload nginx"',
     );
-    // `render wait` could return before confetd has noticed the second resource.
+    // `wait` could return before confetd has noticed the second resource.
     await expect.poll(status, { timeout: 30_000 }).toMatch(/^files: 2 up to date/);
     await host.sh('echo "include /run/site.conf;" >/etc/nginx/conf.d/site.conf');
     expect(await reboot()).not.toMatch(/Failed to start (?:nginx|app)|timed out/);

@@ -87,7 +87,7 @@ test('the one-shot and the hook print what the page shows', async () => {
   ]);
   expect(readFileSync(join(ROOT, 'conf.d/changes.toml'), 'utf8')).toContain(block('conf.d/changes.toml'));
   const { directory, env, daemon } = await startDemo();
-  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   const terminal = new Terminal(directory, env);
   for (const label of ['one line', 'one-shot', 'hook']) {
     const { output, failed } = await terminal.type(block(label));
@@ -130,7 +130,7 @@ test.skipIf(!peers('nginx'))('nginx gets the server, and survives the mistake an
   const nginx = await startNginx();
   const daemon = await Daemon.start({ args: ['--confdir', join(etc, 'confetd')] });
   onTestFinished(async () => void (await daemon.stop()));
-  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   const terminal = new Terminal(scratch(), {
     PATH: pathWith({ confetctl: exec(CONFETCTL) }),
     ETCDCTL_ENDPOINTS: daemon.endpoint,
@@ -178,7 +178,7 @@ test.skipIf(!peers('nginx', 'haproxy'))(
       // The 404 comes from confetd. Without the server, HAProxy would return 503.
       expect(haproxy?.status).toBe(404);
     });
-    const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
+    const { stdout } = await daemon.confetctl('status', '--local', '-w', 'json');
     const { resources } = JSON.parse(stdout);
     expect(
       resources.map(({ reload: { ok, at } }: { reload: { ok: boolean; at: string } }) => ok && at !== ''),

@@ -12,7 +12,7 @@ import { sortLines, Tutorial } from './tutorial.js';
 /** On a terminal, the progress of a drain is a status line that disappears. */
 const withoutProgress = (output: string): string => output.replace(/^draining .*: waiting for .*\n/gm, '');
 
-/** Whether `render wait` lists the file depends on how far the daemon has got when the command starts. */
+/** Whether `wait` lists the file depends on how far the daemon has got when the command starts. */
 const LISTING = /^sites\/web\.conf +rev .*\n/m;
 
 test.runIf(peers('nginx'))(

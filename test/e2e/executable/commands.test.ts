@@ -118,8 +118,8 @@ async function useKeys(ctl: Commands): Promise<void> {
 }
 
 async function useFiles(ctl: Commands): Promise<void> {
-  await ctl.runAll('put --wait /a 3', 'render wait', 'render status', 'render why a.out', 'render retry');
-  await ctl.runAll('render pause', 'render resume', 'render accept --all');
+  await ctl.runAll('put --wait /a 3', 'wait --local', 'status --local', 'why --local a.out', 'retry');
+  await ctl.runAll('pause', 'resume', 'accept --all');
   // A real rollout would need a service.
   await ctl.run(`put ${ROLLOUTS_PREFIX}a ${JSON.stringify(blankRecord(''))}`);
   await ctl.runAll(
@@ -164,9 +164,9 @@ async function useMembers(ctl: Commands, first: Daemon): Promise<void> {
   );
   await eventually(() => ctl.run(`member promote ${id}`));
   // A single member writes no reports.
-  await eventually(() => ctl.run('fleet wait'));
-  await ctl.runAll('fleet status', 'fleet why');
-  expect(await ctl.run('fleet forget one', { code: 1 })).toContain('running');
+  await eventually(() => ctl.run('wait'));
+  await ctl.runAll('status', 'why');
+  expect(await ctl.run('forget one', { code: 1 })).toContain('running');
   await ctl.runAll('member list', `member update ${id} --peer-urls ${url}`, `move-leader ${id}`);
   await eventually(() => ctl.run(`member remove ${id}`));
   await first.healthy();

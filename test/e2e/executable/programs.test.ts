@@ -71,7 +71,7 @@ test('it loads no package from the disk, even if one is beside it or in NODE_PAT
   const env = { NODE_PATH: join(cwd, 'node_modules') };
   const daemon = await Daemon.start({ program: [file], cwd, env, args: ['--confdir', '.'] });
   onTestFinished(async () => void (await daemon.kill()));
-  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   expect(readdirSync(cwd)).not.toContain('loaded');
 });
 
@@ -174,7 +174,7 @@ test.each(['replaced', 'deleted'])(
       'templates/a.tmpl': 'a',
     });
     const daemon = await start([file], cwd, '--confdir', '.');
-    await daemon.confetctl('render', 'wait');
+    await daemon.confetctl('wait', '--local');
     writeFileSync(`${file}.new`, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
     if (how === 'replaced') renameSync(`${file}.new`, file);
     else rmSync(file);

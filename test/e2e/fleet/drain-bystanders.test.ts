@@ -34,9 +34,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a blocked file and stuck hooks are 
         cwd: directory,
       });
       onTestFinished(async () => void (await host.end('SIGKILL')));
-      await eventually(async () =>
-        expect((await daemon.confetctl('fleet', 'status')).stdout).toContain(name),
-      );
+      await eventually(async () => expect((await daemon.confetctl('status')).stdout).toContain(name));
     }
     const begin = (...args: string[]) => new RunningCommand(['--endpoints', daemon.endpoint, ...args]);
     const succeed = async (args: string[], list?: object): Promise<string> => {
@@ -54,10 +52,10 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a blocked file and stuck hooks are 
     const apply = ['apply', '-', '--prefix=/web/', '--prune', '--drain'];
     const both = { '/web/a': server(a), '/web/b': server(b) };
     await succeed(apply, both);
-    expect(await daemon.confetctl('fleet', 'wait', `--drain=${b}`)).toMatchObject({ code: 1 });
+    expect(await daemon.confetctl('wait', `--drain=${b}`)).toMatchObject({ code: 1 });
     for (const args of [
       ['del', '--drain', '/web/b'],
-      ['fleet', 'wait', `--drain=${b}`],
+      ['wait', `--drain=${b}`],
     ]) {
       const warnings = await succeed([...args, '--strict']);
       for (const name of ['empty', 'failing', 'hanging']) expect(warnings).toContain(name);

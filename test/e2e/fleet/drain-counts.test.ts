@@ -140,7 +140,7 @@ listen web
     // The connection to blue keeps the only slot, so that nothing but the queue leads to green.
     await command(`set server web/a addr ${green.address.replace(':', ' port ')}`);
     await command('set server web/a weight 0');
-    const drain = begin('fleet', 'wait', `--drain=${green.address}`);
+    const drain = begin('wait', `--drain=${green.address}`);
     await drain.printedOnStderr(`haproxy has ${WAITING}`);
     blue.release();
     expect([await queued, (await drain.result).exitCode]).toEqual(['well', 0]);
@@ -169,7 +169,7 @@ listen web
     const resume = () => void process.kill(worker, 'SIGCONT');
     process.kill(worker, 'SIGSTOP');
     onTestFinished(resume);
-    const drain = begin('fleet', 'wait', `--drain=${green.address}`);
+    const drain = begin('wait', `--drain=${green.address}`);
     if (expected === 'waits for') await drain.printedOnStderr('may still be queued').then(resume);
     expect((await drain.result).exitCode).toBe(0);
   },
@@ -232,7 +232,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a request that has been accepted, b
       await succeeds('put', '--wait', '/web/active', 'blue');
       await succeeds('put', `--drain=${blue.address}`, '--timeout=20s', '/web/active', 'green');
       await succeeds('put', '--wait', '/web/active', 'blue');
-      const drain = begin('fleet', 'wait', `--drain=${green.address}`);
+      const drain = begin('wait', `--drain=${green.address}`);
       await drain.printedOnStderr(WAITING);
       expect([await finish(), (await drain.result).exitCode]).toEqual(['HTTP/1.1 200', 0]);
     });
@@ -243,7 +243,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a request that has been accepted, b
       await succeeds('put', '--wait', '/web/active', 'green');
       await daemon.stop();
       await daemon.restart();
-      const drain = begin('fleet', 'wait', `--drain=${blue.address}`);
+      const drain = begin('wait', `--drain=${blue.address}`);
       await drain.printedOnStderr(WAITING);
       expect([await finish(), (await drain.result).exitCode]).toEqual(['HTTP/1.1 200', 0]);
     });
@@ -318,10 +318,10 @@ listen web
     const { result } = await blue.hold(balancer);
     // In TCP mode, no version is reloaded for this: blue moves from srv1 to srv0, and green to srv1.
     await succeeds('del', '--wait', '/web/blue/0');
-    expect((await daemon.confetctl('render', 'why', `${balancer.directory}/config`)).stdout).toContain(
+    expect((await daemon.confetctl('why', '--local', `${balancer.directory}/config`)).stdout).toContain(
       SERVERS_UPDATED,
     );
-    await succeeds('fleet', 'wait', `--drain=${green.address}`, '--timeout=20s');
+    await succeeds('wait', `--drain=${green.address}`, '--timeout=20s');
     const drain = begin('put', '--drain', '/web/blue/a', `${blue.address} weight 0`);
     await drain.printedOnStderr('haproxy has 1 connection');
     blue.release();

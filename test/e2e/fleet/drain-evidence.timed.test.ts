@@ -76,14 +76,14 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a drain on a busy host', () => {
     await run('put', '--wait', '/web/b', server(b.address));
     keepChanging(daemon.endpoint);
 
-    const listed = await run('fleet', 'wait', `--drain=${b.address}`);
+    const listed = await run('wait', `--drain=${b.address}`);
     expect(listed).toMatchObject({
       exitCode: 1,
       stdout: expect.stringContaining('still sends new requests'),
     });
     const drains = [begin('del', '--drain', '/web/a')];
     await drains[0]?.printedOnStderr(`${name} has 1 connection`);
-    drains.push(begin('fleet', 'wait', `--drain=${a.address}`));
+    drains.push(begin('wait', `--drain=${a.address}`));
     await drains[1]?.printedOnStderr(`${name} has 1 connection`);
     await Promise.all(drains.map((drain) => expectEnd(drain, a)));
     expect(await result).toBe('done');
@@ -119,9 +119,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a drain on a busy host', () => {
       const host = spawnConfetd([...store.backendFlags, ...flags], { cwd: directory });
       onTestFinished(async () => void (await host.end('SIGKILL')));
     }
-    await eventually(async () =>
-      expect((await store.confetctl('fleet', 'wait')).stdout).toMatch(/haproxy.*\nnginx/),
-    );
+    await eventually(async () => expect((await store.confetctl('wait')).stdout).toMatch(/haproxy.*\nnginx/));
     for (const balancer of balancers) {
       await balancer.start();
       await a.hold(balancer);
@@ -143,7 +141,7 @@ describe.skipIf(!peers('nginx') || !isRoot)("a load balancer that confetd can't 
     await a.hold(balancer);
     // Nothing has a connection to the second address.
     for (const address of [a.address, '127.0.0.2:1'])
-      expect(await run('fleet', 'wait', `--drain=${address}`)).toMatchObject({ exitCode: 1 });
+      expect(await run('wait', `--drain=${address}`)).toMatchObject({ exitCode: 1 });
     expect(await run('del', '--drain', '/web/a')).toMatchObject({ exitCode: 1 });
   });
 
@@ -183,7 +181,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('zero connections', () => {
     const drain = begin('del', '--drain', '--strict', '/web/a');
     await drain.printedOnStderr('haproxy has 1 connection');
     // Only the old worker still knows the name.
-    const again = begin('fleet', 'wait', '--strict', `--drain=${byName(a)}`);
+    const again = begin('wait', '--strict', `--drain=${byName(a)}`);
     await again.printedOnStderr('haproxy has 1 connection');
     a.release();
     expect([await drain.result, await again.result, await result]).toMatchObject([
@@ -227,7 +225,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('zero connections', () => {
       expect(await drain('127.0.0.2:1', '--strict')).toMatchObject({ exitCode: 0, stderr: '' });
       expect(await drain('127.0.0.2:1,127.0.0.2:2')).toMatchObject({ exitCode: 0, stderr });
       expect(await drain('127.0.0.2:2', '--strict')).toMatchObject({ exitCode: 1, stderr });
-      expect(await run('fleet', 'wait', '--strict', '--drain=127.0.0.2:2')).toMatchObject({ exitCode: 0 });
+      expect(await run('wait', '--strict', '--drain=127.0.0.2:2')).toMatchObject({ exitCode: 0 });
     },
   );
 

@@ -37,9 +37,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
       onTestFinished(async () => void (await host.end('SIGKILL')));
       return host;
     });
-    await eventually(async () =>
-      expect((await store.confetctl('fleet', 'wait')).stdout).toMatch(/haproxy.*\nnginx/),
-    );
+    await eventually(async () => expect((await store.confetctl('wait')).stdout).toMatch(/haproxy.*\nnginx/));
     const requests = [];
     for (const balancer of balancers) {
       await balancer.start();
@@ -52,7 +50,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
     // The key is gone, and with it the address.
     const repeated = await store.confetctl('del', '--drain', '/web/a');
     expect(repeated).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('--drain=HOST:PORT') });
-    const resume = ['fleet', 'wait', `--drain=${a.address}`];
+    const resume = ['wait', `--drain=${a.address}`];
     const late = await eventually(async () => {
       const run = await store.confetctl(...resume, '--timeout=1s');
       expect(run.stdout).toMatch(/^haproxy +haproxy has 1 connection\nnginx +nginx has 1 connection\n$/);
@@ -60,7 +58,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
     });
     expect(late).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringContaining('run: confetctl fleet wait --drain='),
+      stderr: expect.stringContaining('run: confetctl wait --drain='),
     });
 
     a.release();
@@ -228,7 +226,7 @@ test("what can't be drained or observed is a failure, and a warning for register
   expect((await daemon.confetctl('get', '--print-value-only', '/web/b')).stdout).toBe('blue\n');
 
   await fails(1, 'web.conf has neither nginx nor haproxy', 'del', '--drain', '--prefix', '/web/a');
-  await fails(1, "can't be observed", 'fleet', 'wait', '--drain=127.0.0.1:1');
+  await fails(1, "can't be observed", 'wait', '--drain=127.0.0.1:1');
   await daemon.confetctl('put', '/other', '127.0.0.1:1');
   await fails(1, 'no host has a file with service', 'del', '--drain', '/other');
 

@@ -112,19 +112,19 @@ describe('apply follows a source', () => {
     await eventually(async () => {
       // The deletion stands for the expiry after 30 s.
       await ctl('del /_confetd/followers/web/current');
-      expect((await ctl('render status -w json')).stdout).toContain("isn't a valid list");
+      expect((await ctl('status --local -w json')).stdout).toContain("isn't a valid list");
       expect((await ctl('put /web/c 1 --wait')).stderr).not.toContain('follows a source');
     });
-    for (const line of ['render status', 'fleet status', 'render wait --strict', 'fleet wait --strict']) {
+    for (const line of ['status --local', 'status', 'wait --local --strict', 'wait --strict']) {
       const { code, stdout, stderr } = await ctl(line);
       expect([code, stdout + stderr], line).toEqual([1, expect.stringContaining('/web/ is stale')]);
       expect(stdout + stderr).not.toContain('secret');
     }
-    expect(JSON.parse((await ctl('fleet status -w json')).stdout).totals.failed).toBe(0);
-    expect(await ctl('fleet wait')).toMatchObject({ code: 0 });
-    expect((await ctl('fleet forget /web/')).stderr).toContain('is running');
+    expect(JSON.parse((await ctl('status -w json')).stdout).totals.failed).toBe(0);
+    expect(await ctl('wait')).toMatchObject({ code: 0 });
+    expect((await ctl('forget /web/')).stderr).toContain('is running');
     await child.end('SIGTERM');
-    expect(await ctl('fleet wait --strict')).toMatchObject({ code: 0 });
+    expect(await ctl('wait --strict')).toMatchObject({ code: 0 });
   });
 
   test('the keys of a dead host leave the file, and those of a restarted one stay although its source fails', async () => {

@@ -25,18 +25,18 @@ const fails = (pattern: RegExp) => ({ exitCode: 1, stderr: expect.stringMatching
 test('the commands of the fleet show it and wait for it, although it stores no report', async () => {
   const { ctl, directory } = await start();
   expect((await ctl('put --wait /web/a good')).stdout).toMatch(/^OK\n\S*web.conf {2}rev 2 /);
-  expect(await ctl('fleet status')).toMatchObject({
+  expect(await ctl('status')).toMatchObject({
     exitCode: 0,
     stdout: expect.stringMatching(/^up to date solo +1 file, rev 2$/m),
   });
   const other = directoryWith(files(''));
-  for (const hosts of ['', ' --hosts solo', ' --hosts @endpoint']) {
-    expect(await ctl(`fleet wait --confdir ${directory}${hosts}`)).toEqual({
+  for (const hosts of ['', ' --hosts solo', ' --local']) {
+    expect(await ctl(`wait --confdir ${directory}${hosts}`)).toEqual({
       exitCode: 0,
       stdout: 'solo  up to date\n',
       stderr: '',
     });
-    expect(await ctl(`fleet wait --confdir ${other} --timeout 100ms${hosts}`)).toMatchObject({
+    expect(await ctl(`wait --confdir ${other} --timeout 100ms${hosts}`)).toMatchObject({
       exitCode: 1,
       stdout: expect.stringContaining('has the configuration'),
     });
@@ -46,9 +46,9 @@ test('the commands of the fleet show it and wait for it, although it stores no r
   );
 
   expect(await ctl('put --wait --hosts solo /web/a bad')).toMatchObject(fails(/revision \d+ is stored, but/));
-  for (const line of ['fleet status', 'fleet wait', 'fleet wait --hosts @endpoint'])
+  for (const line of ['status', 'wait', 'wait --local'])
     expect(await ctl(line)).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('web.conf') });
-  expect((await ctl('fleet why')).stdout).toMatch(/solo.*exit 1/s);
+  expect((await ctl('why')).stdout).toMatch(/solo.*exit 1/s);
   expect((await ctl('get --prefix /_confetd/')).stdout).toBe('');
 });
 
@@ -77,15 +77,14 @@ test('a restricted user waits without further permission, and is never told that
     token: string;
   };
   expect((await post('render/host', { records: true }, token)).status).toBe(403);
-  expect(await asCi('fleet status')).toMatchObject(fails(/permission to read/));
-  expect((await asCi('fleet wait --hosts @endpoint')).stdout).toMatch(/^solo {2}failed/);
-  expect(await asCi('render wait')).toMatchObject(fails(/web.conf: .*may not see/));
-  expect(JSON.parse((await asCi('render status -w json')).stdout)).toMatchObject({ hidden_files: 1 });
-  const grants =
-    (await asCi('fleet wait')).stderr.match(/role grant-permission ROLE \S+ \S+ --prefix/g) ?? [];
+  expect(await asCi('status')).toMatchObject(fails(/permission to read/));
+  expect((await asCi('wait --local')).stdout).toMatch(/^solo {2}failed/);
+  expect(await asCi('wait --local')).toMatchObject(fails(/web.conf: .*may not see/));
+  expect(JSON.parse((await asCi('status --local -w json')).stdout)).toMatchObject({ hidden_files: 1 });
+  const grants = (await asCi('wait')).stderr.match(/role grant-permission ROLE \S+ \S+ --prefix/g) ?? [];
   for (const grant of grants) await ctl(`${grant.replace('ROLE', 'ci')} --user root:secret`);
-  expect((await asCi('fleet wait')).stdout).toMatch(/^solo {2}failed/);
-  expect((await asCi('fleet status')).stdout).toMatch(/^FAILED +solo/m);
+  expect((await asCi('wait')).stdout).toMatch(/^solo {2}failed/);
+  expect((await asCi('status')).stdout).toMatch(/^FAILED +solo/m);
 });
 
 test('apply --drain can be repeated, and still waits, but put and del need something to drain', async () => {
@@ -99,7 +98,7 @@ test('apply --drain can be repeated, and still waits, but put and del need somet
   for (const line of ['put --drain /web/b 127.0.0.1:1', 'del --drain /web/b'])
     expect(await ctl(line)).toMatchObject(fails(/nothing was stored/));
   expect(await ctl('del --drain=127.0.0.1:1 /web/a')).toMatchObject(
-    fails(/is stored, but.*even if they never had it.*To wait again, run: .*fleet wait --drain=127.0.0.1:1/s),
+    fails(/is stored, but.*even if they never had it.*To wait again, run: .*wait --drain=127.0.0.1:1/s),
   );
 });
 
@@ -118,7 +117,7 @@ test('apply --drain claims nothing for a server that it can’t observe, or a de
 
 test('a misspelt name in --hosts is refused before the write', async () => {
   const { ctl } = await start();
-  const lines = ['put --wait /web/a 1', 'put --drain=127.0.0.1:1 /web/a 1', 'fleet wait'];
+  const lines = ['put --wait /web/a 1', 'put --drain=127.0.0.1:1 /web/a 1', 'wait'];
   for (const run of await Promise.all(lines.map((line) => ctl(`${line} --hosts solo,lb-2`))))
     expect(run).toMatchObject(fails(/no host that reports matches lb-2/));
   expect((await ctl('get /web/a')).stdout).toBe('');
@@ -126,10 +125,10 @@ test('a misspelt name in --hosts is refused before the write', async () => {
 
 test('a wait that a shutdown ends does not claim a timeout', async () => {
   const { ctl, daemon } = await start(directoryWith(files('debounce = "1m"')));
-  await ctl('render wait');
+  await ctl('wait --local');
   const waited = ctl('put --wait /web/a 1');
-  await eventually(async () => expect((await ctl('render status')).stdout).toContain('pending'));
-  await ctl('render wait --timeout 200ms');
+  await eventually(async () => expect((await ctl('status --local')).stdout).toContain('pending'));
+  await ctl('wait --local --timeout 200ms');
   await daemon.stop();
   expect(await waited).toMatchObject(fails(/revision 2 is stored, but .*has stopped/));
 });

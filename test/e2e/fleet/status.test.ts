@@ -18,14 +18,14 @@ keys = ["/sites/{{name}}"]
   'out/.keep': '',
 };
 
-describe.each(eachStore({ cheap: true }))('fleet status on $name', { timeout: TEST_TIMEOUT_MS }, (kind) => {
+describe.each(eachStore({ cheap: true }))('status on $name', { timeout: TEST_TIMEOUT_MS }, (kind) => {
   let store: Store;
   const directories = { a: '', b: '' };
   const hosts: Child[] = [];
   const statusWith = (pattern: RegExp) =>
     eventually(
       async () => {
-        const run = await store.confetctl('fleet', 'status');
+        const run = await store.confetctl('status');
         expect(run.stdout).toMatch(pattern);
         return run;
       },
@@ -55,7 +55,7 @@ describe.each(eachStore({ cheap: true }))('fleet status on $name', { timeout: TE
     );
     expect(stderr.includes('never compacted')).toBe(kind.isEtcd);
     await store.confetctl('compaction', '2');
-    expect((await store.confetctl('fleet', 'status')).stderr).toBe('');
+    expect((await store.confetctl('status')).stderr).toBe('');
   });
 
   test('a new item changes nothing but the summaries', async () => {

@@ -107,21 +107,21 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
   async function put(name: string, value: string): Promise<void> {
     if (hasStore) expect(await host.ctl(store, 'put', `/app/${name}`, value)).toMatchObject({ exitCode: 0 });
     else writeFiles(host.cwd, { 'keys.json': JSON.stringify({ app: { [name]: value } }) });
-    for (const one of hosts) await one.ctl('render', 'wait');
+    for (const one of hosts) await one.ctl('wait', '--local');
   }
 
   async function isRepaired(beginning: string): Promise<void> {
     for (const one of hosts)
       await eventually(async () => {
-        expect((await one.ctl('render', 'status')).stdout).toMatch(/^up to date/m);
+        expect((await one.ctl('status', '--local')).stdout).toMatch(/^up to date/m);
         expect(readFileSync(one.dest, 'utf8').slice(0, beginning.length)).toBe(beginning);
       });
   }
 
-  /** Returns the commands of `render status`, after checking that `render why` has the same cause and commands. */
+  /** Returns the commands of `status`, after checking that `why` has the same cause and commands. */
   async function suggestionsFor(cause: RegExp): Promise<string[]> {
-    const commands = commandsIn(await host.until(cause, 'render', 'status'));
-    const why = await host.until(cause, 'render', 'why');
+    const commands = commandsIn(await host.until(cause, 'status', '--local'));
+    const why = await host.until(cause, 'why', '--local');
     expect(why.split('\n').slice(0, 3).join('\n')).toMatch(cause);
     expect(commandsIn(why)).toEqual(commands);
     return commands;
@@ -136,17 +136,14 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
     await isRepaired('80 kept');
   });
 
-  test.runIf(hasStore)(
-    'fleet why tells two bad values once, and its second rollback undoes both',
-    async () => {
-      await put('port', 'bad');
-      await put('port2', 'bad');
-      const why = await host.until(size > 1 ? /on m1, m2, m3\n.*bad bad/ : /bad bad/, store, 'fleet', 'why');
-      expect(why.match(/check failed/g)).toHaveLength(1);
-      await host.type(commandsIn(why)[1]);
-      await isRepaired('80 kept');
-    },
-  );
+  test.runIf(hasStore)('why tells two bad values once, and its second rollback undoes both', async () => {
+    await put('port', 'bad');
+    await put('port2', 'bad');
+    const why = await host.until(size > 1 ? /on m1, m2, m3\n.*bad bad/ : /bad bad/, store, 'why');
+    expect(why.match(/check failed/g)).toHaveLength(1);
+    await host.type(commandsIn(why)[1]);
+    await isRepaired('80 kept');
+  });
 
   test('a fault of the host is retried, and keys that no command can restore get no rollback', async () => {
     writeFiles(host.cwd, { broken: '' });
@@ -166,23 +163,21 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
 
   test.runIf(!hasStore)('a broken file of keys is the first thing that is said about a file', async () => {
     writeFiles(host.cwd, { 'keys.json': '{' });
-    await host.until(/^host .*\nsource .*lost .*keys\.json/, 'render', 'why', host.dest);
+    await host.until(/^host .*\nsource .*lost .*keys\.json/, 'why', '--local', host.dest);
     await put('port', '81');
   });
 
   test('a pause is ended', async () => {
-    await host.ctl('render', 'pause', 'app');
+    await host.ctl('pause', 'app');
     await put('port', '82');
-    await host.type((await suggestionsFor(/render resume|because +paused/))[0]);
+    await host.type((await suggestionsFor(/resume|because +paused/))[0]);
     await isRepaired('82');
   });
 
-  test.runIf(hasStore)('a command of fleet why reaches its host from anywhere', async () => {
-    await hosts.at(-1)?.ctl('render', 'pause');
+  test.runIf(hasStore)('a command of why reaches its host from anywhere', async () => {
+    await hosts.at(-1)?.ctl('pause');
     await put('port', '83');
-    await new Host().type(
-      commandsIn(await host.until(/^.* is paused on .*\n(?: .*\n)+$/, store, 'fleet', 'why'))[0],
-    );
+    await new Host().type(commandsIn(await host.until(/^.* is paused on .*\n(?: .*\n)+$/, store, 'why'))[0]);
     await isRepaired('83');
   });
 });
@@ -210,17 +205,17 @@ rollout = { name = "nginx", parallel = 1, healthy_for = "100ms" }`;
     }
     const store = await startMembers(hosts);
     onTestFinished(async () => void (await stopAll(hosts)));
-    await first.until(/^2 hosts/, store, 'fleet', 'status');
+    await first.until(/^2 hosts/, store, 'status');
     expect(await first.ctl(store, 'put', '--wait', '/web/text', 'new')).toMatchObject({ exitCode: 0 });
     expect(await first.ctl(store, 'put', '--wait', '/web/status', '500')).toMatchObject({ exitCode: 1 });
 
-    const why = await first.until(/As a result/, store, 'fleet', 'why');
+    const why = await first.until(/As a result/, store, 'why');
     expect(why).not.toMatch(/\n\n|rollout resume/);
     const blocked = why.includes('failed on m1') ? last : first;
-    const status = await blocked.until(/the change of \/web\/status/, 'render', 'status');
+    const status = await blocked.until(/the change of \/web\/status/, 'status', '--local');
     for (const text of [why, status, (await first.ctl(store, 'rollout', 'status')).stdout])
       expect(commandsIn(text)[0]).toMatch(/^confetctl rollback \/web\/status --revision /);
     await blocked.type(commandsIn(status)[0]);
-    expect(await first.ctl(store, 'fleet', 'wait')).toMatchObject({ exitCode: 0 });
+    expect(await first.ctl(store, 'wait')).toMatchObject({ exitCode: 0 });
   },
 );

@@ -94,7 +94,7 @@ test.skipIf(!peers('nginx', 'pebble', 'certbot'))(
       await host.reader.follow('start');
     }
     await eventually(async () => {
-      const { stdout } = await daemon.confetctl('fleet', 'status');
+      const { stdout } = await daemon.confetctl('status');
       expect(stdout).toContain('lb1');
       expect(stdout).toContain('lb2');
     });
@@ -137,6 +137,6 @@ test.skipIf(!peers('nginx', 'pebble', 'certbot'))(
       expect((await response.text()).trim()).toBe('-x_9.abc');
     }
     expect(await hook('cleanup')).toMatchObject({ code: 0, stderr: '' });
-    expect(await daemon.confetctl('fleet', 'status')).toMatchObject({ code: 0 });
+    expect(await daemon.confetctl('status')).toMatchObject({ code: 0 });
   },
 );

@@ -18,6 +18,6 @@ test.skipIf(!peers('nginx'))('nginx presents the first certificate, and then the
   expect(await reader.run(reader.block('issue'))).toMatchObject({ code: 0 });
   await reader.follow('renew');
   await expect.poll(response).toBe('ok\n');
-  expect(await reader.run(reader.inline('confetctl render status'))).toMatchObject({ code: 0 });
+  expect(await reader.run(reader.inline('confetctl status'))).toMatchObject({ code: 0 });
   expect(daemon.process.output).not.toContain('PRIVATE KEY');
 });

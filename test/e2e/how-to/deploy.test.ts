@@ -76,7 +76,7 @@ test.skipIf(!peers('haproxy'))(
         .replace(/^listen web.*/ms, reader.block('blue and green')),
       'conf.d/haproxy.toml': reader.block('conf.d/haproxy.toml') + reader.block('probe'),
     });
-    expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+    expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
 
     // Green has no server yet.
     const refused = await daemon.confetctl('put', '--drain=127.0.0.1:1', '/active', 'green');

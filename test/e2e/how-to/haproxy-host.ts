@@ -5,7 +5,7 @@ import { Reader } from './reader.js';
 export async function startLoadBalancer(reader: Reader, pattern = '/web/*') {
   const balancer = await Reader.open('load-balancer', [8080], { '/web/*': pattern });
   const daemon = await reader.startDaemon(['--confdir', '.', '--name', 'lb1'], balancer.directory);
-  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   balancer.stopServiceAfterTest();
   const start = /^\S+haproxy .*/m.exec(balancer.block('start'))?.[0] ?? 'false';
   expect(await balancer.run(start)).toMatchObject({ code: 0 });

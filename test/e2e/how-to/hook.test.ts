@@ -10,7 +10,7 @@ import { Reader } from './reader.js';
 test('a hook that fails says why, and gets its change once it is repaired', async () => {
   const reader = await Reader.open('hook');
   await reader.startDaemon();
-  const status = () => reader.run(reader.inline('confetctl render status'));
+  const status = () => reader.run(reader.inline('confetctl status'));
   // Keys that were written before the hook has started don't trigger it.
   await expect.poll(async () => (await status()).stdout).toMatch(/^up to date +.*releases#1/m);
 
@@ -21,7 +21,7 @@ test('a hook that fails says why, and gets its change once it is repaired', asyn
     code: 0,
     stderr: expect.stringContaining(`warning: releases#1: ${REASONS.HookFailed.summary}`),
   });
-  expect(await reader.run('confetctl render wait')).toMatchObject({ code: 1 });
+  expect(await reader.run('confetctl wait')).toMatchObject({ code: 1 });
 
   await reader.follow('repair');
 });
@@ -29,7 +29,7 @@ test('a hook that fails says why, and gets its change once it is repaired', asyn
 test('the variants run for each change, or once for a batch', async () => {
   const reader = await Reader.open('hook', [], { 'app --reload': 'wc -l >> reloads.txt' });
   await reader.startDaemon();
-  await expect.poll(() => reader.run('confetctl render wait')).toMatchObject({ code: 0 });
+  await expect.poll(() => reader.run('confetctl wait')).toMatchObject({ code: 0 });
   await reader.run(`echo '{jobs: {a: 1, b: 2}, app: {a: 1, b: 2}}' | confetctl apply --wait -`);
   expect((await reader.run('cat jobs.txt reloads.txt')).stdout).toBe(
     '/jobs/a is now 1\n/jobs/b is now 2\n2\n',
@@ -48,7 +48,7 @@ test.skipIf(!peers('jq'))(
     const url = `http://127.0.0.1:${(chat.address() as AddressInfo).port}`;
     const reader = await Reader.open('hook', [], { 'https://chat.example.com': url });
     await reader.startDaemon();
-    await expect.poll(() => reader.run('confetctl render wait')).toMatchObject({ code: 0 });
+    await expect.poll(() => reader.run('confetctl wait')).toMatchObject({ code: 0 });
     await reader.run(`confetctl put --wait /announcements/a '"new"'`);
     expect(await reader.run('confetctl del --wait /announcements/a')).toMatchObject({ code: 0 });
     expect(bodies).toEqual(Array(2).fill({ text: '/announcements/a is now "new"' }));

@@ -42,7 +42,7 @@ async function existingHost() {
   await expect.poll(() => get('/')).toBe('web');
 
   const daemon = await reader.startDaemon(['--confdir', join(etc, 'confetd'), '--name', 'lb1']);
-  const status = async (): Promise<string> => (await reader.run('confetctl render status')).stdout;
+  const status = async (): Promise<string> => (await reader.run('confetctl status')).stdout;
   const run = (commands: string) => reader.run(commands);
   return { reader, daemon, run, get, status, etc, root, before, content: () => readFileSync(site, 'utf8') };
 }
@@ -101,6 +101,6 @@ test.skipIf(!nginx)('the site stays as it is while an upstream has no valid serv
   expect(await daemon.confetctl('put', '--wait', '/shop/api/a', 'no address')).toMatchObject(blocked);
   expect([content(), await get('/api/')]).toEqual([before, 'api']);
 
-  expect(await run(reader.inline('confetctl render accept'))).toMatchObject({ code: 0 });
+  expect(await run(reader.inline('confetctl accept'))).toMatchObject({ code: 0 });
   await expect.poll(() => get('/')).toBe('added');
 });

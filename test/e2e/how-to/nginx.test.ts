@@ -33,7 +33,7 @@ test('the preview shows the change and writes nothing, and the next step install
 
   // Without a key, the original stays.
   const daemon = await reader.startDaemon(['--confdir', join(etc, 'confetd')]);
-  await expect.poll(async () => (await daemon.confetctl('render', 'status')).stdout).toMatch(/^BLOCKED /m);
+  await expect.poll(async () => (await daemon.confetctl('status', '--local')).stdout).toMatch(/^BLOCKED /m);
   expect(readFileSync(join(etc, 'nginx/nginx.conf'), 'utf8')).toBe('# original\n');
 });
 

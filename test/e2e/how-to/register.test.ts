@@ -21,7 +21,7 @@ test.skipIf(!peers('haproxy'))('a server joins HAProxy, and is drained before it
   await reader.runWithJobs(`${register} >log 2>&1 & echo $! >pid\n`);
   await expect.poll(log).toContain('registered');
   await reader.follow('get');
-  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   const started = log();
   reader.expectOutput('register', started);
 

@@ -77,7 +77,7 @@ describe.skipIf(!peers('nginx')).each(eachStore())('on $name', ({ start }) => {
     const hosts = await Promise.all(['a', 'b'].map((name) => startHost(name, resource, store)));
     const backends = () => hosts.map((backend) => backend());
     await expect
-      .poll(async () => (await type('confetctl fleet status')).stdout, POLL)
+      .poll(async () => (await type('confetctl status')).stdout, POLL)
       .toMatch(/^up to date a .*^up to date b /ms);
 
     await store.confetctl('put', '/app/address', 'wrong');

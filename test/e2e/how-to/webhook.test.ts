@@ -9,7 +9,7 @@ test('a webhook gets each of 1,000 changes across a restart, and a refused one c
   const orders = join(reader.directory, 'orders.txt');
   const daemon = await reader.startDaemon();
   await reader.runWithJobs(reader.block('receiver'));
-  const status = () => reader.run(reader.inline('confetctl render status'));
+  const status = () => reader.run(reader.inline('confetctl status'));
   await expect
     .poll(async () => (await status()).stdout, { timeout: 30_000 })
     .toMatch(/^up to date +.*orders#1/m);

@@ -105,14 +105,14 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
     async function expectBlocked(hosts: readonly string[], servers: readonly string[]): Promise<void> {
       let checked = '';
       const check = async (): Promise<void> => {
-        checked = await lan.run('a', `${page.block('check')}confetctl fleet status 2>&1 || true`);
+        checked = await lan.run('a', `${page.block('check')}confetctl status 2>&1 || true`);
         expect(checked.match(/(?<=^\/services\/)\w+/gm)).toEqual(servers);
         for (const host of hosts) expect(checked).toMatch(new RegExp(`^(BLOCKED|FAILED) +${host} `, 'm'));
       };
       await eventually(check, { ...PATIENTLY, what: () => checked });
       // A host whose hook fails is FAILED before it has seen the new store, and would then have nothing to accept.
       for (const host of hosts)
-        await lan.expectOutput(host, 'confetctl render status || true', /^BLOCKED +\/etc\/servers\.conf/m);
+        await lan.expectOutput(host, 'confetctl status || true', /^BLOCKED +\/etc\/servers\.conf/m);
     }
 
     test('under traffic, every server stays in every file, and every change reaches the hooks', async () => {
@@ -127,7 +127,7 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await register(PROXY, 'n');
       await startWith(hosts, 'a b c d m n');
       for (const host of hosts)
-        await lan.expectOutput(host, 'confetctl render status', /(up to date.*servers#\d.*){2}/s);
+        await lan.expectOutput(host, 'confetctl status', /(up to date.*servers#\d.*){2}/s);
 
       await lan.write('b', '/home/writer', WRITER);
       const writer = lan.run('b', 'bash writer', LAN_TEST_TIMEOUT_MS);
@@ -157,7 +157,7 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await moreWrites();
       await expectBlocked(hosts, [...hosts, 'm', 'n']);
       await lan.run('a', page.block('release'));
-      await lan.runOnAll(hosts, 'rm -f hold-*; confetctl render retry');
+      await lan.runOnAll(hosts, 'rm -f hold-*; confetctl retry');
       await moreWrites();
       await lan.append(PROXY, page.block('a proxy of etcd'));
       await lan.run(PROXY, page.block('switch each proxy'));
@@ -192,7 +192,7 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       for (const host of hosts) await lan.expectOutput(host, 'cat /etc/servers.conf', /^a b c d n #/);
       await lan.expectOutput('a', 'confetctl get /ghost', /^$/);
       await eventually(
-        async () => expect(await lan.run('a', 'confetctl fleet status')).not.toContain('~'),
+        async () => expect(await lan.run('a', 'confetctl status')).not.toContain('~'),
         PATIENTLY,
       );
     });
@@ -202,7 +202,7 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await startSingleEtcd();
       await lan.configure('a', '');
       await lan.run('a', inBackground(`${page.block('start a host').trim()} --name a`, 'confetd'));
-      await lan.expectOutput('a', 'confetctl fleet status', /^up to date +a /m);
+      await lan.expectOutput('a', 'confetctl status', /^up to date +a /m);
       await lan.follow('a', page, 'try');
       expect(await lan.run('a', 'cat /etc/app.conf')).toBe('8080 \n');
     });

@@ -163,8 +163,7 @@ ${commands}`,
 
     test('is restarted with the new file if it was killed', async () => {
       killDaemon(directory);
-      if (service.keepsPidFile)
-        expect(await confetd.confetctl('render', 'retry', file)).toMatchObject({ code: 0 });
+      if (service.keepsPidFile) expect(await confetd.confetctl('retry', file)).toMatchObject({ code: 0 });
       await expectApplied(nextConfig());
     });
 

@@ -38,7 +38,7 @@ describe('a process that a command leaves in the background can still print', ()
       const cwd = confdir();
       const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
       await eventually(async () => {
-        expect((await daemon.confetctl('render', 'status', '-w', 'json')).stdout).toContain('"reloads":1');
+        expect((await daemon.confetctl('status', '--local', '-w', 'json')).stdout).toContain('"reloads":1');
       });
       await daemon.process.end(signal);
       await expectSurvival(cwd);

@@ -70,14 +70,14 @@ describe('a check_cmd without {{.src}}', () => {
     expect(await run('good')).toEqual([0, 'good', 'good']);
   });
 
-  test('that fails without naming the file gets the new one only with render retry', async () => {
+  test('that fails without naming the file gets the new one only with retry', async () => {
     const { directory, read, start } = project('cat a.out >> seen; ! grep -q bad a.out');
     const daemon = await start();
     await daemon.confetctl('put', '--wait', '/v', 'bad');
     const { code, stderr } = await daemon.confetctl('put', '--wait', '/v', 'good');
     expect([code, stderr]).toEqual([1, expect.stringMatching(/render\s+retry/)]);
     expect(read('seen')).not.toContain('good');
-    await daemon.confetctl('render', 'retry', join(directory, 'a.out'));
+    await daemon.confetctl('retry', join(directory, 'a.out'));
     await waitForFile(join(directory, 'a.out'), (text) => text === 'good');
   });
 });

@@ -34,13 +34,13 @@ test('a host that lost its data directory blocks its files, reports that everywh
   // A supervised command starts with the file of its last run.
   await waitForFile(join(directory, 'started'), (text) => text !== '');
   expect(file()).toBe(SERVER);
-  const { stdout: status } = await daemon.confetctl('render', 'status', '-w', 'json');
+  const { stdout: status } = await daemon.confetctl('status', '--local', '-w', 'json');
   expect(JSON.parse(status).resources).toMatchObject([
     {
       state: 'blocked',
       reason: {
         code: 'KeysMissing',
-        steps: [{ command: `confetctl render accept ${directory}/s.conf` }],
+        steps: [{ command: `confetctl accept ${directory}/s.conf` }],
       },
     },
   ]);
@@ -76,16 +76,16 @@ test('a host that lost its data directory blocks its files, reports that everywh
   await daemon.stop();
 });
 
-test('render accept --all and --accept-source release the blocked files', async () => {
+test('accept --all and --accept-source release the blocked files', async () => {
   const { directory, file } = await wipedHost();
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   await eventually(() => expect(daemon.process.output).toMatch(NO_KEYS));
-  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toMatch(
+  expect((await daemon.confetctl('accept', '--all')).stdout).toMatch(
     new RegExp(`accepted:\\s+${directory}/s.conf\n`),
   );
-  expect((await daemon.confetctl('render', 'wait')).code).toBe(0);
+  expect((await daemon.confetctl('wait', '--local')).code).toBe(0);
   expect(file()).toBe('\n');
-  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toContain(`${NOTHING_TO_ACCEPT}\n`);
+  expect((await daemon.confetctl('accept', '--all')).stdout).toContain(`${NOTHING_TO_ACCEPT}\n`);
   await daemon.stop();
 
   const other = await wipedHost();

@@ -26,14 +26,14 @@ let daemon: Daemon;
 /** Deploys the files with an error in one of them, and waits until the daemon has seen that. */
 function breakFile(name: string) {
   writeFiles(directory, { ...FILES, [name]: '{{#if' });
-  return daemon.confetctl('render', 'wait');
+  return daemon.confetctl('wait', '--local');
 }
 
 beforeAll(async () => {
   directory = scratch();
   writeFiles(directory, FILES);
   daemon = await Daemon.start({ cwd: directory, args: ['--confdir', '.'] });
-  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
 });
 afterAll(() => daemon.stop());
 
@@ -45,7 +45,7 @@ test.each([
   ['conf.d/hook.toml', ['hook#1']],
 ])('an error in %s is told once, with what it holds back', async (name, held) => {
   const wait = await breakFile(name);
-  const status = await daemon.confetctl('render', 'status');
+  const status = await daemon.confetctl('status', '--local');
   expect([wait.code, status.code]).toEqual([1, 1]);
   for (const text of [wait.stderr, status.stdout]) {
     expect(text.split(name), text).toHaveLength(2);
@@ -60,12 +60,12 @@ test('a file that is held back follows its keys, and no rollback is suggested', 
   const put = await daemon.confetctl('put', '--wait', '/a', '1');
   expect(put.code).toBe(1);
   expect(readFileSync(join(directory, 'a.out'), 'utf8')).toBe('shared 1');
-  const why = await daemon.confetctl('render', 'why', 'a');
+  const why = await daemon.confetctl('why', '--local', 'a');
   for (const text of [put.stderr, why.stdout]) {
     expect(text).toContain('a.hbs:1');
     expect(text).not.toContain('rollback');
   }
   expect(await daemon.confetctl('put', '--wait', '/b', '1')).toMatchObject({ code: 0 });
   writeFiles(directory, FILES);
-  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
 });

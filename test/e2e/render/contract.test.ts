@@ -50,7 +50,7 @@ describe('a daemon', () => {
       'conf.d/hook.toml': `[[hook]]\nkeys = ["/jobs"]\ncommand = "until test -e ${directory}/go; do sleep 0.1; done"\n`,
     });
     daemon = await Daemon.start({ cwd: directory, args: ['--demo', '--confdir', '.'] });
-    await run('render wait');
+    await run('wait --local');
   });
   afterAll(async () => {
     writeFileSync(join(directory, 'go'), '');

@@ -47,7 +47,7 @@ describe.skipIf(!peer('etcd') || !peer('etcdutl'))('with a real etcd', { timeout
         expect(daemon.output).toContain(reasonText({ code: 'SourceChanged', kind: 'lostRevision' })),
       );
       expect(readFileSync(`${cwd}/v`, 'utf8')).toBe('new');
-      await runConfetctl(['render', 'accept', '--all']);
+      await runConfetctl(['accept', '--all']);
       await shows('v', 'old');
 
       // The same restore isn't reported again.

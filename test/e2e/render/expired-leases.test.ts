@@ -35,11 +35,11 @@ test('a load balancer keeps its servers when all of their leases expire, but not
   const put = await daemon.confetctl('put', '--wait', '/port', '81');
   expect(put).toMatchObject({ code: 0, stderr: expect.stringContaining(WARNING) });
   expect(readFileSync(dest, 'utf8')).toBe('81: a b');
-  expect((await daemon.confetctl('render', 'status')).stdout).toContain(WARNING);
+  expect((await daemon.confetctl('status', '--local')).stdout).toContain(WARNING);
   const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
   expect(metrics).toMatch(/^confetd_render_resource_retained_keys\{.*\} 2$/m);
 
-  expect((await daemon.confetctl('render', 'accept', dest)).code).toBe(0);
+  expect((await daemon.confetctl('accept', dest)).code).toBe(0);
   await waitForFile(dest, (text) => text === '81:');
   await daemon.stop();
 });

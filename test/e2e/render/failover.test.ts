@@ -97,7 +97,7 @@ min_reload_interval = "0s"
   }
 
   async function status(): Promise<SourceStatus> {
-    const { stdout } = await runConfetctl(['--endpoints', endpoint, 'render', 'status', '-w', 'json']);
+    const { stdout } = await runConfetctl(['--endpoints', endpoint, 'status', '--local', '-w', 'json']);
     return JSON.parse(stdout) as SourceStatus;
   }
 

@@ -67,7 +67,7 @@ async function promptly<T>(task: () => Promise<T>): Promise<T> {
 
 async function expectStatus(dest: string, status: object): Promise<void> {
   await eventually(async () => {
-    const { resources } = JSON.parse((await confetctl('render', 'status', '-w', 'json')).stdout);
+    const { resources } = JSON.parse((await confetctl('status', '--local', '-w', 'json')).stdout);
     expect(resources.find((file: { dest: string }) => file.dest === at(dest))).toMatchObject(status);
   });
 }
@@ -119,13 +119,13 @@ describe.skipIf(!canMount)('a destination on a remote mount', () => {
 
     server.signal('SIGSTOP');
     // The status looks for edits of all files, and so is the first to touch the mount.
-    expect((await promptly(() => confetctl('render', 'status'))).stdout).toContain('local.conf');
+    expect((await promptly(() => confetctl('status', '--local'))).stdout).toContain('local.conf');
     await put('/remote', '2');
     await promptly(() => put('/local', '1').then(() => contains('local.conf', '1')));
     await put('/linked', '2');
     await expectHanging('mnt/remote.conf');
     await expectHanging('link/linked.conf');
-    expect(await promptly(() => confetctl('render', 'status'))).toMatchObject({ code: 1 });
+    expect(await promptly(() => confetctl('status', '--local'))).toMatchObject({ code: 1 });
     expect(await promptly(() => confetctl('put', '--wait', '/local', '2'))).toMatchObject({ code: 0 });
     declare('added', 'added.conf');
     await promptly(() => contains('added.conf', 'none'));

@@ -42,8 +42,8 @@ async function setUp(etcd: StoreKind | undefined) {
     receiver.close();
   });
   const ctl = (command: string) => confetctl(['--endpoints', daemon.endpoint, ...command.split(' ')]);
-  await eventually(async () => expect((await ctl('fleet wait')).stdout).toMatch(/^other /m));
-  const status = async () => JSON.parse((await ctl('render status -w json')).stdout).hooks[0];
+  await eventually(async () => expect((await ctl('wait')).stdout).toMatch(/^other /m));
+  const status = async () => JSON.parse((await ctl('status --local -w json')).stdout).hooks[0];
 
   /** Makes `count` changes, and waits until the status has counted them. */
   async function change(count: number, valueBytes = 0): Promise<void> {
@@ -59,8 +59,8 @@ async function setUp(etcd: StoreKind | undefined) {
 
   async function recover(): Promise<void> {
     await once(receiver.listen(port, '127.0.0.1'), 'listening');
-    await ctl('render retry');
-    await eventually(async () => expect(await ctl('fleet wait')).toMatchObject({ exitCode: 0 }), {
+    await ctl('retry');
+    await eventually(async () => expect(await ctl('wait')).toMatchObject({ exitCode: 0 }), {
       timeoutMs: TIMEOUT_MS / 2,
     });
     expect(await status()).toMatchObject({ state: 'up_to_date', backlog: 0 });

@@ -36,7 +36,7 @@ describe('hooks have the controls of files', () => {
       cwd: directory,
       args: ['--confdir', directory, '--shutdown-timeout', '60'],
     });
-    await eventually(async () => expect((await ctl('render', 'wait')).code).toBe(0));
+    await eventually(async () => expect((await ctl('wait', '--local')).code).toBe(0));
   });
   afterAll(() => daemon?.stop());
 
@@ -46,16 +46,16 @@ describe('hooks have the controls of files', () => {
       code: 1,
       stderr: expect.stringContaining('after#1: blocked: hook held'),
     });
-    expect((await ctl('render', 'status', 'after#1')).stdout).toMatch(/^BLOCKED/m);
+    expect((await ctl('status', '--local', 'after#1')).stdout).toMatch(/^BLOCKED/m);
     expect((await ctl('put', '--wait', '/app/v', 'two')).code).toBe(0);
     expect(read('after.log')).toBe('one one\ntwo two\n');
   });
 
   test('after_files: it waits for a paused file', async () => {
-    await ctl('render', 'pause');
+    await ctl('pause');
     expect((await ctl('put', '--wait', '/app/v', 'three')).code).toBe(1);
-    await ctl('render', 'resume');
-    expect((await ctl('render', 'wait')).code).toBe(0);
+    await ctl('resume');
+    expect((await ctl('wait', '--local')).code).toBe(0);
     expect(read('after.log')).toMatch(/two two\nthree three\n$/);
   });
 
@@ -64,15 +64,15 @@ describe('hooks have the controls of files', () => {
       code: 0,
       stderr: expect.stringContaining('CONFETD_VALUE'),
     });
-    expect((await ctl('render', 'wait')).code).toBe(0);
+    expect((await ctl('wait', '--local')).code).toBe(0);
     expect(await ctl('put', '--wait', '/each/a', 'abc')).toMatchObject({ code: 0, stderr: '' });
-    expect((await ctl('render', 'why', 'each#1')).stdout).toMatch(/last run +exit 0.*\n +output +got abc\n/);
+    expect((await ctl('why', '--local', 'each#1')).stdout).toMatch(/last run +exit 0.*\n +output +got abc\n/);
   });
 
   test('the output of a sensitive hook is shown only with --reveal', async () => {
     await ctl('put', '--wait', '/secret/a', 'hunter2');
-    expect((await ctl('render', 'why', 'secret#1')).stdout).toMatch(/output +\[redacted/);
-    expect((await ctl('render', 'why', '--reveal', 'secret#1')).stdout).toContain('got hunter2');
+    expect((await ctl('why', '--local', 'secret#1')).stdout).toMatch(/output +\[redacted/);
+    expect((await ctl('why', '--local', '--reveal', 'secret#1')).stdout).toContain('got hunter2');
   });
 
   test('the log has the end of a successful run’s output, without secrets or control characters', async () => {
@@ -100,7 +100,7 @@ describe('hooks have the controls of files', () => {
     await stopped;
     expect(read('slow.log')).toBe('done\n');
     await daemon.restart();
-    await eventually(async () => expect((await ctl('render', 'wait')).code).toBe(0));
+    await eventually(async () => expect((await ctl('wait', '--local')).code).toBe(0));
     expect(read('slow.log')).toBe('done\n');
   });
 });

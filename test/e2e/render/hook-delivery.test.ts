@@ -119,13 +119,13 @@ describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
       spawnConfetd([...args, '--name', name, '--state-dir', path(name)], { cwd: directory }),
     );
     await eventually(async () => {
-      const { stdout } = await confetctl(['--endpoints', etcd.endpoint, 'fleet', 'status']);
+      const { stdout } = await confetctl(['--endpoints', etcd.endpoint, 'status']);
       expect(stdout.match(/1 hook/g)).toHaveLength(3);
     });
     await Promise.all(['a', 'b', 'c'].map((name) => saved(path(name))));
     const keys = Array.from({ length: 10 }, (_, at) => `/h/${at}`);
     for (const key of keys) await put(etcd.endpoint, key);
-    expect(await ctl(etcd.endpoint, 'fleet', 'wait')).toBe('a  up to date\nb  up to date\nc  up to date\n');
+    expect(await ctl(etcd.endpoint, 'wait')).toBe('a  up to date\nb  up to date\nc  up to date\n');
     expect(readFileSync(path('log'), 'utf8')).toBe(keys.map((key) => `put ${key}\n`).join(''));
     await Promise.all(daemons.map((daemon) => daemon.end('SIGTERM')));
   });

@@ -43,14 +43,14 @@ test('a hook with a pattern is told what has happened to its keys, and of nothin
       { change: 'expired', previous: '2' },
     ]),
   );
-  expect((await daemon.confetctl('render', 'why', 'h#1')).stdout).toContain('/sites/*/cert');
+  expect((await daemon.confetctl('why', '--local', 'h#1')).stdout).toContain('/sites/*/cert');
 });
 
 test('a truncated file blocks a hook, also after a restart, until its keys are back or accepted', async () => {
   const { cwd, daemon, events } = await start('/app', '--backend', 'file=keys.yaml', '--backend', 'embedded');
   const blocked = (text: string) =>
     eventually(async () =>
-      expect(await daemon.confetctl('render', 'wait')).toMatchObject({
+      expect(await daemon.confetctl('wait', '--local')).toMatchObject({
         code: 1,
         stderr: expect.stringContaining(text),
       }),
@@ -65,8 +65,8 @@ test('a truncated file blocks a hook, also after a restart, until its keys are b
   expect((await daemon.confetctl('put', '--wait', '/app/c', 'three')).code).toBe(1);
   expect((await daemon.confetctl('put', '--wait', '/other', 'x')).code).toBe(0);
   expect(events()).toEqual([]);
-  expect((await daemon.confetctl('render', 'accept', 'h#1')).stdout).toContain('resumes with a gap');
-  expect((await daemon.confetctl('render', 'wait')).code).toBe(0);
+  expect((await daemon.confetctl('accept', 'h#1')).stdout).toContain('resumes with a gap');
+  expect((await daemon.confetctl('wait', '--local')).code).toBe(0);
   expect(events()).toMatchObject([{ key: '/app/a' }, { key: '/app/c' }]);
-  expect((await daemon.confetctl('render', 'status')).stdout).toContain('CONFETD_GAP=blocked');
+  expect((await daemon.confetctl('status', '--local')).stdout).toContain('CONFETD_GAP=blocked');
 });

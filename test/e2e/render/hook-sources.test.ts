@@ -45,7 +45,7 @@ describe.each(SETUPS)('hooks on $name with $flags', { timeout: TIMEOUT_MS }, ({ 
       const own = ['--name', name, '--confdir', cwd, '--state-dir', join(cwd, 'state')];
       hosts.push(spawnConfetd([...flags.split(' '), `--node=http://${store.endpoint}`, ...own], { cwd }));
     }
-    await eventually(async () => expect((await ctl('fleet wait')).stdout).toMatch(/^a .*\nb /ms), {
+    await eventually(async () => expect((await ctl('wait')).stdout).toMatch(/^a .*\nb /ms), {
       timeoutMs: TIMEOUT_MS / 2,
     });
   }, TIMEOUT_MS);
@@ -56,14 +56,14 @@ describe.each(SETUPS)('hooks on $name with $flags', { timeout: TIMEOUT_MS }, ({ 
   });
 
   test('a hook that runs once waits for the files of another host', async () => {
-    expect(await ctl('render pause web --hosts b')).toMatchObject({ exitCode: 0 });
+    expect(await ctl('pause web --hosts b')).toMatchObject({ exitCode: 0 });
     expect(await ctl('put --wait --hosts a /web 1')).toMatchObject({
       exitCode: 1,
       stderr: expect.stringMatching(/waits for the files of (a, )?b /),
     });
     expect(existsSync(join(root, 'purges'))).toBe(false);
-    await ctl('render resume --hosts b');
-    expect(await ctl('fleet wait')).toMatchObject({ exitCode: 0 });
+    await ctl('resume --hosts b');
+    expect(await ctl('wait')).toMatchObject({ exitCode: 0 });
     expect(readFileSync(join(root, 'purges'), 'utf8')).toBe('1\n');
   });
 

@@ -54,7 +54,7 @@ async function ctl(endpoint: string, ...args: readonly string[]): Promise<string
   return stdout + stderr;
 }
 
-const settled = (endpoint: string) => eventually(() => ctl(endpoint, 'render', 'wait'));
+const settled = (endpoint: string) => eventually(() => ctl(endpoint, 'wait', '--local'));
 
 /**
  * Writes a declaration again and again, which keeps the daemon from loading conf.d, and runs `task` once the daemon has

@@ -34,7 +34,7 @@ sleep 0.1; echo "$input" >> log
       'templates/.keep': '',
     });
     daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-    await eventually(async () => expect((await ctl('render', 'wait')).code).toBe(0));
+    await eventually(async () => expect((await ctl('wait', '--local')).code).toBe(0));
     // The only member of a cluster reports only if another host does.
     await ctl('put', '/_confetd/alive/other', '');
   });
@@ -47,7 +47,7 @@ sleep 0.1; echo "$input" >> log
     });
     await waitForFile(join(directory, 'log'), (text) => text.includes('first'), { timeoutMs: 0 });
     expect((await ctl('put', '--wait', '/elsewhere', 'v')).stdout).not.toContain('hook');
-    expect(await ctl('render', 'status')).toMatchObject({
+    expect(await ctl('status', '--local')).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('hook notify#1'),
     });
@@ -59,19 +59,19 @@ sleep 0.1; echo "$input" >> log
       stderr: expect.stringContaining('notify#1: hook failed: exit 3: rejected poison'),
     });
     expect((await ctl('put', '--wait', '/elsewhere', 'v')).code).toBe(0);
-    expect(await ctl('render', 'wait')).toMatchObject({
+    expect(await ctl('wait', '--local')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('1 hook failed'),
     });
-    expect(await ctl('render', 'status')).toMatchObject({
+    expect(await ctl('status', '--local')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('rejected poison'),
     });
-    expect((await ctl('render', 'status', 'secret#1')).code).toBe(0);
-    expect((await ctl('render', 'why', 'notify#1')).stdout).toMatch(
+    expect((await ctl('status', '--local', 'secret#1')).code).toBe(0);
+    expect((await ctl('why', '--local', 'notify#1')).stdout).toMatch(
       /^host \S+\nhook notify#1: failed.*rejected poison/s,
     );
-    expect(JSON.parse((await ctl('render', 'status', '-w', 'json')).stdout).hooks[0]).toMatchObject({
+    expect(JSON.parse((await ctl('status', '--local', '-w', 'json')).stdout).hooks[0]).toMatchObject({
       name: 'notify#1',
       state: 'failed',
       reason: { code: 'HookFailed' },
@@ -85,45 +85,45 @@ sleep 0.1; echo "$input" >> log
       'confetd_hook_state{hook="notify#1",state="failed",reason="HookFailed"} 1',
     );
     await eventually(async () =>
-      expect(await ctl('fleet', 'status')).toMatchObject({
+      expect(await ctl('status')).toMatchObject({
         code: 1,
         stdout: expect.stringContaining('rejected poison'),
       }),
     );
-    expect((await ctl('fleet', 'why')).stdout).toContain('hook notify#1 failed on ');
-    expect(await ctl('fleet', 'wait')).toMatchObject({
+    expect((await ctl('why')).stdout).toContain('hook notify#1 failed on ');
+    expect(await ctl('wait')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('failed: notify#1'),
     });
   });
 
-  test('render accept skips the change that it fails on, and later ones are delivered', async () => {
+  test('accept skips the change that it fails on, and later ones are delivered', async () => {
     expect((await ctl('put', '--wait', '/h/c', 'later')).code).toBe(1);
-    expect((await ctl('render', 'accept', 'notify#1')).code).toBe(0);
-    expect((await ctl('render', 'wait')).code).toBe(0);
+    expect((await ctl('accept', 'notify#1')).code).toBe(0);
+    expect((await ctl('wait', '--local')).code).toBe(0);
     expect(await waitForFile(join(directory, 'log'), (text) => text.includes('later'))).not.toContain(
       'poison',
     );
     expect((await get('/readyz/render')).status).toBe(200);
     expect((await get('/metrics')).text).toContain('confetd_hook_skipped_total{hook="notify#1"} 1');
-    await eventually(async () => expect((await ctl('fleet', 'wait')).code).toBe(0));
-    expect((await ctl('render', 'accept', 'notify#1')).stderr).toContain('nothing to skip');
+    await eventually(async () => expect((await ctl('wait')).code).toBe(0));
+    expect((await ctl('accept', 'notify#1')).stderr).toContain('nothing to skip');
   });
 
-  test('the output of a sensitive hook is shown nowhere, and render retry runs it again', async () => {
+  test('the output of a sensitive hook is shown nowhere, and retry runs it again', async () => {
     writeFiles(directory, { broken: '' });
     const put = await ctl('put', '--wait', '/s/a', 'hunter2');
     const fleet = await eventually(async () => {
-      const result = await ctl('fleet', 'status');
+      const result = await ctl('status');
       expect(result.stdout).toContain('hook secret#1 failed on ');
       return result;
     });
-    const shown = JSON.stringify([put, fleet, await ctl('render', 'status'), await get('/readyz/render')]);
+    const shown = JSON.stringify([put, fleet, await ctl('status', '--local'), await get('/readyz/render')]);
     expect(put.code).toBe(1);
     expect(shown + daemon.process.output).not.toContain('hunter2');
     rmSync(join(directory, 'broken'));
-    expect((await ctl('render', 'retry', 'secret#1')).code).toBe(0);
-    await eventually(async () => expect((await ctl('render', 'status')).code).toBe(0));
+    expect((await ctl('retry', 'secret#1')).code).toBe(0);
+    await eventually(async () => expect((await ctl('status', '--local')).code).toBe(0));
   });
 
   test('a user sees only the hooks whose keys they may read, and skips only those they may write', async () => {
@@ -145,14 +145,14 @@ sleep 0.1; echo "$input" >> log
       stderr: expect.stringContaining(`secret#1: there is an error, ${HIDDEN_FROM_USER}`),
     });
     expect((await root('put', '--wait', '/h/d', 'poison')).code).toBe(1);
-    const { stdout } = await ann('render', 'status');
+    const { stdout } = await ann('status', '--local');
     expect(stdout).toContain('rejected poison');
     expect(stdout).toContain('1 hook not shown');
     expect(stdout).not.toContain('secret#1');
     expect(await get('/readyz/render')).toEqual({ status: 503, text: expect.not.stringContaining('poison') });
-    expect((await ann('render', 'accept', 'notify#1')).stderr).toContain('permission denied');
+    expect((await ann('accept', 'notify#1')).stderr).toContain('permission denied');
     await root('role', 'grant-permission', 'app', 'readwrite', '--prefix', '/h');
-    expect((await ann('render', 'accept', 'notify#1')).code).toBe(0);
+    expect((await ann('accept', 'notify#1')).code).toBe(0);
   });
 });
 

@@ -73,7 +73,7 @@ rmdir running
   const lines = (name: string): string[] => readFileSync(join(directory, name), 'utf8').trim().split('\n');
 
   test('a hook that reads only $CONFETD_KEY sees each change of a burst', { timeout: SLOW_MS }, async () => {
-    await eventually(async () => expect((await daemon.confetctl('render', 'wait')).code).toBe(0));
+    await eventually(async () => expect((await daemon.confetctl('wait', '--local')).code).toBe(0));
     const keys = await createKeys('/each');
     await waitForFile(join(directory, 'keys'), (text) => text.endsWith(`${keys.at(-1)}\n`), {
       timeoutMs: SLOW_MS,

@@ -111,7 +111,7 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     await daemon.process.printed(/unknown directive .{1,2}no_such_directive/);
     await put('/services/web/a', await upstream('carl'));
     const status = await eventually(async () => {
-      const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
+      const { stdout } = await daemon.confetctl('status', '--local', '-w', 'json');
       expect(stdout).toContain('"failed"');
       return stdout;
     });

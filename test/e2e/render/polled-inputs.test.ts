@@ -28,7 +28,7 @@ async function start(layer = ['--backend', 'command=sh keys.sh']) {
     env: { VAULT_TOKEN: 'root' },
     args: ['--confdir', cwd, '--backend', 'embedded', ...layer],
   });
-  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0, stderr: '' });
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0, stderr: '' });
   const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
   const outputs = (): string[] => ['key.out', 'file.out', 'hook.out'].map(read);
   return { cwd, daemon, change, read, outputs };
@@ -36,12 +36,12 @@ async function start(layer = ['--backend', 'command=sh keys.sh']) {
 
 test('waits, retries and SIGHUP read a command and a file again, but the wait of a put does not', async () => {
   const { daemon, change, read, outputs } = await start();
-  for (const command of ['render wait --strict', 'render wait 1', 'fleet wait --strict', 'fleet wait 1']) {
+  for (const command of ['wait --local --strict', 'wait --local 1', 'wait --strict', 'wait 1']) {
     change(command);
     expect(await daemon.confetctl(...command.split(' '))).toMatchObject({ code: 0 });
     expect(outputs()).toEqual([command, command, command]);
   }
-  for (const command of ['render retry', 'render retry key', 'render retry --hosts *', 'SIGHUP']) {
+  for (const command of ['retry', 'retry key', 'retry --hosts *', 'SIGHUP']) {
     change(command);
     if (command === 'SIGHUP') daemon.process.signal(command);
     else expect(await daemon.confetctl(...command.split(' '))).toMatchObject({ code: 0 });
@@ -87,6 +87,6 @@ test.skipIf(VAULT === undefined)('a wait reads Vault again', async () => {
     expect(read('key.out')).toBe(scope);
   }
   await vault.stop();
-  expect(await daemon.confetctl('fleet', 'wait', '--timeout=1s')).toMatchObject({ code: 1 });
+  expect(await daemon.confetctl('wait', '--timeout=1s')).toMatchObject({ code: 1 });
   await daemon.stop();
 });

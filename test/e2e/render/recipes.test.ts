@@ -36,7 +36,7 @@ test('a host’s own recipe takes effect at once, and its last valid version sur
   writeFiles(directory, { 'services/app.toml': `${RECIPE}cofnig = 1\n` });
   const error = `${directory}/services/app.toml:6:10: cofnig is 1: expected text in quotes`;
   await eventually(async () => {
-    expect((await daemon.confetctl('render', 'status', '-w', 'json')).stdout).toContain(error);
+    expect((await daemon.confetctl('status', '--local', '-w', 'json')).stdout).toContain(error);
   });
   await daemon.stop();
   await daemon.restart();

@@ -76,7 +76,7 @@ describe('reloads', () => {
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     await daemon.process.printed(/not yet/);
     expect(daemon.process.output).toContain('exit 3');
-    const status = await daemon.confetctl('render', 'status', '-w', 'json');
+    const status = await daemon.confetctl('status', '--local', '-w', 'json');
     expect(status.stdout).toContain('exit 3');
     writeFiles(directory, { ready: '' });
     await daemon.process.printed('"reloaded"', 20_000);

@@ -35,7 +35,7 @@ describe('a template that needs more memory than the renderer has', () => {
     // A small heap makes the test quick.
     const env = { NODE_OPTIONS: '--max-old-space-size=128' };
     daemon = await Daemon.start({ program: NPM_CONFETD, cwd, env, args: ['--confdir', '.'] });
-    await daemon.confetctl('render', 'wait');
+    await daemon.confetctl('wait', '--local');
   });
   afterAll(() => daemon?.stop());
 
@@ -55,18 +55,18 @@ describe('a template that needs more memory than the renderer has', () => {
     expect((await daemon.confetctl('put', '/other', 'new')).code).toBe(0);
     await waitForFile(join(cwd, 'other.out'), (text) => text === 'new');
     await eventually(async () => {
-      const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
+      const { stdout } = await daemon.confetctl('status', '--local', '-w', 'json');
       expect(stdout).toContain(`yaml.tmpl ${OUT_OF_MEMORY}`);
     });
     expect([read('yaml'), crashes()]).toEqual(['old', 1]);
 
     // A retry of another file doesn't release the template.
-    await daemon.confetctl('render', 'retry', join(cwd, 'other.out'));
+    await daemon.confetctl('retry', join(cwd, 'other.out'));
     const { code, stderr } = await daemon.confetctl('put', '--wait', '/yaml', 'again');
     expect([code, stderr, crashes()]).toEqual([1, expect.stringContaining("isn't run again"), 1]);
 
     await daemon.confetctl('del', '/yaml');
-    await daemon.confetctl('render', 'retry', join(cwd, 'yaml.out'));
-    await eventually(async () => expect((await daemon.confetctl('render', 'wait')).code).toBe(0));
+    await daemon.confetctl('retry', join(cwd, 'yaml.out'));
+    await eventually(async () => expect((await daemon.confetctl('wait', '--local')).code).toBe(0));
   }, 90_000);
 });

@@ -36,16 +36,16 @@ function createConfdir(): string {
   return directory;
 }
 
-test('render wait covers the latest and earlier revisions, failures and timeouts', async () => {
+test('wait covers the latest and earlier revisions, failures and timeouts', async () => {
   const directory = createConfdir();
   const dest = join(directory, 'a.out');
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-  const first = await daemon.confetctl('render', 'wait');
+  const first = await daemon.confetctl('wait', '--local');
   expect(first.code).toBe(0);
   expect(first.stdout).toMatch(/a\.out +rev 1/);
   expect(readFileSync(dest, 'utf8')).toBe('none\n');
   await daemon.confetctl('put', '/wait/other', '1');
-  expect((await daemon.confetctl('render', 'wait')).stdout).toMatch(
+  expect((await daemon.confetctl('wait', '--local')).stdout).toMatch(
     new RegExp(String.raw`^host \S+\n${NOTHING_CHANGED} 2\n$`),
   );
 
@@ -53,41 +53,41 @@ test('render wait covers the latest and earlier revisions, failures and timeouts
   rmSync(join(directory, 'go'));
   await daemon.confetctl('put', '/wait/a', '1');
   await daemon.confetctl('put', '--wait', '/wait/b', '1', '--timeout', '100ms');
-  const late = await daemon.confetctl('render', 'wait', '--timeout', '100ms');
+  const late = await daemon.confetctl('wait', '--local', '--timeout', '100ms');
   expect(late).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/revision 4 was not rendered within 100ms, still pending: \S*a\.out: see/),
   });
   expect(readFileSync(dest, 'utf8')).toBe('none\n');
-  const waiting = daemon.confetctl('render', 'wait', '-w', 'json');
+  const waiting = daemon.confetctl('wait', '--local', '-w', 'json');
   writeFileSync(join(directory, 'go'), '');
   const { stdout, code } = await waiting;
   expect(code).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ revision: 4, timed_out: false, errors: [], pending: [] });
   expect(readFileSync(dest, 'utf8')).toBe('1\n');
   // Waiting for a past revision still lists its file.
-  expect((await daemon.confetctl('render', 'wait', '3')).stdout).toMatch(/a\.out +rev [34] +[\d.]+ ms\n/);
+  expect((await daemon.confetctl('wait', '--local', '3')).stdout).toMatch(/a\.out +rev [34] +[\d.]+ ms\n/);
 
   await daemon.confetctl('put', '/wait/a', 'bad');
   await daemon.confetctl('put', '--wait', '/wait/b', '2');
-  const failed = await daemon.confetctl('render', 'wait');
+  const failed = await daemon.confetctl('wait', '--local');
   expect(failed.code).toBe(1);
   expect(failed.stderr).toContain(`${dest}: ${checkFailed('exit 1')}`);
   expect(failed.stderr).toContain(`1 file ${REVISION_NOT_REACHED} 6`);
-  expect((await daemon.confetctl('render', 'wait', '7', '--timeout', '50ms')).stderr).toContain(
+  expect((await daemon.confetctl('wait', '--local', '7', '--timeout', '50ms')).stderr).toContain(
     `${RENDERER_AT_REVISION} 6`,
   );
   await daemon.stop();
 
   const store = await Daemon.start({ args: ['--no-render'] });
-  expect(await store.confetctl('render', 'wait')).toMatchObject({
+  expect(await store.confetctl('wait', '--local')).toMatchObject({
     code: 1,
     stderr: expect.stringContaining(NO_RENDERER),
   });
   await store.stop();
 });
 
-test('a proxy completes --wait and render wait for revisions that change none of its keys', async () => {
+test('a proxy completes --wait and wait for revisions that change none of its keys', async () => {
   const directory = scratch();
   const dest = join(directory, 'a.out');
   writeFiles(directory, {
@@ -103,10 +103,10 @@ test('a proxy completes --wait and render wait for revisions that change none of
   await eventually(async () => expect(readFileSync(dest, 'utf8')).toBe('none'), { what: () => proxy.output });
   const run = (line: string) => runConfetctl(['--endpoints', url, ...line.split(' ')]);
   const unchanged = { code: 0, stdout: expect.stringContaining('no file changed') };
-  expect((await run('put --wait --hosts @endpoint /wait/a 1')).stdout).toContain('a.out');
-  expect(await run('put --wait --hosts @endpoint --timeout 10s /other 1')).toMatchObject(unchanged);
+  expect((await run('put --wait --local /wait/a 1')).stdout).toContain('a.out');
+  expect(await run('put --wait --local --timeout 10s /other 1')).toMatchObject(unchanged);
   await member.confetctl('del', '/other');
-  expect(await run('render wait --timeout 10s')).toMatchObject({ code: 0 });
+  expect(await run('wait --local --timeout 10s')).toMatchObject({ code: 0 });
   await proxy.end('SIGTERM');
   await member.stop();
 });

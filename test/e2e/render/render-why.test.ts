@@ -25,7 +25,7 @@ function createConfdir(): string {
   return directory;
 }
 
-describe('confetctl render why', () => {
+describe('confetctl why', () => {
   test('shows a file’s inputs, and which change caused its last render', async () => {
     const directory = createConfdir();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
@@ -36,8 +36,8 @@ describe('confetctl render why', () => {
     await daemon.confetctl('del', '/prod/web/servers/a');
     await waitForFile(dest, (text) => text.includes('\nh2;'));
     // min_reload_interval may delay the reload.
-    expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
-    const { stdout } = await daemon.confetctl('render', 'why', dest);
+    expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
+    const { stdout } = await daemon.confetctl('why', '--local', dest);
     expect(stdout).toContain(`${dest}: up to date at revision 5\n`);
     expect(stdout).toContain(`  resource    web (${directory}/conf.d/web.toml:1)\n`);
     expect(stdout).toContain(`  template    ${directory}/templates/web.conf.hbs\n`);
@@ -57,7 +57,7 @@ describe('confetctl render why', () => {
     expect(stdout).toContain('besides keys: 1\n  variable WHY_TEST  not set\n');
 
     const json = JSON.parse(
-      (await daemon.confetctl('render', 'why', '-w', 'json', '--limit', '1', 'web')).stdout,
+      (await daemon.confetctl('why', '--local', '-w', 'json', '--limit', '1', 'web')).stdout,
     );
     expect(json).toMatchObject({
       dest,
@@ -71,7 +71,7 @@ describe('confetctl render why', () => {
 
     // A failed file shows the reason and the change that caused it.
     await daemon.confetctl('put', '--wait', '/prod/web/port', '99');
-    const failed = (await daemon.confetctl('render', 'why', dest)).stdout;
+    const failed = (await daemon.confetctl('why', '--local', dest)).stdout;
     expect(failed).toContain(
       `${dest}: failed; it has revision 5, the keys are at 6\n  because     ${checkFailed('exit 1')}`,
     );
@@ -84,13 +84,13 @@ describe('confetctl render why', () => {
   test('lists the existing files if none matches, and reports a server that doesn’t render', async () => {
     const directory = createConfdir();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-    expect(await daemon.confetctl('render', 'why', 'other')).toMatchObject({
+    expect(await daemon.confetctl('why', '--local', 'other')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining(`there are: ${join(directory, 'web.conf')}`),
     });
     await daemon.stop();
     const store = await Daemon.start({ args: ['--no-render'] });
-    expect(await store.confetctl('render', 'why', 'other')).toMatchObject({
+    expect(await store.confetctl('why', '--local', 'other')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining(NO_RENDERER),
     });
@@ -112,7 +112,7 @@ describe('confetctl render why', () => {
       cwd: directory,
     });
     await waitForFile(join(directory, 'web.conf'), (text) => text === '80\n', { what: () => daemon.output });
-    const { stdout } = await runConfetctl(['render', 'why', 'web', '--endpoints', `127.0.0.1:${port}`]);
+    const { stdout } = await runConfetctl(['why', '--local', 'web', '--endpoints', `127.0.0.1:${port}`]);
     expect(stdout).toContain('keys: 1\n  /web/port  revision 1\n');
     await daemon.end('SIGTERM');
   });

@@ -228,15 +228,15 @@ for_each = "/sites/*"
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const put = await daemon.confetctl('put', '--wait', '/app/a', 'first', '-w', 'json');
     expect(put.code).toBe(0);
-    const paused = await daemon.confetctl('render', 'pause', out);
+    const paused = await daemon.confetctl('pause', out);
     expect(paused).toMatchObject({ code: 0, stdout: expect.stringMatching(`paused:\\s+${out}\n`) });
     await daemon.stop();
     await daemon.restart();
     const blocked = await daemon.confetctl('put', '--wait', '/app/a', 'second');
-    expect(blocked.stderr).toContain(`confetctl render resume ${out} `);
+    expect(blocked.stderr).toContain(`confetctl resume ${out} `);
     expect(blocked.stderr).toMatch(new RegExp(String.raw`${pausedBy('account')} \S+ at`));
     expect(readFileSync(out, 'utf8')).toBe('first\n');
-    await daemon.confetctl('render', 'resume');
+    await daemon.confetctl('resume');
     await waitForFile(out, (text) => text === 'second\n');
     const past = /"ModRevision" : (\d+)/.exec(
       (await daemon.confetctl('get', '/app/a', '-w', 'fields')).stdout,
@@ -244,7 +244,7 @@ for_each = "/sites/*"
     const back = await daemon.confetctl('rollback', '/app/', '--revision', String(Number(past) - 1));
     expect(back.stdout).toMatch(/^revision \d+: 1 put, 0 deleted\n$/);
     await waitForFile(out, (text) => text === 'first\n');
-    const unknown = await daemon.confetctl('render', 'accept', '/no/such');
+    const unknown = await daemon.confetctl('accept', '/no/such');
     expect(unknown.code).not.toBe(0);
     expect(unknown.stderr).toContain(`${UNKNOWN_TARGET} /no/such;`);
     const metrics = await (await fetch(`${daemon.url}/metrics`)).text();

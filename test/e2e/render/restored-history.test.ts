@@ -39,8 +39,8 @@ test('files are blocked after a restore, even if the store’s revision soon exc
   const reason = reasonText({ code: 'SourceChanged', kind: 'restored', revision: 3 });
   await eventually(() => expect(daemon.process.output).toContain(reason));
   expect(file()).toBe('new\n');
-  await daemon.confetctl('render', 'accept', '--all');
-  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  await daemon.confetctl('accept', '--all');
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   expect(file()).toBe('old\n');
   await daemon.stop();
 });

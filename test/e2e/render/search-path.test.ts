@@ -69,8 +69,8 @@ test.each([
     expect([code, stderr]).toEqual([0, `${label}: ${cwd}/a.out: ${warning}\n`]);
     await daemon.stop();
     await daemon.restart();
-    await daemon.confetctl('render', 'wait');
-    expect((await daemon.confetctl('render', 'status')).stdout).toContain(`${label}: ${warning}`);
+    await daemon.confetctl('wait', '--local');
+    expect((await daemon.confetctl('status', '--local')).stdout).toContain(`${label}: ${warning}`);
     await daemon.stop();
   },
 );

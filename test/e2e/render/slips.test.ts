@@ -24,8 +24,8 @@ test('the commands explain an overwritten entry, and an edit that would lose a l
   expect(await confetctl(`${rollback} --wait`)).toMatch(/exit 0$/);
 
   writeFiles(cwd, loop('ip'));
-  expect(await confetctl('render wait')).toMatch(/blocked.*exit 1$/s);
-  expect(await confetctl('render why')).toContain('last change: an edit of the template or the resource');
+  expect(await confetctl('wait --local')).toMatch(/blocked.*exit 1$/s);
+  expect(await confetctl('why --local')).toContain('last change: an edit of the template or the resource');
   for (const command of ['render --diff', 'validate --check-backend']) {
     const args = [...command.split(' '), '--confdir', '.', '--node', daemon.endpoint];
     const { code, stdout, stderr } = await runConfetd(args, {

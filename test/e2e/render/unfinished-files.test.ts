@@ -58,14 +58,14 @@ describe.runIf(process.platform === 'linux')('a file that a process keeps open f
       const close = writeAndKeepOpen(join(cwd, name), text);
       await daemon.process.printed(STILL_BEING_WRITTEN, 30_000);
       expect(outputs(cwd)).toBe('old old old old|old');
-      const status = await daemon.confetctl('render', 'status');
+      const status = await daemon.confetctl('status', '--local');
       expect([status.code, status.stdout.replace(/\s+/g, ' ')]).toEqual([
         1,
         expect.stringContaining(STILL_BEING_WRITTEN),
       ]);
 
       close();
-      await eventually(async () => expect((await daemon.confetctl('render', 'status')).code).toBe(0));
+      await eventually(async () => expect((await daemon.confetctl('status', '--local')).code).toBe(0));
       await eventually(() => expect(outputs(cwd)).toBe(expected));
     },
     90_000,

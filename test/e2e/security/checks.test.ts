@@ -329,7 +329,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     await put('site.key', old.key, '--wait');
     expect(await put('tls.site', tlsServer(`${cwd}/n`), '--wait')).toMatch(/exit 1$/);
     expect(await put('site.crt', old.crt, '--check')).toMatch(passed);
-    await eventually(async () => expect((await daemon.confetctl('render', 'wait')).code).toBe(0));
+    await eventually(async () => expect((await daemon.confetctl('wait', '--local')).code).toBe(0));
 
     expect(await put('shop.site', 'upstream shop { server 10.0.0.1:99999; }', '--wait')).toMatch(/exit 1$/);
     expect(await put('blog.site', 'server { }', '--check', '--wait')).toMatch(passed);

@@ -200,7 +200,7 @@ test('a daemon without a member reads from the member over TLS, with a certifica
   ]);
   const what = (): string => daemon.output;
   await waitForFile(join(directory, 'out'), (text) => text === 'a=sourced\n', { timeoutMs: 30_000, what });
-  const status = ['--endpoints', ownUrl, 'render', 'status', '--cacert'];
+  const status = ['--endpoints', ownUrl, 'status', '--local', '--cacert'];
   const certificate = join(directory, 'state/fixtures/client/cert.pem');
   expect((await runConfetctl([...status, certificate])).stdout).toContain(`connected to ${url}`);
   expect(daemon.output).not.toContain('Deprecation');

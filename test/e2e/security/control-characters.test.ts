@@ -35,11 +35,11 @@ describe('control characters from a key, which a failing check prints', () => {
   test("are replaced in confetctl's messages", async () => {
     expect((await daemon.confetctl('put', '--wait', '/a', VALUE)).stderr).toContain(FILTERED);
     const commands = [
-      'render wait',
-      'render status',
-      'render status -w table',
-      'render status -w json',
-      `render why ${cwd}/a.conf`,
+      'wait --local',
+      'status --local',
+      'status --local -w table',
+      'status --local -w json',
+      `why --local ${cwd}/a.conf`,
     ];
     for (const command of commands) {
       const { stdout, stderr } = await daemon.confetctl(...command.split(' '));

@@ -59,12 +59,12 @@ test('without users, no diff shows the text of a file', async () => {
   const { dest, ctl, post, enableUsers, why } = await start(`password ${SECRET}\n`);
   expect(await why()).not.toContain(SECRET);
   const { revision } = JSON.parse(await ctl('put', '/web/port', '81', '-w', 'json')).header;
-  await ctl('render', 'wait');
+  await ctl('wait', '--local');
   expect(await why()).not.toContain(SECRET);
   const preview = await post('render/preview', { keys: [{ key: btoa('/web/port') }], revision });
   expect(JSON.parse(preview).files).toMatchObject([{ dest, effect: 'CHANGED' }]);
   expect(preview).not.toContain(SECRET);
-  expect(await ctl('render', 'why', dest, '--reveal')).toContain(SECRET);
+  expect(await ctl('why', '--local', dest, '--reveal')).toContain(SECRET);
   await enableUsers();
   expect(JSON.parse(await why('web')).diff).toContain(SECRET);
 }, 60_000);
@@ -77,7 +77,7 @@ test('the diff of a file that confetd has taken over, or that was edited, requir
   const checkAs = (name: string, port: string, mode = 0o644) => {
     writeFileSync(dest, `password ${SECRET}\n`);
     chmodSync(dest, mode);
-    return ctl('put', '--check', '--wait', '--hosts=@endpoint', `--user=${name}:pass`, '/web/port', port);
+    return ctl('put', '--check', '--wait', '--local', `--user=${name}:pass`, '/web/port', port);
   };
   expect(await checkAs('web', '81')).not.toContain(SECRET);
   expect(await checkAs('root', '82')).toContain(`-password ${SECRET}`);
@@ -86,7 +86,7 @@ test('the diff of a file that confetd has taken over, or that was edited, requir
 
 test('the diff of a file that others couldn’t read before is sensitive', async () => {
   const { dest, ctl, enableUsers, why } = await start('', { text: `password ${SECRET}\n`, mode: 0o600 });
-  expect(await ctl('render', 'why', dest, '--reveal')).toContain(SECRET);
+  expect(await ctl('why', '--local', dest, '--reveal')).toContain(SECRET);
   await enableUsers();
   expect(await why('root')).not.toContain(SECRET);
 }, 60_000);

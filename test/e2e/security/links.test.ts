@@ -425,7 +425,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     link('app/app.conf', '../private/app.conf');
     const put = await daemon.confetctl('put', '--wait', '/port', '3');
     expect(put.stdout + put.stderr).toContain("isn't followed");
-    const why = await daemon.confetctl('render', 'why', at('app/app.conf'));
+    const why = await daemon.confetctl('why', '--local', at('app/app.conf'));
     expect(why.stdout).toContain("isn't followed");
     const diff = await runConfetd(['render', '--diff', '--backend', 'env', '--confdir', top], { cwd: top });
     expect(diff.stdout + diff.stderr).toContain("isn't followed");

@@ -48,7 +48,7 @@ function runtimeRoot(mode: number) {
 
 const shows = (text: string) => ({ code: 0, stdout: expect.stringContaining(text) });
 const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
-const QUICK_STATUS = 'render status --dial-timeout 100ms';
+const QUICK_STATUS = 'status --local --dial-timeout 100ms';
 
 describe.skipIf(!CAN_ISOLATE)('the socket of confetctl render', () => {
   beforeAll(async () => {
@@ -60,12 +60,12 @@ describe.skipIf(!CAN_ISOLATE)('the socket of confetctl render', () => {
     const RUNTIME_DIRECTORY = createFor(uid, 'confetd');
     const dest = await start(uid, '--backend env --admin-group test-admin', { RUNTIME_DIRECTORY });
     for (const caller of new Set([ROOT, uid]))
-      expect(await ctl(caller, `render why --reveal ${dest}`)).toMatchObject(shows(dest));
-    expect(await ctl(ADMIN, 'render status')).toMatchObject(shows(dest));
-    expect(await ctl(ADMIN, `render why --reveal ${dest}`)).toMatchObject(failsWith(REVEAL_FORBIDDEN));
+      expect(await ctl(caller, `why --local --reveal ${dest}`)).toMatchObject(shows(dest));
+    expect(await ctl(ADMIN, 'status --local')).toMatchObject(shows(dest));
+    expect(await ctl(ADMIN, `why --local --reveal ${dest}`)).toMatchObject(failsWith(REVEAL_FORBIDDEN));
     expect(await ctl(STRANGER, QUICK_STATUS)).toMatchObject(failsWith('sudo confetctl --endpoints unix://'));
     await host.sh(`chmod 666 ${root}/*/*.sock`);
-    expect(await ctl(STRANGER, 'render status')).toMatchObject(failsWith("eve isn't one"));
+    expect(await ctl(STRANGER, 'status --local')).toMatchObject(failsWith("eve isn't one"));
   });
 
   test('of a stranger is never chosen, and doesn’t keep the real daemon from answering', async () => {
@@ -75,12 +75,12 @@ describe.skipIf(!CAN_ISOLATE)('the socket of confetctl render', () => {
     const refused = await ctl(ROOT, `${QUICK_STATUS} --user root:secret`);
     expect(refused).toMatchObject(failsWith('run by user eve'));
     expect(refused.stderr).not.toContain('secret');
-    expect(await ctl(ROOT, `render status ${/--endpoints \S+/.exec(refused.stderr)?.[0]}`)).toMatchObject(
+    expect(await ctl(ROOT, `status --local ${/--endpoints \S+/.exec(refused.stderr)?.[0]}`)).toMatchObject(
       shows(foreign),
     );
     const real = await start(ROOT, '--backend env');
-    expect(await ctl(ROOT, 'render status')).toMatchObject(shows(real));
-    expect(await ctl(STRANGER, 'render status')).toMatchObject(shows(foreign));
+    expect(await ctl(ROOT, 'status --local')).toMatchObject(shows(real));
+    expect(await ctl(STRANGER, 'status --local')).toMatchObject(shows(foreign));
     expect(readdirSync(squatted)).toEqual([]);
   });
 
@@ -96,10 +96,10 @@ describe.skipIf(!CAN_ISOLATE)('the socket of confetctl render', () => {
       ROOT,
       `--data-dir ${scratch()} --admin-group test-admin --listen-client-urls ${url} --advertise-client-urls ${url} --client-cert-auth ${serverTls}`,
     );
-    expect(await ctl(ROOT, 'render status')).toMatchObject(shows(dest));
+    expect(await ctl(ROOT, 'status --local')).toMatchObject(shows(dest));
     expect(await ctl(ADMIN, QUICK_STATUS)).toMatchObject(failsWith('127.0.0.1:2379'));
     for (const line of ['user add root:pw', 'user grant-role root root', 'auth enable'])
       expect(await ctl(ROOT, `${line} ${clientTls}`)).toMatchObject({ code: 0 });
-    expect(await ctl(ROOT, `render status ${clientTls}`)).toMatchObject(shows(dest));
+    expect(await ctl(ROOT, `status --local ${clientTls}`)).toMatchObject(shows(dest));
   });
 });

@@ -71,8 +71,8 @@ test('the status shows the warning about a port on the network, as the log does'
   const port = await claimPort();
   const daemon = await startMember('--listen-client-http-urls', `http://0.0.0.0:${port}`);
   await daemon.process.printed(EXPOSED_PORT);
-  await daemon.confetctl('render', 'wait');
-  const { stdout } = await daemon.confetctl('render', 'status');
+  await daemon.confetctl('wait', '--local');
+  const { stdout } = await daemon.confetctl('status', '--local');
   expect([daemon.process.output, stdout].map((text) => text.includes('CVE-2026-27135'))).toEqual([
     HAS_OLD_NGHTTP2,
     HAS_OLD_NGHTTP2,

@@ -150,17 +150,15 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
   test('a user sees, checks and controls only the files of its own keys', async () => {
     const asAlice = (line: string) => viaProxy(`--user alice:pw ${line}`);
     expect((await asAlice('get /db/password')).stderr).toMatch(DENIED);
-    const { stdout: status } = await asAlice('render status');
+    const { stdout: status } = await asAlice('status --local');
     expect([status.includes('web.conf'), status.includes('db.conf')]).toEqual([true, false]);
     expect((await asAlice('put --check /web/port odd')).stdout).toContain('check FAILED');
-    expect((await asAlice('put --wait /web/port 83')).stderr).toMatch(
-      /nothing was stored.*add --hosts @endpoint/s,
-    );
-    expect(await asAlice('put --check --wait --hosts @endpoint /web/port 83')).toMatchObject({ exitCode: 0 });
+    expect((await asAlice('put --wait /web/port 83')).stderr).toMatch(/nothing was stored.*add --local/s);
+    expect(await asAlice('put --check --wait --local /web/port 83')).toMatchObject({ exitCode: 0 });
     expect(readFileSync(web, 'utf8')).toBe('83 \n');
     expect((await asAlice('history /web/port')).stdout).toContain('"82"');
     for (const action of ['pause', 'resume'])
-      expect(await asAlice(`render ${action} ${web}`)).toMatchObject({ exitCode: 0 });
+      expect(await asAlice(`${action} ${web}`)).toMatchObject({ exitCode: 0 });
 
     const alice = await signIn('alice');
     expect(await post('render/why', { dest: web, texts: true }, alice)).toContain(btoa('83 \n'));
@@ -196,7 +194,7 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
   test('while the store is down, only the host’s own account sees the files', async () => {
     const root = await signIn('root');
     await store.end('SIGKILL');
-    await eventually(async () => expect((await viaProxy('render status')).stdout).toContain('db.conf'));
+    await eventually(async () => expect((await viaProxy('status --local')).stdout).toContain('db.conf'));
     expect(JSON.parse(await post('render/status', {}, root))).toMatchObject({ hidden: 2 });
     expect(await post('render/check', proposal('/web/port', '1'), root)).toContain("can't ask its cluster");
     expect(await post('render/pause', { dest: db }, root)).toContain(ROOT_ONLY);

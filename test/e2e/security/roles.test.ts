@@ -66,7 +66,7 @@ async function balancerWithUsers(kind: StoreKind) {
     'daemon off;',
   ]);
   onTestFinished(async () => void (await nginx.end('SIGTERM')));
-  await eventually(async () => expect(await as('root', 'render wait --strict')).toMatch(/exit 0$/));
+  await eventually(async () => expect(await as('root', 'wait --local --strict')).toMatch(/exit 0$/));
   return { endpoint: daemon.endpoint, as };
 }
 
@@ -80,7 +80,7 @@ describe.each(eachStore())('on $name', (kind) => {
     await as('root', 'role add r --register /web/a');
     const server = register(endpoint, '/web/a', '127.0.0.1:1');
     await server.printedOnStderr('registered');
-    await as('root', 'render wait');
+    await as('root', 'wait --local');
     server.signal('SIGTERM');
     expect((await server.result).stderr).toMatch(/^\/web\/a: registered\n\/web\/a: removed\n.*: drained\n$/s);
     for (const line of ['put /web/ab 1', 'get /_confetd/details/a', 'put /_confetd/requests/wait/1 1'])
@@ -92,7 +92,7 @@ describe.each(eachStore())('on $name', (kind) => {
     expect(await as('ci', apply, '/web/b: 127.0.0.1:2')).toMatch(/check passed.*drained.*exit 0$/s);
     expect(await as('ci', 'put --check --wait --strict /web/c 127.0.0.1:3')).toMatch(/exit 0$/);
     expect(await as('ci', 'del --drain /web/c')).toMatch(/drained.*exit 0$/s);
-    for (const line of ['fleet wait', 'fleet status', 'fleet why', 'rollback /web/ --revision 1 --wait'])
+    for (const line of ['wait', 'status', 'why', 'rollback /web/ --revision 1 --wait'])
       expect(await as('ci', line)).toMatch(/exit 0$/);
     for (const key of ['/website', '/_confetd/hosts/a', '/_confetd/requests/control/1'])
       expect(await as('ci', `put ${key} 1`)).toMatch(/permission denied/);

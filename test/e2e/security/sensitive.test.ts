@@ -131,19 +131,19 @@ command = "cat; exit 3"
   });
 
   const put = (key: string, value: string) =>
-    daemon.confetctl('put', '--wait', '--hosts=@endpoint', '--timeout', '30s', key, value);
+    daemon.confetctl('put', '--wait', '--local', '--timeout', '30s', key, value);
   const reserved = async () => combinedOutput(await daemon.confetctl('get', '--prefix', '/_confetd/'));
   const why = async (dest: string, ...flags: readonly string[]) =>
-    combinedOutput(await daemon.confetctl('render', 'why', ...flags, dest));
+    combinedOutput(await daemon.confetctl('why', '--local', ...flags, dest));
 
   /** Collects everything that the daemon logs, stores or serves, except the keys themselves and the rendered files. */
   async function outputs(): Promise<Record<string, string>> {
     const found: Record<string, string> = {};
     for (const words of [
-      ['render', 'status'],
-      ['render', 'status', '-w', 'json'],
-      ['render', 'wait', '--timeout', '1s'],
-      ['fleet', 'status'],
+      ['status', '--local'],
+      ['status', '--local', '-w', 'json'],
+      ['wait', '--local', '--timeout', '1s'],
+      ['status'],
       ['get', '--prefix', '/_confetd/'],
     ])
       found[words.join(' ')] = combinedOutput(await daemon.confetctl(...words));
@@ -204,7 +204,7 @@ command = "cat; exit 3"
     await reported(checkFailed());
     const found = await expectNoLeak();
     const redacted = new RegExp(
-      `${checkFailed('exit 1')}: nginx\\.conf:5: \\[redacted \\w+: see confetctl render why --reveal \\S+nginx\\.conf]`,
+      `${checkFailed('exit 1')}: nginx\\.conf:5: \\[redacted \\w+: see confetctl why --reveal \\S+nginx\\.conf]`,
     );
     for (const name of ['log', 'status', 'get --prefix /_confetd/']) expect(found[name]).toMatch(redacted);
     expect(await why(file, '--reveal')).toContain(`5 | ${MARKER}-directive on;`);
@@ -216,14 +216,14 @@ command = "cat; exit 3"
       rejection,
     );
     expect(
-      combinedOutput(await runConfetctl(['--endpoints', proxyEndpoint, 'render', 'why', '--reveal', file])),
+      combinedOutput(await runConfetctl(['--endpoints', proxyEndpoint, 'why', '--local', '--reveal', file])),
     ).toContain(rejection);
     const through = [
       '--endpoints',
       proxyEndpoint,
       'put',
       '--wait',
-      '--hosts=@endpoint',
+      '--local',
       '/secret/line',
       `${MARKER}-proxied on;`,
     ];
@@ -243,16 +243,10 @@ command = "cat; exit 3"
           ...[...CONFETCTL, '--endpoints', daemon.endpoint, ...args],
         ]),
       );
-    const failed = await asNobody(
-      'put',
-      '--wait',
-      '--hosts=@endpoint',
-      '/secret/line',
-      `${MARKER}-nobody on;`,
-    );
+    const failed = await asNobody('put', '--wait', '--local', '/secret/line', `${MARKER}-nobody on;`);
     expect(failed).toContain(checkFailed('exit 1: nginx.conf:5: [redacted'));
     expect(failed).not.toContain(MARKER);
-    expect(await asNobody('render', 'why', '--reveal', file)).toContain(REVEAL_FORBIDDEN);
+    expect(await asNobody('why', '--local', '--reveal', file)).toContain(REVEAL_FORBIDDEN);
   });
 
   test('a template error keeps its position and the name of the key', async () => {
@@ -304,7 +298,7 @@ command = "cat; exit 3"
     expect(good.stderr).not.toMatch(new RegExp(`app\\.json|${MARKER}`));
     writeFileSync(app, `${MARKER}-by-hand\n`);
     await eventually(async () =>
-      expect(combinedOutput(await daemon.confetctl('render', 'status'))).toContain(REASONS.Modified.summary),
+      expect(combinedOutput(await daemon.confetctl('status', '--local'))).toContain(REASONS.Modified.summary),
     );
     // The diff comes with the next poll, since a request for the status starts no reconcile.
     await eventually(async () => expect(await why(app, '--reveal')).toContain(`-${MARKER}-by-hand`));
@@ -334,12 +328,12 @@ command = "cat; exit 3"
     const responses = [
       await page('why', { dest: file }),
       await page('preview', { keys: [{ key: base64('/secret/line'), value: base64('#') }] }),
-      await as('narrow', 'render', 'why', '-w', 'json', file),
+      await as('narrow', 'why', '--local', '-w', 'json', file),
     ];
     for (const response of responses) expect(response).toContain('"sensitive":true');
     expect(responses.join()).not.toContain(MARKER);
-    expect(await as('narrow', 'render', 'why', '--reveal', file)).toContain(REVEAL_FORBIDDEN);
-    expect(await as('root', 'render', 'why', '--reveal', file)).toContain(`${MARKER}-of-host`);
+    expect(await as('narrow', 'why', '--local', '--reveal', file)).toContain(REVEAL_FORBIDDEN);
+    expect(await as('root', 'why', '--local', '--reveal', file)).toContain(`${MARKER}-of-host`);
   }, 60_000);
 });
 

@@ -28,13 +28,13 @@ test('no method shows a user the output of a command that also reads a file of o
     const { stdout, stderr } = await daemon.confetctl('--user', user, ...command.split(' '));
     return stdout + stderr;
   };
-  for (const command of ['put --wait /a/value bad', 'render status', `render why ${cwd}/a.out -w json`]) {
+  for (const command of ['put --wait /a/value bad', 'status --local', `why --local ${cwd}/a.out -w json`]) {
     const shown = await as('ann:a', command);
     expect(shown).toMatch(/check failed:\s+\[redacted, because it may quote a file that is hidden/);
     expect(shown).not.toContain('hunter2');
   }
   expect(await as('ann:a', 'put --check /a/value bad2')).not.toContain('hunter2');
-  expect(await as('root:r', 'render status')).toContain('hunter2');
+  expect(await as('root:r', 'status --local')).toContain('hunter2');
   // Nothing in conf.d says that this command reads another file.
   expect(await as('ann:a', 'put --wait /alone/value bad')).toContain(checkFailed());
 });

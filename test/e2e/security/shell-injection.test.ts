@@ -40,7 +40,7 @@ command = 'echo $CONFETD_KEY "$ETCD_WATCH_VALUE" {{name}} {{.dest}} >> hook.log'
     ]);
   }
   expect((await daemon.confetctl('put', '--wait', '/sites/good', '$(touch MARKER)')).code).toBe(0);
-  expect((await daemon.confetctl('render', 'status')).stdout.match(/^warning: /gm)).toHaveLength(
+  expect((await daemon.confetctl('status', '--local')).stdout.match(/^warning: /gm)).toHaveLength(
     PAYLOADS.length,
   );
   await waitForFile(join(cwd, 'hook.log'), (text) => text.includes('/sites/good $(touch MARKER)'));

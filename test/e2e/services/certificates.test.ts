@@ -77,7 +77,7 @@ service = ${service}
     );
   };
   const files = async (): Promise<Record<string, FileStatus>> => {
-    const { stdout, stderr } = await daemon.confetctl('render', 'status', '-w', 'json');
+    const { stdout, stderr } = await daemon.confetctl('status', '--local', '-w', 'json');
     expect(stdout, stderr).not.toBe('');
     const { resources } = JSON.parse(stdout);
     return Object.fromEntries(resources.map((file: FileStatus) => [basename(file.dest), file]));
@@ -87,7 +87,7 @@ service = ${service}
   const untilState = (name: string, state: string) =>
     until(async () => expect((await files())[name]).toMatchObject({ state }));
   const untilUpToDate = () =>
-    until(async () => expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 }));
+    until(async () => expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 }));
   const untilServed = (serial: number, at = port) =>
     until(async () => expect(await servedSerial(at)).toBe(serial));
 
@@ -131,14 +131,14 @@ for (const proxy of [NGINX, HAPROXY]) {
       });
       const { crt, key } = await issue('site', { validToMs: Date.UTC(2021, 0, 1), serial: '7777' });
       await put({ '/tls/crt': crt, '/tls/key': key });
-      expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 1 });
+      expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 1 });
       expect(await files()).toMatchObject({
         [FILES.crt]: { state: 'blocked', swaps: before[FILES.crt]?.swaps },
         [FILES.key]: { state: 'failed', swaps: before[FILES.key]?.swaps },
       });
       expect(await servedSerial(port)).toBe(first.serial);
 
-      await daemon.confetctl('render', 'accept', FILES.crt);
+      await daemon.confetctl('accept', FILES.crt);
       await untilServed(0x7777);
       await untilUpToDate();
     });
@@ -148,7 +148,7 @@ for (const proxy of [NGINX, HAPROXY]) {
       const port = await claimPort();
       const { crt, key, serial } = await issueKeyPair();
       await put({ [`/sites/${port}/crt`]: crt, [`/sites/${port}/key`]: key });
-      expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0, stderr: '' });
+      expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0, stderr: '' });
       await untilServed(serial, port);
       const applied = { state: 'up_to_date', failures: 0 };
       expect(await files()).toMatchObject({
@@ -196,7 +196,7 @@ for (const proxy of [NGINX, HAPROXY]) {
       await put({ '/tls/crt': crt, '/tls/key': key });
       await untilServed(serial);
       await untilUpToDate();
-      const { stdout } = await daemon.confetctl('render', 'status');
+      const { stdout } = await daemon.confetctl('status', '--local');
       expect(stdout.match(/^up to date .*site\.crt.* loaded by \w+$/gm) ?? stdout).toHaveLength(2);
     });
   });
@@ -210,7 +210,7 @@ test.skipIf(peer('haproxy') === undefined)(
     await put({ '/tls/crt': crt, '/tls/key': key });
     await untilUpToDate();
     expect(await servedSerial(port)).toBe(serial);
-    const { stdout } = await daemon.confetctl('render', 'why', FILES.crt);
+    const { stdout } = await daemon.confetctl('why', '--local', FILES.crt);
     expect(stdout).toContain('certificates without a reload: 1 replaced');
     expect(`${stdout}${daemon.process.output}`).not.toContain(key.split('\n')[1]);
     expect((await load.stop()).failures).toEqual([]);
@@ -239,7 +239,7 @@ describe.skipIf(peer('nginx') === undefined)('certificates of nginx', () => {
       }
       writeFileSync(join(bin, 'calls'), '');
       await put(values);
-      expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+      expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
       for (const port of ports) await untilServed(serial, port);
     }
     expect(readFileSync(join(bin, 'calls'), 'utf8')).toMatch(/^nginx .*-t .*\n$/);

@@ -70,7 +70,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
   test('the service has loaded the file when put --wait returns', async () => {
     expect(await put('/web/text', 'second')).toMatchObject({ code: 0, stderr: '' });
     expect(await fetchPage()).toBe('200 second');
-    expect((await daemon.confetctl('render', 'status')).stdout).toContain('loaded by nginx');
+    expect((await daemon.confetctl('status', '--local')).stdout).toContain('loaded by nginx');
   });
 
   test('rolls back to the last good file if the probe fails, and explains what to do', async () => {
@@ -80,7 +80,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
       firstLineOf({ ...rejectedBy('nginx', 'the probe failed'), hasFailedProbe: true }),
     );
     expect(await fetchPage()).toBe('200 second');
-    const why = (await daemon.confetctl('render', 'why', join(directory, 'nginx.conf'))).stdout;
+    const why = (await daemon.confetctl('why', '--local', join(directory, 'nginx.conf'))).stdout;
     expect(why).toMatch(/^ {4}probe .*status 500 \(failed\)/m);
     expect(why).toMatch(/^ {2}restored +nginx uses the file/m);
     expect(nginx.running).toBe(true);
@@ -90,7 +90,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     await daemon.stop();
     await daemon.restart();
     const status = await eventually(async () => {
-      const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
+      const { stdout } = await daemon.confetctl('status', '--local', '-w', 'json');
       const [file] = JSON.parse(stdout).resources;
       expect(file.state).toBe('failed');
       return file;
@@ -100,17 +100,17 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
       reason: {
         code: 'ServiceRejected',
         steps: expect.arrayContaining([
-          expect.objectContaining({ command: `confetctl render retry ${directory}/nginx.conf` }),
+          expect.objectContaining({ command: `confetctl retry ${directory}/nginx.conf` }),
         ]),
       },
     });
     expect(await put('/web/status', '500')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining(`render retry ${directory}/nginx.conf`),
+      stderr: expect.stringContaining(`retry ${directory}/nginx.conf`),
     });
-    const retry = await daemon.confetctl('render', 'retry', join(directory, 'nginx.conf'));
+    const retry = await daemon.confetctl('retry', join(directory, 'nginx.conf'));
     expect(retry).toMatchObject({ code: 0, stdout: expect.stringContaining('retrying: ') });
-    expect((await daemon.confetctl('render', 'wait')).code).toBe(1);
+    expect((await daemon.confetctl('wait', '--local')).code).toBe(1);
     expect((await put('/web/status', '201')).code).toBe(0);
     expect(await fetchPage()).toBe('201 second');
   });
@@ -129,7 +129,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
       ),
     });
     expect(await fetchPage()).toBe('200 unproven');
-    const { code, stdout } = await daemon.confetctl('render', 'status');
+    const { code, stdout } = await daemon.confetctl('status', '--local');
     expect([code, stdout]).toEqual([0, expect.stringContaining('unverified')]);
     expect(stdout).not.toContain('loaded');
   });

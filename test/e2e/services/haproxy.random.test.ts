@@ -260,7 +260,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     onTestFinished(() => void relay.close());
     const { daemon, put } = await startDaemon(join(directory, 'relay.sock'));
     const why = async (): Promise<string> =>
-      (await daemon.confetctl('render', 'why', '--reveal', file)).stdout;
+      (await daemon.confetctl('why', '--local', '--reveal', file)).stdout;
     const socket = new CommandSocket(admin, 'worker', linuxOs(new NodeClock()).sockets, new NodeClock());
     const servers = async (): Promise<readonly string[]> => [
       ...(await socket.servers('web', forever)).keys(),

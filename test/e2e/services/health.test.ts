@@ -27,12 +27,12 @@ async function startHost() {
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   onTestFinished(async () => void (await daemon.stop()));
   await daemon.confetctl('put', '/text', 'second');
-  await eventually(async () => expect((await daemon.confetctl('render', 'wait')).code).toBe(0));
+  await eventually(async () => expect((await daemon.confetctl('wait', '--local')).code).toBe(0));
 
   /** Asks once: the answer must be true without waiting for a timer. */
   const status = async () => {
-    const { code, stdout } = await daemon.confetctl('render', 'status');
-    const [file] = JSON.parse((await daemon.confetctl('render', 'status', '-w', 'json')).stdout).resources;
+    const { code, stdout } = await daemon.confetctl('status', '--local');
+    const [file] = JSON.parse((await daemon.confetctl('status', '--local', '-w', 'json')).stdout).resources;
     const warnings = (file.warnings ?? []).map((warning: { code: string }) => warning.code);
     return { code, state: file.state, warnings, saysLoaded: stdout.includes('loaded by nginx') };
   };
@@ -42,7 +42,7 @@ async function startHost() {
 
 const HEALTHY = { code: 0, state: 'up_to_date', warnings: [], saysLoaded: true };
 
-describe.skipIf(peer('nginx') === undefined)('render status, without a change of keys', () => {
+describe.skipIf(peer('nginx') === undefined)('status, without a change of keys', () => {
   test('fails after nginx was killed, until it is started again', async () => {
     const { master, startNginx, status, page } = await startHost();
     const workers = readFileSync(`/proc/${master.pid}/task/${master.pid}/children`, 'utf8').trim().split(' ');

@@ -32,7 +32,7 @@ describe.skipIf(peer('haproxy') === undefined)('HAProxy dies just after its new 
     expect(await page()).toBe('new');
     await crash();
 
-    expect((await daemon.confetctl('render', 'status')).code).toBe(1);
+    expect((await daemon.confetctl('status', '--local')).code).toBe(1);
     expect(await status()).toMatchObject({ state: 'failed', reason: { code: 'ServiceCrashed' } });
     expect(read('haproxy.cfg')).toContain('string new');
   });

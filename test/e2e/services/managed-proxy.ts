@@ -39,7 +39,7 @@ export async function startManagedProxy(
   const env = { ...more, PATH: `${directory}:${process.env.PATH}` };
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env, program });
   onTestFinished(async () => void (await daemon.stop()));
-  await daemon.confetctl('render', 'wait');
+  await daemon.confetctl('wait', '--local');
 
   const children = (): string =>
     readFileSync(`/proc/${master.pid}/task/${master.pid}/children`, 'utf8').trim();
@@ -51,7 +51,7 @@ export async function startManagedProxy(
     page,
     put: (key: string, value: string) => daemon.confetctl('put', '--wait', '--', key, value),
     async status(name = kind.file) {
-      const { resources } = JSON.parse((await daemon.confetctl('render', 'status', '-w', 'json')).stdout);
+      const { resources } = JSON.parse((await daemon.confetctl('status', '--local', '-w', 'json')).stdout);
       return resources.find(({ dest }: { dest: string }) => dest === join(directory, name));
     },
     /** The PID of the only worker, once the previous ones have exited. */

@@ -65,9 +65,9 @@ export async function startSites({ settings, files, args = [] }: SitesOptions = 
     edit: (name: string, text: string): void => writeFileSync(dest(name), site(name, text)),
     put: (name: string, text: string) => daemon.confetctl('put', '--wait', `/${name}`, text),
     /** Resolves once the daemon has nothing left to do, whatever the result. */
-    settle: () => daemon.confetctl('render', 'wait'),
+    settle: () => daemon.confetctl('wait', '--local'),
     async status(name: string) {
-      const { resources } = JSON.parse((await daemon.confetctl('render', 'status', '-w', 'json')).stdout);
+      const { resources } = JSON.parse((await daemon.confetctl('status', '--local', '-w', 'json')).stdout);
       return resources.find((file: { dest: string }) => file.dest === dest(name));
     },
     /** Restarts the daemon with other settings for a fragment. */

@@ -53,7 +53,7 @@ async function expectChangeToWait(host: Awaited<ReturnType<typeof startHost>>): 
   await eventually(() => expect(host.logged('close to its limit of processes')).toHaveLength(1));
   expect([host.hasLastChange(), await host.balancer.get('/')]).toEqual([false, 'well']);
   host.backend.release();
-  expect(await host.daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(await host.daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   expect(host.hasLastChange()).toBe(true);
 }
 

@@ -85,11 +85,11 @@ describe.skipIf(peer('nginx') === undefined)('with an nginx that others work on 
     expect([(await sites.status('a')).state, await sites.serves('a')]).toEqual(['up_to_date', '2']);
   });
 
-  test('render retry FILE reloads a file that is up to date, each time', async () => {
+  test('retry FILE reloads a file that is up to date, each time', async () => {
     const sites = await startSites();
     for (let round = 0; round < 2; round++) {
       const before = await sites.worker();
-      expect((await sites.daemon.confetctl('render', 'retry', sites.dest('a'))).code).toBe(0);
+      expect((await sites.daemon.confetctl('retry', sites.dest('a'))).code).toBe(0);
       expect((await sites.settle()).code).toBe(0);
       expect(await sites.worker()).not.toBe(before);
     }
@@ -130,7 +130,7 @@ describe.skipIf(peer('nginx') === undefined)('with an nginx that others work on 
 
   test.each([
     ['GET /metrics', (sites: Sites) => fetch(`${sites.daemon.url}/metrics`).then((answer) => answer.text())],
-    ['render status', (sites: Sites) => sites.daemon.confetctl('render', 'status')],
+    ['status --local', (sites: Sites) => sites.daemon.confetctl('status', '--local')],
   ])('%s leaves an edit in place, and reloads nothing', async (_name, ask) => {
     const sites = await startSites();
     sites.edit('a', 'by hand');
@@ -149,7 +149,7 @@ describe.skipIf(peer('nginx') === undefined)('with an nginx that others work on 
     writeFileSync(`${sites.dest('a')}.new`, edited);
     renameSync(`${sites.dest('a')}.new`, sites.dest('a'));
     const path = await eventually(async () => {
-      const { stdout } = await sites.daemon.confetctl('render', 'status');
+      const { stdout } = await sites.daemon.confetctl('status', '--local');
       expect(stdout).toMatch(reasonPattern({ code: 'EditOverwritten', path: ANY }));
       return /\S+\.edit\.\d+/.exec(stdout)?.[0] ?? '';
     });

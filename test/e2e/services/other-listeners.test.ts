@@ -54,7 +54,7 @@ describe.skipIf(peer('haproxy') === undefined)('with a second HAProxy on the sam
 
     await haproxy.daemon.stop();
     await haproxy.daemon.restart();
-    expect(await haproxy.daemon.confetctl('render', 'wait')).toMatchObject({ code: 1 });
+    expect(await haproxy.daemon.confetctl('wait', '--local')).toMatchObject({ code: 1 });
     expect(isRunning(second)).toBe(true);
 
     process.kill(second, 'SIGTERM');
@@ -220,7 +220,7 @@ describe.skipIf(peer('nginx') === undefined)("during an upgrade of nginx's binar
   test('a change succeeds when the old master quits during the wait, and not before', async () => {
     const { nginx, oldMaster, changeNewMaster } = await startUpgrade();
     await changeNewMaster();
-    const waited = nginx.daemon.confetctl('render', 'wait', '--strict');
+    const waited = nginx.daemon.confetctl('wait', '--local', '--strict');
     await expectUnfinished(waited);
     process.kill(oldMaster, 'SIGQUIT');
     expect(await waited).toMatchObject({ code: 0 });
@@ -242,7 +242,7 @@ describe.skipIf(peer('nginx') === undefined)("during an upgrade of nginx's binar
       }
       await changeNewMaster();
       // In the remaining case, the upgrade is abandoned while confetd still waits for the old workers.
-      if (stopsWorkers || isStopped) await nginx.daemon.confetctl('render', 'wait');
+      if (stopsWorkers || isStopped) await nginx.daemon.confetctl('wait', '--local');
       if (isStopped) await nginx.daemon.stop();
       if (stopsWorkers) {
         // While there is a new master, SIGHUP starts workers without reading the files.
@@ -253,7 +253,7 @@ describe.skipIf(peer('nginx') === undefined)("during an upgrade of nginx's binar
       expect(await nginx.nginxMaster(newMaster)).toBe(oldMaster);
       if (isStopped) await nginx.daemon.restart();
 
-      const { code } = await nginx.daemon.confetctl('render', 'wait');
+      const { code } = await nginx.daemon.confetctl('wait', '--local');
       if (code === 0) expect(await nginx.answers()).toEqual(['new']);
       await nginx.expectUpToDate();
       expect(isRunning(oldMaster)).toBe(true);
@@ -278,7 +278,7 @@ describe.skipIf(process.getuid?.() !== 0).each([
         });
         expect(await proxy.change('--strict')).toMatchObject({ code: 0 });
         await eventually(async () => expect(await proxy.answers()).toEqual(['new']));
-        expect((await proxy.daemon.confetctl('render', 'why', proxy.dest)).stdout).toMatch(
+        expect((await proxy.daemon.confetctl('why', '--local', proxy.dest)).stdout).toMatch(
           /couldn't be observed|can't be observed/,
         );
       },

@@ -44,7 +44,7 @@ for (const kind of [NGINX, HAPROXY]) {
       expect((await proxy.status()).state).not.toBe('up_to_date');
       expect(await proxy.answers()).toEqual(['old']);
       await proxy.daemon.restart();
-      await proxy.daemon.confetctl('render', 'wait');
+      await proxy.daemon.confetctl('wait', '--local');
       expect(JSON.stringify(await proxy.status())).not.toContain('NotIncluded');
     });
 

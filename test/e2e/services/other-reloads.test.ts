@@ -53,7 +53,7 @@ mv new.conf nginx.conf`,
     // The start of a daemon acts on all that a poll would find.
     await nginx.daemon.stop();
     await nginx.daemon.restart();
-    expect((await nginx.daemon.confetctl('render', 'wait')).code).toBe(0);
+    expect((await nginx.daemon.confetctl('wait', '--local')).code).toBe(0);
     expect(await nginx.worker()).toBe(worker);
   }, 120_000);
 });

@@ -81,10 +81,10 @@ backend web
     );
     const { daemon, directory } = haproxy;
     // What HAProxy has loaded is known after its first reload.
-    expect(await daemon.confetctl('render', 'retry', join(directory, 'haproxy.cfg'))).toMatchObject({
+    expect(await daemon.confetctl('retry', join(directory, 'haproxy.cfg'))).toMatchObject({
       code: 0,
     });
-    expect((await daemon.confetctl('render', 'wait')).code).toBe(0);
+    expect((await daemon.confetctl('wait', '--local')).code).toBe(0);
     expect(await haproxy.put('/value', '1')).toMatchObject({ code: 0, stderr: '' });
     expect((await haproxy.put('/main/weight', '2')).code).toBe(0);
     const worker = await haproxy.worker();
@@ -97,11 +97,11 @@ backend web
     for (const value of ['3', '4'])
       for (const key of ['/main/weight', '/value']) await daemon.confetctl('put', key, value);
     writeFileSync(join(directory, 'open'), '');
-    expect((await daemon.confetctl('render', 'wait')).code).toBe(0);
+    expect((await daemon.confetctl('wait', '--local')).code).toBe(0);
     expect([runs(), await haproxy.worker(), await haproxy.page()]).toEqual([0, worker, '0-4']);
 
     expect((await haproxy.put('/main/text', '1')).code).toBe(0);
-    const { stdout } = await daemon.confetctl('render', 'why', join(directory, 'haproxy.cfg'));
+    const { stdout } = await daemon.confetctl('why', '--local', join(directory, 'haproxy.cfg'));
     expect(stdout).toMatch(/it takes a reload: .*haproxy\.cfg:8\b/);
 
     expect((await haproxy.put('/main/weight', '999')).code).toBe(1);

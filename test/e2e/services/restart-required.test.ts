@@ -30,7 +30,7 @@ async function startService(): Promise<void> {
 }
 
 async function status() {
-  const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
+  const { stdout } = await daemon.confetctl('status', '--local', '-w', 'json');
   return JSON.parse(stdout).resources[0];
 }
 
@@ -78,7 +78,7 @@ test('a change that the service doesn’t take is not in effect until it is rest
   await eventually(async () =>
     expect(await status()).toMatchObject({ state: 'failed', reason: { code: 'RestartRequired' } }),
   );
-  const why = (await daemon.confetctl('render', 'why', path('app.conf'))).stdout;
+  const why = (await daemon.confetctl('why', '--local', path('app.conf'))).stdout;
   expect(why).toMatch(/^ {2}app +does not run with the file.*: alice$/m);
   expect(why).toMatch(/^ {4}compare +alice \(failed\)/m);
 

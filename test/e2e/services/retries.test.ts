@@ -40,7 +40,7 @@ describe.skipIf(peer('nginx') === undefined)('a fragment that nginx -t rejects',
     expect([state, Boolean(retryAt)]).toEqual(['failed', false]);
 
     writeFiles(nginx.directory, { 'other.site': 'map $host $greeting { default hello; }' });
-    await nginx.daemon.confetctl('render', 'retry', dest);
+    await nginx.daemon.confetctl('retry', dest);
     await nginx.until(async () => expect(await nginx.page('', port)).toBe('hello'));
   }, 120_000);
 

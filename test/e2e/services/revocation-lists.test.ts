@@ -56,8 +56,8 @@ for (const kind of [NGINX, HAPROXY])
         expect(await isAdmitted(tlsPort)).toBe(true);
       }
 
-      await daemon.confetctl('render', 'accept', 'crl.pem');
-      await daemon.confetctl('render', 'wait');
+      await daemon.confetctl('accept', 'crl.pem');
+      await daemon.confetctl('wait', '--local');
       expect(await isAdmitted(tlsPort)).toBe(false);
       // No valid list is left to keep, so the file is written.
       expect(await put(expired)).toMatchObject({ code: 1, stderr: expect.stringContaining('warning') });

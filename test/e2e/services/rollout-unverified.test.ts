@@ -45,28 +45,26 @@ describe.skipIf(peer('nginx') === undefined)('a rollout whose probe already fail
 
     // Only m1 can take the first slot, so that put --wait reports on the host that has changed.
     for (const name of ['m2', 'm3'])
-      await until(async () =>
-        expect(await ctl(name, 'render', 'pause', NGINX.file)).toMatchObject({ exitCode: 0 }),
-      );
-    await until(async () => expect((await ctl('m1', 'render', 'status')).stdout).toContain(NGINX.file));
-    expect(await ctl('m1', 'put', '--wait', '--hosts=@endpoint', '/text', 'new')).toMatchObject({
+      await until(async () => expect(await ctl(name, 'pause', NGINX.file)).toMatchObject({ exitCode: 0 }));
+    await until(async () => expect((await ctl('m1', 'status', '--local')).stdout).toContain(NGINX.file));
+    expect(await ctl('m1', 'put', '--wait', '--local', '/text', 'new')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringMatching(
         reasonPattern({ code: 'Unverified', service: 'nginx', detail: `${ANY} ${PROBE_STILL_FAILS}` }),
       ),
     });
     for (const name of ['m2', 'm3'])
-      expect(await ctl(name, 'render', 'resume', NGINX.file)).toMatchObject({ exitCode: 0 });
+      expect(await ctl(name, 'resume', NGINX.file)).toMatchObject({ exitCode: 0 });
 
     await until(async () => {
       expect((await ctl('m1', 'rollout', 'status')).stdout).toMatch(/HALTED.*\n +m1: /);
       for (const name of ['m2', 'm3'])
-        expect((await ctl(name, 'render', 'status')).stdout).toMatch(
+        expect((await ctl(name, 'status', '--local')).stdout).toMatch(
           reasonPattern({ code: 'RolloutHalted', rollout: ANY, host: ANY, detail: '' }),
         );
     });
     expect(await Promise.all(hosts.map(({ page }) => page()))).toEqual(['new', 'old', 'old']);
-    const { resources } = JSON.parse((await ctl('m1', 'render', 'status', '-w', 'json')).stdout);
+    const { resources } = JSON.parse((await ctl('m1', 'status', '--local', '-w', 'json')).stdout);
     expect(resources).toMatchObject([{ state: 'up_to_date', warnings: [{ code: 'Unverified' }] }]);
   });
 });

@@ -70,9 +70,9 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
     // A host that has applied no file yet needs no slot. That the file exists doesn't show that it has been applied.
     await eventually(
       async () => {
-        const { stdout } = await ctl('fleet', 'status');
+        const { stdout } = await ctl('status');
         for (const name of hosts.keys()) expect(stdout).toContain(name);
-        expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 0 });
+        expect(await ctl('wait')).toMatchObject({ exitCode: 0 });
       },
       { timeoutMs: 60_000, what: output },
     );
@@ -152,10 +152,10 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       expect(await texts('backend')).toEqual(expected);
       await eventually(
         async () => {
-          const why = (await ctl('fleet', 'why', third)).stdout;
+          const why = (await ctl('why', third)).stdout;
           expect(why).toContain(`nginx.conf failed on ${third}\n`);
           expect(why).toContain('503');
-          const status = (await ctl('fleet', 'status')).stdout.replace(/\s+/g, ' ');
+          const status = (await ctl('status')).stdout.replace(/\s+/g, ' ');
           expect(status).toMatch(/blocked on \S+, \S+: the rollout was halted/);
         },
         { timeoutMs: 30_000, what: output },
@@ -172,7 +172,7 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       expect(readFileSync(`${pod}/nginx.conf`, 'utf8')).toContain(`127.0.0.1:${old.port}/`);
 
       await ctl('rollback', '/web', '--revision', String(before.header.revision));
-      expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 0 });
+      expect(await ctl('wait')).toMatchObject({ exitCode: 0 });
       expect(await texts('backend')).toEqual(all('old'));
       next.close();
     },
@@ -186,7 +186,7 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       await ctl('put', '/web/text', 'three');
       await eventually(
         async () =>
-          expect((await ctl('render', 'status')).stdout).toContain('the rollout was paused by account '),
+          expect((await ctl('status', '--local')).stdout).toContain('the rollout was paused by account '),
         { timeoutMs: 30_000 },
       );
       expect(await texts()).toEqual(all('one'));

@@ -63,7 +63,7 @@ describe.skipIf(peer('nginx') === undefined || modules === undefined)('a script 
       code: 1,
       stderr: expect.stringMatching(/unverified.*check_cmd.*probe/s),
     });
-    const { stdout } = await nginx.daemon.confetctl('render', 'status');
+    const { stdout } = await nginx.daemon.confetctl('status', '--local');
     expect(stdout.split('\n').find((line) => line.includes(name))).not.toContain('loaded by');
   });
 
@@ -93,7 +93,7 @@ describe.skipIf(peer('nginx') === undefined || modules === undefined)('a script 
   test('that fails at the reload is rejected with the first line of its error', async () => {
     const nginx = await startNginx('app.lua', LUA, say('first'));
     const { code, stderr } = await nginx.put('/main/http', 'init_by_lua_block { require "absent" }');
-    const { stdout } = await nginx.daemon.confetctl('render', 'status');
+    const { stdout } = await nginx.daemon.confetctl('status', '--local');
     expect(code).toBe(1);
     for (const text of [stderr, stdout]) {
       expect(text.replace(/\s+/g, ' ')).toMatch(

@@ -88,7 +88,7 @@ describe.skipIf(peer('haproxy') === undefined)('a second certificate for a host 
     rmSync(join(directory, 'certs/a.pem'));
     await haproxy.reloadByHand();
     await haproxy.until(async () =>
-      expect((await daemon.confetctl('render', 'wait', '--strict')).code).toBe(0),
+      expect((await daemon.confetctl('wait', '--local', '--strict')).code).toBe(0),
     );
   });
 

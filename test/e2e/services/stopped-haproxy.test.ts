@@ -36,12 +36,12 @@ test.skipIf(peer('haproxy') === undefined)(
       process.kill(Number(readFileSync(join(directory, 'haproxy.pid'), 'utf8')), 'SIGTERM');
       await eventually(() => expect(daemonPids(directory)).toEqual([]));
       const { code, stderr } = await put(String(serial));
-      expect([code, stderr]).toEqual([1, expect.stringContaining('render retry')]);
+      expect([code, stderr]).toEqual([1, expect.stringContaining('retry')]);
       expect(daemonPids(directory)).toEqual([]);
 
-      const retried = await daemon.confetctl('render', 'retry');
+      const retried = await daemon.confetctl('retry');
       expect(retried.code, retried.stderr).toBe(0);
-      const waited = await daemon.confetctl('render', 'wait', '--strict');
+      const waited = await daemon.confetctl('wait', '--local', '--strict');
       expect(waited.code, retried.stdout + waited.stderr + daemon.process.output).toBe(0);
       expect([await queryHttp(port), await queryHttp(otherPort)]).toEqual([serial, 42]);
     }

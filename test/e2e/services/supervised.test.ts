@@ -104,7 +104,7 @@ describe('a change while the supervised program is still starting', () => {
       expect(read('app.conf')).toBe('new');
       writeFiles(directory, { ready: '' });
       await eventually(() => expect(read('loaded')).toBe('new'));
-      expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+      expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
       expect(daemon.process.output).not.toContain('rejected');
     };
     return { daemon, finishStart };

@@ -250,7 +250,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('three hosts with nginx and HAProxy 
   }
 
   const statusOf = async ({ endpoint }: ClusterMember) =>
-    (await confetctl(['--endpoints', endpoint, 'render', 'status'])).stdout;
+    (await confetctl(['--endpoints', endpoint, 'status', '--local'])).stdout;
 
   /** Polls slowly, to leave the processor to the daemons. If `check` keeps failing, records a problem. */
   async function expectSoon(what: string, check: () => Promise<void>): Promise<void> {

@@ -19,7 +19,7 @@ describe.skipIf(peer('nginx') === undefined)('a change of one nginx fragment', (
   test('is not blocked by a paused one, although their service has a [[group]]', async () => {
     const sites = await startSites({ files: withGroup });
     expect(await sites.serves('c')).toBe('constant');
-    await sites.daemon.confetctl('render', 'pause', sites.dest('a'));
+    await sites.daemon.confetctl('pause', sites.dest('a'));
     await sites.put('a', '2');
     expect((await sites.put('b', '2')).code).toBe(0);
     expect([await sites.serves('a'), await sites.serves('b')]).toEqual(['1', '2']);

@@ -22,12 +22,12 @@ async function startDaemon(directory: string) {
   return {
     confetctl,
     put: (key: string, value: string, ...flags: string[]) => confetctl('put', '--wait', ...flags, key, value),
-    status: async () => (await confetctl('render', 'status')).stdout.replace(/\s+/g, ' '),
+    status: async () => (await confetctl('status', '--local')).stdout.replace(/\s+/g, ' '),
     log: () => daemon.process.output,
     restart: async () => {
       await daemon.stop();
       daemon = await Daemon.start({ cwd: directory, args });
-      await confetctl('render', 'wait');
+      await confetctl('wait', '--local');
     },
   };
 }
@@ -83,7 +83,7 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
     expect([warned.code, warned.stderr.split('\n').length]).toEqual([0, 2]);
     expect(warned.stderr).toContain(`enabled/b: ${CONFLICT}`);
     expect(log()).toContain(warns('nginx', 'conflicting server name'));
-    const why = await confetctl('render', 'why', `${directory}/enabled/b`);
+    const why = await confetctl('why', '--local', `${directory}/enabled/b`);
     expect(why.stdout.replace(/\s+/g, ' ')).toContain(CONFLICT);
 
     expect(await put('/a', site('shop.test', '\n'), '--strict')).toMatchObject(quiet);
@@ -146,7 +146,7 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
       .filter(({ name }) => name.endsWith('.json'))
       .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8'));
     expect(state.join()).toMatch(/^(?!.*conflicting server name).*redacted/s);
-    const why = await confetctl('render', 'why', '--reveal', `${directory}/enabled/a`);
+    const why = await confetctl('why', '--local', '--reveal', `${directory}/enabled/a`);
     expect(why.stdout.replace(/\s+/g, ' ')).toContain(CONFLICT);
   });
 
@@ -184,7 +184,7 @@ test.skipIf(!peers('nginx'))(
     expect(readFileSync(join(directory, 'sites-available/a'), 'utf8')).toBe(onNewPort);
     expect(await statusOfA()).toEqual(notIncluded);
     expect(log()).not.toContain('uses the files');
-    expect((await confetctl('render', 'why', `${directory}/sites-available/a`)).stdout).not.toContain(
+    expect((await confetctl('why', '--local', `${directory}/sites-available/a`)).stdout).not.toContain(
       'uses the file',
     );
 

@@ -102,10 +102,8 @@ test('files are blocked while the CORRUPT alarm is raised, also after a restart'
   await rpc.outcome(MaintenanceService.alarm, AlarmRequest.fromPartial(alarm));
   rpc.close();
   await expect.poll(readiness).toContain(`${file}\tblocked\tSourceCorrupt`);
-  expect((await daemon.confetctl('render', 'status')).stdout).toContain('the CORRUPT alarm is raised');
-  expect((await daemon.confetctl('fleet', 'status')).stderr).toContain(
-    'the files of all members are blocked',
-  );
+  expect((await daemon.confetctl('status', '--local')).stdout).toContain('the CORRUPT alarm is raised');
+  expect((await daemon.confetctl('status')).stderr).toContain('the files of all members are blocked');
 
   await daemon.stop();
   writeFileSync(file, 'not from the keys');

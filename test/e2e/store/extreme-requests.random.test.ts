@@ -240,7 +240,7 @@ describe(`well-formed requests with extreme values don't harm a member (TEST_SEE
   });
 
   test('afterwards it renders, saves a snapshot that can be restored, and starts again', async () => {
-    await daemon.confetctl('render', 'resume');
+    await daemon.confetctl('resume');
     await callAsRoot('kv/put', { key: btoa('/last'), value: btoa('word') });
     await waitForFile(join(directory, 'all'), (content) => content.includes('/last=word'));
     const [file, dataDir] = [join(directory, 'snapshot'), join(directory, 'restored')];

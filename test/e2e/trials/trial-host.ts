@@ -114,7 +114,7 @@ export class TrialHost {
   /** The status of the files, once none of them is pending. */
   status(): Promise<FileStatus[]> {
     const read = async () => {
-      const { stdout, stderr } = await this.#host.run(`${CONFETCTL} render status -w json`);
+      const { stdout, stderr } = await this.#host.run(`${CONFETCTL} status --local -w json`);
       if (stdout === '') throw new Error(stderr);
       const status = v.parse(Status, JSON.parse(stdout));
       if (status.config_error_count > 0) throw new Error(JSON.stringify(status));

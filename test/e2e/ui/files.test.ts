@@ -142,7 +142,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     await page.getByRole('heading', { name: 'Up to date' }).waitFor();
     expect(readFileSync(note, 'utf8')).toBe('note 1\n');
 
-    expect(await asRoot('render', 'pause', note)).toMatchObject({ code: 0 });
+    expect(await asRoot('pause', note)).toMatchObject({ code: 0 });
     await page.getByRole('button', { name: 'Resume' }).click();
     await page.getByRole('heading', { name: 'Up to date' }).waitFor();
   }, 120_000);
@@ -164,8 +164,8 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     await page.getByRole('heading', { name: 'Failed' }).waitFor();
     await page.getByText('<b>odd</b> is unknown').waitFor();
     expect(await page.getByRole('button', { name: 'Retry' }).count()).toBe(0);
-    const why = await command('render why');
-    const retry = await command('render retry');
+    const why = await command('why --local');
+    const retry = await command('retry');
     expect(await paste(why, `--endpoints ${otherUrl}`)).toMatchObject({
       code: 0,
       stdout: expect.stringContaining(file),
@@ -203,7 +203,7 @@ describe.skipIf(CHROMIUM === undefined)('without authentication', () => {
     expect(await page.getByLabel('Unapplied change').count()).toBe(0);
     await expect.poll(() => page.getByRole('button', { name: 'Retry' }).count(), POLL_OPTIONS).toBe(0);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(380);
-    const retry = await page.getByText('confetctl render retry').innerText();
+    const retry = await page.getByText('confetctl retry').innerText();
     writeFileSync(join(directory, 'solved'), '');
     expect(await run('sh', ['-c', retry.replace('confetctl', inShell(CONFETCTL))])).toMatchObject({
       code: 0,

@@ -82,7 +82,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)(
         expect(await nginx()).toMatchObject([{ code: 0 }, { code: 0 }, { code: 0 }]);
         await ctl('put', '/motd/text', 'hello');
         await ctl('put', '/web/connections', '512', '--wait');
-        await ctl('render', 'pause', 'flags', '--hosts', 'm2,m3');
+        await ctl('pause', 'flags', '--hosts', 'm2,m3');
         await ctl('put', '/flags/beta', 'on');
         await ctl('put', '/flags/btea', 'on');
         await ctl('put', '/weights/canary', '999');

@@ -32,7 +32,7 @@ test.skipIf(program === '')(
     onTestFinished(async () => void (await two.run('kill $(cat nginx.pid)')));
     for (const example of [one, two])
       await example.succeed('/usr/sbin/nginx -p "$PWD" -c nginx.conf -e error.log');
-    await eventually(async () => expect((await one.run('confetctl fleet status')).stdout).toContain('lb2'));
+    await eventually(async () => expect((await one.run('confetctl status')).stdout).toContain('lb2'));
 
     const expectAnswers = (text: string, service?: string) =>
       eventually(async () => {
@@ -46,7 +46,7 @@ test.skipIf(program === '')(
       for (const example of [one, two]) expect(example.read('web.conf')).toContain(current.address);
       await previous.deregister();
       await eventually(async () => expect(await storedServers(one)).toEqual([current.address]));
-      await one.succeed(`confetctl fleet wait --strict --drain=${previous.address}`);
+      await one.succeed(`confetctl wait --strict --drain=${previous.address}`);
       previous.stop();
       await expectAnswers(release);
     };
@@ -69,12 +69,12 @@ test.skipIf(program === '')(
 
     await agents[0].stop();
     await expect
-      .poll(async () => (await one.run('confetctl fleet status')).stdout, {
+      .poll(async () => (await one.run('confetctl status')).stdout, {
         interval: 3_000,
         timeout: 60_000,
       })
       .toMatch(/\/services\/.*consul-servers/s);
-    expect(await one.run('confetctl fleet wait --strict')).toMatchObject({ code: 1 });
+    expect(await one.run('confetctl wait --strict')).toMatchObject({ code: 1 });
     await expectAnswers('third');
   },
 );

@@ -128,8 +128,8 @@ export class Workload {
   /** On a busy machine, a service may miss a deadline, so a change that has failed is tried again. */
   async #wait(...flags: readonly string[]): Promise<void> {
     const attempt = () =>
-      this.#confetctl(['fleet', 'wait', ...flags]).catch(async (error: unknown) => {
-        await confetctl([...this.#connectionFlags, 'render', 'retry', '--hosts=*']);
+      this.#confetctl(['wait', ...flags]).catch(async (error: unknown) => {
+        await confetctl([...this.#connectionFlags, 'retry', '--hosts=*']);
         throw error;
       });
     await eventually(attempt, { timeoutMs: 180_000 });

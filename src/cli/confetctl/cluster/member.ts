@@ -43,7 +43,7 @@ export const memberAdd = command({
 export const memberRemove = command({
   synopsis: 'NAME|ID',
   description:
-    'The member stops, and its data directory can’t be used to rejoin the cluster. --wait no longer waits for its host. --drain does, because its load balancer may still run, until `fleet forget` removes the host.',
+    'The member stops, and its data directory can’t be used to rejoin the cluster. --wait no longer waits for its host. --drain does, because its load balancer may still run, until `forget` removes the host.',
   run: async (invocation) =>
     changeMember(
       invocation,

@@ -17,7 +17,7 @@ export function hookJson(hook: HookStatus): GoJsonObject {
   };
 }
 
-/** The lines of `put --wait` and `render wait` for the hooks that have processed the change. */
+/** The lines of `put --wait` and `wait` for the hooks that have processed the change. */
 export function deliveredLines(hooks: readonly string[]): string {
   return hooks.map((name) => `hook ${name}  ran\n`).join('');
 }

@@ -1,4 +1,4 @@
-// The parts of the JSON output that `render status` and `render why` share.
+// The parts of the JSON output that `status` and `why` share.
 
 import type { GoJson, GoJsonObject } from '../../../lib/text/index.js';
 import {

@@ -1,4 +1,4 @@
-// The problems and warnings that `put --wait` and `render wait` print.
+// The problems and warnings that `put --wait` and `wait` print.
 
 import { type Cause, groupByCause, type Occurrence } from '../../../fleet/index.js';
 import { type GoJson, truncatedList } from '../../../lib/text/index.js';

@@ -10,6 +10,7 @@ import { listTable } from '../../output/table.js';
 import { goQuote } from '../../output/text.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { command, type Invocation } from '../command.js';
+import { LOCAL_FLAG } from '../scope.js';
 import type { Connection } from '../suggestions.js';
 import { type Section, showEndpoints } from './endpoints.js';
 import { hookJson, hookSummary } from './hooks.js';
@@ -22,9 +23,10 @@ export const renderStatus = command({
   synopsis: '[FILE…]',
   description:
     'Each file and hook is up to date, pending, blocked, paused or failed. A problem is shown with its reason and with what to do. The exit code is 1 if a file or hook has failed or is blocked, or if a follower’s list is stale.\n\n' +
-    'The command asks the daemon of this host, or each daemon in --endpoints. To see all hosts, use `fleet status`.\n\n' +
+    'The command asks the daemon of this host, or each daemon in --endpoints. To see all hosts, use `status`.\n\n' +
     `${FILE_HELP}`,
-  examples: [['confetctl render status -w table', 'show all files, with more columns']],
+  examples: [['confetctl status -w table', 'show all files, with more columns']],
+  flags: { local: LOCAL_FLAG },
   async run(invocation) {
     const { clock } = invocation.deps;
     const indicators = chooseIndicators(invocation.deps);

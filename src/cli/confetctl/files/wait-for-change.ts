@@ -24,11 +24,11 @@ export async function waitForRender(
   const client = await invocation.client();
   const response = await awaitRender(invocation, client, revision, timeoutMs, change).catch(
     (error: unknown) => {
-      const again = suggest(storeConnection(invocation), 'render', 'wait', `${revision}`);
+      const again = suggest(storeConnection(invocation), 'wait', `${revision}`);
       throw failure(`the wait has ended without a result: ${messageOf(error)}\nTo wait again, run: ${again}`);
     },
   );
-  const status = suggest(storeConnection(invocation), 'render', 'status');
+  const status = suggest(storeConnection(invocation), 'status');
   const unread = describeUnread(change, response, 'on this host');
   const { findings, problems, warnings } = outcomeOfChange(response);
   await report(formatText(response), formatJson(response));

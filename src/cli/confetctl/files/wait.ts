@@ -14,6 +14,7 @@ import { abbreviateList } from '../../progress.js';
 import { revisionArgument } from '../arguments.js';
 import { enforceContract } from '../change.js';
 import { badArguments, command, type Invocation } from '../command.js';
+import { LOCAL_FLAG } from '../scope.js';
 import { type Connection, suggest } from '../suggestions.js';
 import { showEndpoints } from './endpoints.js';
 import { shortenPath } from './paths.js';
@@ -25,17 +26,16 @@ export const renderWait = command({
   description:
     'Use this command after a change that was made without --wait, or after editing a template. REVISION defaults to the newest revision. confetd first refreshes its polled inputs, such as DNS or the output of a command backend.\n\n' +
     'The output lists the files that REVISION has changed, and the files that earlier revisions changed during the wait. The exit code is 1 if a file or hook has failed, is blocked or is paused, if a resource or a template has an error, or if the timeout passes.',
-  examples: [
-    ['confetctl render wait --strict', 'succeed only if all files are up to date, without warnings'],
-  ],
+  examples: [['confetctl wait --strict', 'succeed only if all files are up to date, without warnings']],
   flags: {
+    local: LOCAL_FLAG,
     timeout: flag.seconds('maximum time to wait', 30),
     strict: flag.boolean(
       'also fail if a file has a warning, such as that its service is stopped, or if a follower’s list is stale',
     ),
   },
   async run(invocation, { timeout, strict }) {
-    const requested = revisionArgument(invocation, 'render wait');
+    const requested = revisionArgument(invocation, 'wait');
     if (timeout < 0) throw badArguments('--timeout must not be negative');
     const isJson = textOrJson(invocation.globals['write-out'], false, true);
     await showEndpoints(invocation, async (client, before, connection) => {
@@ -64,7 +64,7 @@ async function requireSuccess(
   const { revision } = result;
   await printProblems(invocation, result.errors, result.warnings, connection);
   if (result.timedOut)
-    throw failure(`${timeoutMessage(result, timeout)}: see ${suggest(connection, 'render', 'status')}`);
+    throw failure(`${timeoutMessage(result, timeout)}: see ${suggest(connection, 'status')}`);
   if (result.errors.length > 0) {
     if (result.failedCount === 0 && result.failedHooks > 0)
       throw failure(`${plural(result.failedHooks, 'hook')} failed`);

@@ -24,6 +24,7 @@ import { chooseIndicators } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { formatAge, formatTimestamp, formatTook } from '../../output/time.js';
 import { badArguments, command } from '../command.js';
+import { LOCAL_FLAG } from '../scope.js';
 import { type Connection, stepLines } from '../suggestions.js';
 import { showEndpoints } from './endpoints.js';
 import { hookJson } from './hooks.js';
@@ -37,8 +38,9 @@ export const renderWhy = command({
   description:
     'FILE is the path of a file, or the name of its resource. The output shows which keys the file reads, which change caused its last render, and what happened in the latest attempts to update it.\n\n' +
     'For a HOOK, such as notify#1, the output shows its state, its keys, which changes it has processed, and what its last run printed. Without an argument, the command explains the most severe problem.',
-  examples: [['confetctl render why /etc/app.conf', 'find out why the file has changed, or hasn’t']],
+  examples: [['confetctl why /etc/app.conf', 'find out why the file has changed, or hasn’t']],
   flags: {
+    local: LOCAL_FLAG,
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
     reveal: flag.boolean(
       'show the last diff, and what is redacted because it is sensitive; for root on the host of the file',
@@ -46,8 +48,8 @@ export const renderWhy = command({
   },
   async run(invocation, { limit, reveal }) {
     const [argument, ...more] = invocation.args;
-    if (argument === '') throw badArguments('render why needs the path of a file');
-    if (more.length > 0) throw badArguments('render why takes one file');
+    if (argument === '') throw badArguments('why needs the path of a file');
+    if (more.length > 0) throw badArguments('why takes one file');
     const isJson = textOrJson(invocation.globals['write-out'], false, true);
     const { clock } = invocation.deps;
     await showEndpoints(invocation, async (client, status, connection) => {

@@ -59,7 +59,7 @@ export async function sendControl(invocation: Invocation, control: Control, host
   const failures = answers.filter(isFailure);
   if (failures.length === 0) return;
   const where = hasApplied ? 'some hosts' : 'any host';
-  throw failure(`render ${control.action} hasn't succeeded on ${where}:\n${lines(failures).trimEnd()}`);
+  throw failure(`${control.action} hasn't succeeded on ${where}:\n${lines(failures).trimEnd()}`);
 }
 
 async function throughEndpoints(invocation: Invocation, control: Control): Promise<Outcome> {

@@ -10,19 +10,19 @@ import { readHosts } from './reports.js';
 
 const MAX_NAMES = 10;
 
-export const fleetForget = command({
+export const forget = command({
   synopsis: 'HOST|/PREFIX...',
   description:
-    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed. forget also removes a record that `fleet status` reports as ignored.\n\n' +
+    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed. forget also removes a record that `status` reports as ignored.\n\n' +
     'An argument that begins with a slash is the prefix of a follower that has died. Its keys stay, and are no longer reported as stale.',
   examples: [
-    ['confetctl fleet forget web4', 'remove the host web4'],
-    ['confetctl fleet forget /web/', 'stop expecting a follower for /web/'],
+    ['confetctl forget web4', 'remove the host web4'],
+    ['confetctl forget /web/', 'stop expecting a follower for /web/'],
   ],
   async run(invocation) {
     const args = [...new Set(invocation.args)];
     if (args.length === 0)
-      throw badArguments('fleet forget takes the names of hosts, or the prefixes of followers');
+      throw badArguments('forget takes the names of hosts, or the prefixes of followers');
     const prefixes = args.filter((argument) => argument.startsWith('/'));
     const names = args.filter((argument) => !prefixes.includes(argument));
     const client = await invocation.client();

@@ -260,7 +260,7 @@ export async function requireAllHosts(
   const within = isLate ? ` within ${formatDuration(timeoutMs)}` : '';
   const alarm = silent.length > 0 ? await alarmAdvice(invocation) : undefined;
   // The problems of the hosts that have answered are already printed.
-  const advice = alarm ?? (isLate ? `see ${suggest(storeConnection(invocation), 'fleet', 'why')}` : '');
+  const advice = alarm ?? (isLate ? `see ${suggest(storeConnection(invocation), 'why')}` : '');
   throw failure(
     `${behind} of ${plural(total, 'host')} ${behind === 1 ? "hasn't" : "haven't"} ${task}${within}${advice && `: ${advice}`}`,
   );

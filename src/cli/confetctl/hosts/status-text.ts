@@ -70,7 +70,7 @@ export function formatStatus(
     ...(unread.length === 0
       ? []
       : wrap(
-          `the details of ${plural(unread.length, 'host')} aren't shown: see \`${suggest(connection, 'fleet', 'why', 'HOST')}\``,
+          `the details of ${plural(unread.length, 'host')} aren't shown: see \`${suggest(connection, 'why', 'HOST')}\``,
           '',
         )),
     ...driftLines(hosts.map(({ host }) => host)),
@@ -130,7 +130,7 @@ function detailLines({ host, state, details }: HostStatus): readonly string[] {
     ...hooks.flatMap(({ name, state, reason }) =>
       state === 'pending' ? `hook ${name}: ${reason.message}` : [],
     ),
-    ...(omitted > 0 ? [`${omitted} more not shown: see \`confetctl render status\` on ${host.name}`] : []),
+    ...(omitted > 0 ? [`${omitted} more not shown: see \`confetctl status\` on ${host.name}`] : []),
   ].flatMap((text) => wrap(text, INDENT));
 }
 

@@ -19,7 +19,7 @@ export const fleetStatus = command({
     'The exit code is 1 if a file or hook has failed or is blocked on a running host, if a follower’s list is stale, or if the store is full.',
   flags: { all: flag.boolean('a line for each host, however many there are') },
   async run(invocation, { all }) {
-    if (invocation.args.length > 0) throw badArguments('fleet status takes no arguments');
+    if (invocation.args.length > 0) throw badArguments('status takes no arguments');
     const { globals, deps } = invocation;
     const indicators = chooseIndicators(deps);
     const format = textOrJson(

@@ -6,7 +6,7 @@ import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../command.js';
 import { storeConnection, suggest } from '../suggestions.js';
 
-/** The arguments of `fleet wait`. */
+/** The arguments of `wait`. */
 export interface RepeatedWait {
   readonly hosts: string;
   readonly revision?: number | undefined;
@@ -25,7 +25,7 @@ export function waitCommand(
     ...(hosts === '' ? [] : ['--hosts', hosts]),
     strict && '--strict',
   ].flatMap((word) => word || []);
-  return printableLine(suggest(storeConnection(invocation), 'fleet', 'wait', ...words));
+  return printableLine(suggest(storeConnection(invocation), 'wait', ...words));
 }
 
 /** The lines that say how to get past the hosts that count, but whose confetd doesn't run. */
@@ -43,6 +43,6 @@ export function absentHostsAdvice(
   return [
     `Start confetd on ${abbreviateList(names)}.`,
     ...(answered.length + silent.length > names.length ? [`To leave ${them} out, run: ${others}`] : []),
-    `If ${areGone}, run: ${suggest(storeConnection(invocation), 'fleet', 'forget', ...operands)}`,
+    `If ${areGone}, run: ${suggest(storeConnection(invocation), 'forget', ...operands)}`,
   ].map(printableLine);
 }

@@ -22,8 +22,8 @@ export const fleetWait = command({
     'The exit code is 1 if a file or hook has failed, is blocked or is paused, if a host is offline, if there is no host to wait for, or if the timeout passes. With --drain, a hook is only a warning. So is a file that keeps its previous content, unless you give REVISION or --confdir.\n\n' +
     'The command doesn’t wait for removed members, or for hosts whose confetd was stopped cleanly. With --drain it does, because their load balancers may still be running.',
   examples: [
-    ['confetctl fleet wait --confdir .', 'wait until all hosts use the templates in this directory'],
-    ['confetctl fleet wait --drain=10.0.0.1:80', 'wait until no load balancer uses this server'],
+    ['confetctl wait --confdir .', 'wait until all hosts use the templates in this directory'],
+    ['confetctl wait --drain=10.0.0.1:80', 'wait until no load balancer uses this server'],
   ],
   flags: {
     confdir: flag.string('also wait until the hosts have the conf.d and templates of this local directory'),
@@ -37,7 +37,7 @@ export const fleetWait = command({
     ),
   },
   async run(invocation, { confdir, drain, hosts, timeout, strict }, origins) {
-    const revision = revisionArgument(invocation, 'fleet wait');
+    const revision = revisionArgument(invocation, 'wait');
     if (timeout < 0) throw badArguments('--timeout must not be negative');
     const digest = confdir === '' ? undefined : await digestOf(invocation, confdir);
     const addresses = origins.drain === 'default' ? undefined : [...parseAddressList('--drain', drain)];

@@ -235,7 +235,7 @@ export async function printCauses(
   const more = unlisted + Math.max(0, causes.length - MAX_CAUSES);
   if (more > 0)
     await deps.stderr(
-      `warning: and at least ${more} more: see ${suggest(storeConnection(invocation), 'fleet', 'why')}\n`,
+      `warning: and at least ${more} more: see ${suggest(storeConnection(invocation), 'why')}\n`,
     );
 }
 

@@ -36,10 +36,10 @@ export const fleetWhy = command({
   description:
     'Each cause is shown once, with the hosts that it affects, the output of failed commands, and what to do. Name a host or a file to see only its problems.\n\n' +
     `${FILE_HELP}`,
-  examples: [['confetctl fleet why web3', 'show what is wrong on the host web3']],
+  examples: [['confetctl why web3', 'show what is wrong on the host web3']],
   async run(invocation) {
     const [subject, ...more] = invocation.args;
-    if (more.length > 0) throw badArguments('fleet why takes one host or file');
+    if (more.length > 0) throw badArguments('why takes one host or file');
     const format = textOrJson(
       invocation.globals['write-out'],
       (explanation: Explanation) => formatText(explanation, storeConnection(invocation)),
@@ -107,7 +107,7 @@ function formatText(
       ? []
       : [
           [
-            `the problems of ${abbreviateList(unread)} aren't shown: see \`${suggest(connection, 'fleet', 'why', unread[0])}\``,
+            `the problems of ${abbreviateList(unread)} aren't shown: see \`${suggest(connection, 'why', unread[0])}\``,
           ],
         ]),
   ];
@@ -122,7 +122,7 @@ function describeLagging(names: readonly string[], connection: Connection): read
   return [
     `${abbreviateList(names)} ${names.length === 1 ? "hasn't" : "haven't"} reported the newest change yet`,
     `${INDENT}To wait until it is applied:`,
-    `${INDENT}  ${suggest(connection, 'fleet', 'wait')}`,
+    `${INDENT}  ${suggest(connection, 'wait')}`,
   ];
 }
 
@@ -131,7 +131,7 @@ function describeOffline(names: readonly string[], connection: Connection): read
   return [
     `${abbreviateList(names)} ${names.length === 1 ? 'is' : 'are'} offline: not running, or cut off from the store`,
     `${INDENT}Start confetd there. To forget a host that no longer exists:`,
-    `${INDENT}  ${suggest(connection, 'fleet', 'forget', ...operands)}`,
+    `${INDENT}  ${suggest(connection, 'forget', ...operands)}`,
   ];
 }
 

@@ -187,7 +187,7 @@ export class RendererClient implements RenderControl {
     if (revision !== undefined) return revision;
     throw new ConfetdError(
       'failed_precondition',
-      "confetd: the daemon couldn't read its present keys or configuration, so its files may be outdated: see confetctl render status",
+      "confetd: the daemon couldn't read its present keys or configuration, so its files may be outdated: see confetctl status",
     );
   }
 

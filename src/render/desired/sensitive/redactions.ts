@@ -17,8 +17,8 @@ export const discardInPreview: Redact = (text, summary) =>
   summarized(summary, '[redacted, because it may quote a file that is sensitive, or hidden from this user]');
 
 const referenceTo = (id: string, dest: string): string =>
-  `[redacted ${id}: see confetctl render why --reveal ${shellQuote(dest)}]`;
-const FORGOTTEN = '[redacted, and no longer in memory: confetctl render retry repeats what has failed]';
+  `[redacted ${id}: see confetctl why --reveal ${shellQuote(dest)}]`;
+const FORGOTTEN = '[redacted, and no longer in memory: confetctl retry repeats what has failed]';
 
 /** Characters of all texts that are kept, and what is counted for each in addition to its own. */
 const MAX_CHARACTERS = 4 * 1024 * 1024;

@@ -20,7 +20,7 @@ export const PAUSED = {
     summary: 'paused',
     quotes: 'names',
     message: (pause) => pauseText(pause, pause.until),
-    steps: ({ all }, { dest }) => [run('To end the pause', 'render resume', ...(all ? [] : [dest]))],
+    steps: ({ all }, { dest }) => [run('To end the pause', 'resume', ...(all ? [] : [dest]))],
   }),
 
   /** `detail` says what else an operator has to know; '' if there is nothing. */
@@ -94,7 +94,7 @@ export const BLOCKED = {
     steps: (_, situation) => [
       ...undoSteps(situation),
       situation.isDaemon
-        ? run('To install the new one anyway', 'render accept', situation.dest)
+        ? run('To install the new one anyway', 'accept', situation.dest)
         : { text: 'To install the new one anyway, remove the file' },
     ],
   }),
@@ -110,7 +110,7 @@ export const BLOCKED = {
     steps: ({ awaitsRepair }, { dest, isDaemon }) => [
       { text: 'To keep the edit, move it into the template or the keys' },
       isDaemon
-        ? run('To put the file back now', awaitsRepair === true ? 'render retry' : 'render accept', dest)
+        ? run('To put the file back now', awaitsRepair === true ? 'retry' : 'accept', dest)
         : { text: 'To discard the edit, run confetd once with on_drift = "repair"' },
     ],
   }),
@@ -147,7 +147,7 @@ export const BLOCKED = {
     steps: (_, situation) => [
       ...acceptSource('Check the keys. To accept them', situation),
       // Unlike other guards, this one blocks all hosts for the same cause.
-      { ...run('To accept them for all blocked files on all hosts', 'render accept'), hosts: '*' },
+      { ...run('To accept them for all blocked files on all hosts', 'accept'), hosts: '*' },
     ],
   }),
 
@@ -225,7 +225,7 @@ export const BLOCKED = {
     message: ({ by }) =>
       `hook held (after_files): ${by === '' ? 'conf.d or a template has an error' : `${by} hasn't taken its changes`}`,
     steps: (_, { dest }) => [
-      run('The hook runs once that is corrected. To skip the rejected changes', 'render accept', dest),
+      run('The hook runs once that is corrected. To skip the rejected changes', 'accept', dest),
     ],
   }),
 
@@ -234,8 +234,8 @@ export const BLOCKED = {
     summary: "the receiver has refused the hook's request",
     message: (response) => `hook refused: ${withOutput(response)}`,
     steps: (_, { dest }) => [
-      run('Later changes wait. After you have fixed the receiver, url or token', 'render retry', dest),
-      run('To skip the refused changes', 'render accept', dest),
+      run('Later changes wait. After you have fixed the receiver, url or token', 'retry', dest),
+      run('To skip the refused changes', 'accept', dest),
     ],
   }),
 };
@@ -258,14 +258,12 @@ export interface MissingKeys {
 
 function acceptSource(purpose: string, { dest, isDaemon }: Situation): readonly Step[] {
   return [
-    isDaemon
-      ? run(purpose, 'render accept', dest)
-      : { text: `${purpose}, run confetd once with --accept-source` },
+    isDaemon ? run(purpose, 'accept', dest) : { text: `${purpose}, run confetd once with --accept-source` },
   ];
 }
 
 export function acceptLoss({ dest }: Situation): Step {
-  return run('If they are gone for good', 'render accept', dest);
+  return run('If they are gone for good', 'accept', dest);
 }
 
 function heldText(missing: number): string {

@@ -61,7 +61,7 @@ const NOT_LOADED = {
   ServiceFailed: entry<ServiceResult>({
     summary: 'its service rejected its files',
     message: (result) => `${result.service} rejected its files: ${serviceText(result)}`,
-    steps: ({ service }, { dest }) => [run(`After repairing ${service}`, 'render retry', dest)],
+    steps: ({ service }, { dest }) => [run(`After repairing ${service}`, 'retry', dest)],
   }),
 
   RestartRequired: entry<OfService>({
@@ -201,7 +201,7 @@ export const FAILED = {
       const { cause } = result;
       // A service that also rejects the previous file wouldn't be helped by the previous keys.
       if (cause?.code === 'ServiceFailed')
-        return [run(`After repairing ${cause.service}`, 'render retry', situation.dest)];
+        return [run(`After repairing ${cause.service}`, 'retry', situation.dest)];
       return cause?.code === 'RestartRequired'
         ? [...undoSteps(situation), ...restartSteps(cause, situation)]
         : rejectionSteps(result, situation);
@@ -216,7 +216,7 @@ export const FAILED = {
     message: ({ service, detail }) =>
       `${service} has crashed: ${detail}. If the last change caused that, correct or undo it`,
     steps: ({ service }, situation) => [
-      run(`To start ${service} with the files as they are`, 'render retry', situation.dest),
+      run(`To start ${service} with the files as they are`, 'retry', situation.dest),
       ...undoSteps(situation),
     ],
   }),
@@ -233,7 +233,7 @@ export const FAILED = {
         ? []
         : [
             retryAfterCorrection(situation),
-            run('To skip the changes that the hook has failed on', 'render accept', situation.dest),
+            run('To skip the changes that the hook has failed on', 'accept', situation.dest),
           ],
   }),
 };
@@ -255,7 +255,7 @@ function rejectionSteps(
   return [
     ...undoSteps(situation),
     situation.isDaemon
-      ? run(purpose, 'render retry', situation.dest)
+      ? run(purpose, 'retry', situation.dest)
       : { text: `${purpose}, remove it and start confetd again` },
   ];
 }
@@ -272,17 +272,17 @@ function loadErrorSteps({ isDaemon }: Situation): readonly Step[] {
 }
 
 function retryAfterRepair({ dest }: Situation): Step {
-  return run('If the host is at fault, repair it, and then try again', 'render retry', dest);
+  return run('If the host is at fault, repair it, and then try again', 'retry', dest);
 }
 
 function retryAfterCorrection({ dest }: Situation): Step {
-  return run('After you have fixed the cause, to try again at once', 'render retry', dest);
+  return run('After you have fixed the cause, to try again at once', 'retry', dest);
 }
 
 function restartSteps({ service }: OfService, { dest }: Situation): readonly Step[] {
   return [
     { text: `Restart ${service}, or set allow_restart = true in the resource's service` },
-    run('After setting allow_restart', 'render retry', dest),
+    run('After setting allow_restart', 'retry', dest),
   ];
 }
 

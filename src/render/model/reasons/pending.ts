@@ -65,9 +65,7 @@ export const PENDING = {
     quotes: 'names',
     message: ({ hosts, count }) =>
       `waits for the files of ${truncatedList(hosts, hosts.length, count) || 'all hosts'} (after_files)`,
-    steps: (_, { dest }) => [
-      run('The hook runs once they have the change. To run it now', 'render accept', dest),
-    ],
+    steps: (_, { dest }) => [run('The hook runs once they have the change. To run it now', 'accept', dest)],
   }),
 
   /** Each run of the hook changes `keys`, which causes the next one. */

@@ -72,7 +72,7 @@ export const WARNINGS = {
     quotes: 'names',
     caveat: 'warned',
     message: detailOf,
-    steps: (_, { dest }) => [run('If a bad file keeps its correction out', 'render retry', dest)],
+    steps: (_, { dest }) => [run('If a bad file keeps its correction out', 'retry', dest)],
   }),
 
   /** conf.d asks for something that is ignored, such as an owner that this host doesn't have. */

@@ -173,8 +173,7 @@ export function explainIncompatible(task: Activation, result: ServiceResult): Se
   const found = changedFiles(plan).find(({ settings }) => settings.state === 'incompatible');
   const isOfReload = result.status === 'rejected' && plan.action.type === 'reload';
   if (found === undefined || !isOfReload || change.purpose !== 'change') return result;
-  const advice =
-    'set allow_restart = true in its service, or stop the service and run `confetctl render retry`';
+  const advice = 'set allow_restart = true in its service, or stop the service and run `confetctl retry`';
   const reason = `${result.reason}. Only a restart can change this setting${quoteOf(found.settings)}. To apply it, ${advice}`;
   return { ...result, reason };
 }

@@ -117,7 +117,7 @@ export async function findMainProcess(
   const hint = pids === '' ? '' : `; if it is process ${pids}, ${pidFileHint(spec)}`;
   const reason = `${unit === undefined ? file.problem : describeUnit(unit)}${hint}`;
   if (hasCrashed && unit === undefined && spec.keepsPidFile === true && spec.isSupervised !== true) {
-    const advice = 'If you have stopped it, remove that file. If not, start it with `confetctl render retry`';
+    const advice = 'If you have stopped it, remove that file. If not, start it with `confetctl retry`';
     return { state: 'crashed', reason: `${reason}. ${advice}`, unit, exitedPid, mayBeStopped: true };
   }
   return { state: hasCrashed ? 'crashed' : 'stopped', reason, unit, exitedPid };

@@ -4,7 +4,7 @@ import type { ServiceSpec } from '../types.js';
 import type { ProcessLookup, Running } from './find.js';
 import { describeUnit, isRunByUnit, type Unit } from './systemd.js';
 
-/** An `ExecStartPre=` that has run for this long may be waiting for confetd, as `confetctl render wait` does. */
+/** An `ExecStartPre=` that has run for this long may be waiting for confetd, as `confetctl wait` does. */
 const MAX_START_PRE_MS = 10_000;
 
 /** A lookup that says nothing about the service yet. `reason` is a sentence such as `nginx.service is activating`. */

@@ -58,7 +58,7 @@ export const environmentFunctions = [
     requestLookup<'file-exists'>(context, { type: 'file-exists', path }, false),
   ),
   /**
-   * `file PATH`: A file's content, read again every `--interval` and by `render wait`. Refuses links that other accounts could have
+   * `file PATH`: A file's content, read again every `--interval` and by `wait`. Refuses links that other accounts could have
    * placed.
    * @example file "/etc/region"
    */

@@ -55,7 +55,7 @@ export function FileDependencies({ details }: { readonly details: FileDetails })
           </li>
         ))}
         {unlistedCount > 0 && (
-          <li class="muted">and {unlistedCount.toLocaleString('en')} more: see confetctl render why</li>
+          <li class="muted">and {unlistedCount.toLocaleString('en')} more: see confetctl why</li>
         )}
         {templates.map((template, index) => (
           <li key={template}>

@@ -183,7 +183,7 @@ function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
   );
   const since = value?.changes[0]?.at;
   const forget = (name: string) =>
-    `confetctl fleet forget ${connectionFlags().map(shellQuote).join(' ')} ${shellOperand(name)}`;
+    `confetctl forget ${connectionFlags().map(shellQuote).join(' ')} ${shellOperand(name)}`;
   return (
     <article class="problem" data-state="offline">
       <h2>

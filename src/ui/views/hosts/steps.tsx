@@ -79,7 +79,7 @@ function buttonFor(steps: StepGroup, shown: readonly string[]): VNode | undefine
   if (controls.length === 0 || !isAllowed) return undefined;
   const label = displayOutput(controlLabel(controls, shown));
   const perform = () => showAnswers(label, isDirect ? controlServingHost(controls) : controlHosts(controls));
-  return <StepButton label={label} steps={steps} asksFirst={command === 'render accept'} perform={perform} />;
+  return <StepButton label={label} steps={steps} asksFirst={command === 'accept'} perform={perform} />;
 }
 
 interface StepButtonProps {

@@ -22,7 +22,7 @@ export const PRIVATE_DIFF_NOTICE =
   'Not shown: the file may contain secrets of its host, such as passwords or variables. Sign in to see it.';
 
 export const SENSITIVE_DIFF_NOTICE =
-  'Not shown: the file is sensitive. On its host, root can see its last change with confetctl render why --reveal.';
+  'Not shown: the file is sensitive. On its host, root can see its last change with confetctl why --reveal.';
 
 /** What pending writes do to the hosts. */
 interface Impact {

@@ -88,7 +88,7 @@ export class Hooks {
     for (const { hook } of this.checks) hook.fault = undefined;
   }
 
-  /** Waits for a revision as `put --wait` or `render wait` do. */
+  /** Waits for a revision as `put --wait` or `wait` do. */
   async wait(revision: number): Promise<void> {
     const { host, keys, trace } = this.#world;
     const { process, session } = host.daemon ?? {};
@@ -102,7 +102,7 @@ export class Hooks {
     const isOfHook = ({ dest }: RenderProblem) => this.checks.some(({ hook }) => dest.startsWith(hook.kind));
     trace.add('wait', `hooks for revision ${revision}, ${JSON.stringify(options)}: ${answer}`);
     const isForAll = 'includesEarlier' in options;
-    // `render wait` also fails for a hook that is stuck on an earlier change.
+    // `wait` also fails for a hook that is stuck on an earlier change.
     const isStuck = isForAll && notices.some((notice) => isOfHook(notice) && !isWarning(notice));
     if (timedOut || problems.some(isOfHook) || isStuck) return;
     for (const check of this.checks) check.onWait(isForAll ? 0 : revision, revision);
@@ -164,7 +164,7 @@ export class Hooks {
     this.#world.host.notifyOfEdit();
   }
 
-  /** Runs `render retry` or `render accept` with the name of a hook. */
+  /** Runs `retry` or `accept` with the name of a hook. */
   async #operate(check: HookCheck, verb: 'retry' | 'accept'): Promise<void> {
     const { host, checks } = this.#world;
     const report = host.daemon?.session.hooks

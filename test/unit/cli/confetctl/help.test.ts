@@ -72,7 +72,7 @@ test.each([
     'unknown flag: --endpoint: did you mean --endpoints?\nUsage: confetctl get [flags] <key> [range_end]\nTry confetctl get --help.',
   ],
   [['render', '--diff'], 'unknown flag: --diff\nTo preview files, run confetd render.'],
-  [['why', 'a'], 'unknown command "why a" for "confetctl": did you mean one of fleet why, render why?'],
+  [['why', 'a'], 'unknown command "why a" for "confetctl": did you mean one of why, why --local?'],
 ])('%j', async (argv, message) => {
   expect(await confetctl(argv)).toEqual({ exitCode: 1, stdout: '', stderr: `Error: ${message}\n` });
 });

@@ -51,7 +51,7 @@ test('reports that claim a cycle lose no problem', () => {
 
 test('one command reaches exactly the hosts that have the same problem', () => {
   const names = ['a*', '!b', 'c,d'];
-  const steps = [{ text: '', command: 'render retry', operands: ['/x'] }];
+  const steps = [{ text: '', command: 'retry', operands: ['/x'] }];
   const causes = groupByCause(
     names.map((name, pid) => problem(name, '/x', 'failed', { message: `${pid}#${pid}: bad`, steps })),
   );

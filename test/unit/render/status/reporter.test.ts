@@ -61,7 +61,7 @@ test('a change that fails its check is logged with its keys, a retry only if it 
         because: 'put /a',
         retryInMs: expect.toSatisfy(Number.isInteger),
         message: expect.stringMatching(
-          new RegExp(`^${checkFailed('exit 1')}\\nCorrect .*\\n.*render retry /out/x$`),
+          new RegExp(`^${checkFailed('exit 1')}\\nCorrect .*\\n.*retry /out/x$`),
         ),
       },
     ]);
@@ -90,7 +90,7 @@ test('a failed reload is logged once for each change, and its success once', asy
     command: 'reload',
     dests: ['/out/x'],
     ms: 0,
-    message: expect.stringMatching(`^${reloadFailed(1, 'no such unit')}\n.*render retry /out/x$`),
+    message: expect.stringMatching(`^${reloadFailed(1, 'no such unit')}\n.*retry /out/x$`),
   };
   const updated = { level: 'info', message: 'Target config /out/x has been updated' };
   expect(rig.lines.splice(0)).toMatchObject([updated, failed, updated, failed]);

@@ -37,8 +37,8 @@ test('200 if every file is up to date; ?verbose lists them', async () => {
 test('503 while the source of the keys is lost, because the files may be stale', async () => {
   const lost = { sourceState: 'lost', sourceError: 'cut off\nfrom the leader' };
   const { get } = withFiles([file('/a', upToDate())], lost);
-  expect(await get('/readyz/render')).toEqual([503, 'source lost\tsee confetctl render status\n']);
-  expect(await get('/readyz/render?dest=/a')).toEqual([503, 'source lost\tsee confetctl render status\n']);
+  expect(await get('/readyz/render')).toEqual([503, 'source lost\tsee confetctl status\n']);
+  expect(await get('/readyz/render?dest=/a')).toEqual([503, 'source lost\tsee confetctl status\n']);
 });
 
 test('503 while conf.d or a template has errors, a line each; with ?dest only for the file that is affected', async () => {
@@ -46,7 +46,7 @@ test('503 while conf.d or a template has errors, a line each; with ?dest only fo
   const { get } = withFiles([file('/b', upToDate()), file('/c', failed('c.hbs: missing'))], { configErrors });
   expect(await get('/readyz/render')).toEqual([
     503,
-    '/c\tfailed\tCheckFailed\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\n',
+    '/c\tfailed\tCheckFailed\nconfig error\tsee confetctl status\nconfig error\tsee confetctl status\n',
   ]);
   expect(await get('/readyz/render?dest=/c')).toEqual([503, '/c\tfailed\tCheckFailed\n']);
   expect(await get('/readyz/render?dest=/b')).toEqual([200, 'ok\n']);
@@ -78,10 +78,7 @@ test('503 before the files are known, and if the renderer is busy or has stopped
     filesKnown: false,
     sourceError: 'connection refused',
   });
-  expect(await starting.get('/readyz/render')).toEqual([
-    503,
-    `${KEYS_NOT_LOADED}: see confetctl render status\n`,
-  ]);
+  expect(await starting.get('/readyz/render')).toEqual([503, `${KEYS_NOT_LOADED}: see confetctl status\n`]);
   expect(await starting.get('/readyz/render?dest=/a')).toEqual([200, 'ok\n']);
   expect((await starting.get('/readyz/render?dest=/b'))[0]).toBe(503);
   const busy = serving(() => new Promise(() => {}));
@@ -89,7 +86,7 @@ test('503 before the files are known, and if the renderer is busy or has stopped
   expect(await busy.get('/readyz/render')).toEqual([503, 'the renderer does not respond\n']);
   expect(busy.clock.monotonicMs() - startMs).toBe(1_000);
   const gone = serving(() => Promise.reject(new Error('the renderer is not running: EACCES')));
-  expect(await gone.get('/readyz/render')).toEqual([503, 'see confetctl render status\n']);
+  expect(await gone.get('/readyz/render')).toEqual([503, 'see confetctl status\n']);
 });
 
 test('lists at most a thousand files', async () => {

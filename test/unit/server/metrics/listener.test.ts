@@ -92,7 +92,7 @@ describe('--metrics-addr', () => {
     expect((await get('/ready/detailed'))[0]).toBe(503);
     expect(await get('/readyz/render')).toEqual([
       503,
-      '/b\tfailed\tCheckFailed\n/c\tpending\tApplying\nsource lost\tsee confetctl render status\n',
+      '/b\tfailed\tCheckFailed\n/c\tpending\tApplying\nsource lost\tsee confetctl status\n',
     ]);
   });
 
@@ -101,7 +101,7 @@ describe('--metrics-addr', () => {
     const get = await open(renderer(() => status()));
     expect(await get('/readyz/render')).toEqual([503, `${KEYS_NOT_LOADED}\n`]);
     status = () => Promise.reject(new Error('the renderer is not running'));
-    expect(await get('/readyz/render')).toEqual([503, 'see confetctl render status\n']);
+    expect(await get('/readyz/render')).toEqual([503, 'see confetctl status\n']);
     expect(await get('/ready')).toEqual([503, 'backend unhealthy: the renderer is not running']);
     expect(await get('/health')).toEqual([200, 'ok']);
   });

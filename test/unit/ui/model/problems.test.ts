@@ -77,7 +77,7 @@ test('a key that a for_each skips is a warning of its host', () => {
 });
 
 test('a pending hook has a card only if there is a step to take, and is no problem', () => {
-  const steps = [{ text: 'To run it now', command: 'render accept' }] as const;
+  const steps = [{ text: 'To run it now', command: 'accept' }] as const;
   const hooks = [
     { name: 'purge#1', state: 'pending', reason: { code: 'HookAwaitsHosts', message: 'waits for b', steps } },
     { name: 'notify#1', state: 'pending', reason: { code: 'HookRunning', message: 'is running' } },

@@ -5,7 +5,7 @@ import { controlLabel, controlsOf, groupSteps } from '../../../../src/ui/model/s
 const RUNNING = ['a', 'b', 'c'];
 const step = (fields: Partial<Step>): Step => ({
   text: 'To try again',
-  command: 'render retry',
+  command: 'retry',
   operands: ['/x'],
   hosts: 'a',
   ...fields,
@@ -23,15 +23,15 @@ test('the same step for several files is one button, which sends each file only 
 
 test('different commands and different rollbacks never share a button, even with the same text', () => {
   const rollbacks = [1, 2].map((revision) => step({ command: 'rollback', revision }));
-  expect(groupSteps([step({}), step({ command: 'render accept' }), ...rollbacks])).toHaveLength(4);
+  expect(groupSteps([step({}), step({ command: 'accept' }), ...rollbacks])).toHaveLength(4);
 });
 
 test.each([
   ['Retry on a', {}],
-  ['Accept on a', { command: 'render accept' }],
+  ['Accept on a', { command: 'accept' }],
   ['Retry /etc/other on b', { operands: ['/etc/other'], hosts: 'b' }],
-  ['Accept everything on a, b and c', { command: 'render accept', operands: [], hosts: '*' }],
-  ['Resume everything on a', { command: 'render resume', operands: [''] }],
+  ['Accept everything on a, b and c', { command: 'accept', operands: [], hosts: '*' }],
+  ['Resume everything on a', { command: 'resume', operands: [''] }],
 ])('the label says what the button does, whatever the text says: %s', (label, fields) => {
   expect(controlLabel(controlsOf([step(fields)], RUNNING), ['/x'])).toBe(label);
 });

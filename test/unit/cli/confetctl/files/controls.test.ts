@@ -29,7 +29,7 @@ async function render(args: readonly string[], { hidden = 0, notPaused = '' } = 
     );
   const server = await serve([[RenderService, { status, accept: act, retry: act, pause: act, resume: act }]]);
   try {
-    return { ...(await confetctl(['render', ...args, '--endpoints', server.endpoint])), dests };
+    return { ...(await confetctl([...args, '--endpoints', server.endpoint])), dests };
   } finally {
     server.stop();
   }
@@ -55,7 +55,7 @@ test('a path that the status may hide from this user is left to the daemon', asy
   expect(await render(['retry', '/etc/db'], { hidden: 1 })).toMatchObject({ dests: ['/etc/db'] });
 });
 
-test('render resume fails only if none of the named files was paused', async () => {
+test('resume fails only if none of the named files was paused', async () => {
   const notPaused = '/etc/a';
   expect(await render(['resume', 'sites'], { notPaused })).toMatchObject({ exitCode: 0, dests: ['/etc/b'] });
   expect(await render(['resume', '/etc/a'], { notPaused })).toMatchObject({ exitCode: 1 });
@@ -74,7 +74,7 @@ test('a pause reaches every endpoint, names each host, and fails for one that do
   };
   const servers = [await start('a'), await start('b')];
   const endpoints = [UNREACHABLE, ...servers.map(({ endpoint }) => endpoint)].join();
-  const result = await confetctl(['render', 'pause', '--endpoints', endpoints]);
+  const result = await confetctl(['pause', '--endpoints', endpoints]);
   for (const server of servers) server.stop();
   expect(paused.sort()).toEqual(['a', 'b']);
   expect(result).toMatchObject({
@@ -84,7 +84,7 @@ test('a pause reaches every endpoint, names each host, and fails for one that do
   });
 });
 
-test('--hosts @endpoint uses the local socket, and a daemon that denies access is mentioned', async () => {
+test('--local uses the local socket, and a daemon that denies access is mentioned', async () => {
   const socket = (path: string, isDenied: boolean) => ({
     path,
     isDenied,
@@ -92,7 +92,7 @@ test('--hosts @endpoint uses the local socket, and a daemon that denies access i
     owner: () => 'user a',
   });
   const localSockets = async () => [socket('/missing/own', false), socket('/missing/other', true)];
-  const argv = ['render', 'retry', '--hosts=@endpoint', '--dial-timeout=50ms'];
+  const argv = ['retry', '--local', '--dial-timeout=50ms'];
   const { stderr } = await new RunningCommand(argv, {}, { localSockets }).result;
-  expect(stderr).toMatch(/asking .*missing\/own.*sudo confetctl --endpoints unix:\S+other render retry/s);
+  expect(stderr).toMatch(/asking .*missing\/own.*sudo confetctl --endpoints unix:\S+other retry/s);
 });

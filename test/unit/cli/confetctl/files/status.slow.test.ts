@@ -35,11 +35,17 @@ async function daemon(source: Partial<RenderStatusResponse>): Promise<FakeServer
   ]);
 }
 
-/** Returns the output of `render status` for a source. */
+/** Returns the output of `status` for a source. */
 async function printed(source: Partial<RenderStatusResponse>, ...args: readonly string[]): Promise<string> {
   const server = await daemon(source);
   try {
-    const { stdout, stderr } = await confetctl(['render', 'status', ...args, '--endpoints', server.endpoint]);
+    const { stdout, stderr } = await confetctl([
+      'status',
+      '--local',
+      ...args,
+      '--endpoints',
+      server.endpoint,
+    ]);
     expect(stderr).toBe('');
     return stdout;
   } finally {
@@ -92,7 +98,7 @@ test('shows only the files that are named, by path or resource, and says which t
   const source = { source: 'embedded', resources };
   expect(await printed(source, '/etc/a', 'c')).toBe('up to date /etc/a  rev 3\nup to date /etc/c  rev 3\n');
   const server = await daemon(source);
-  const run = await confetctl(['render', 'status', '/etc/x', '--endpoints', server.endpoint]);
+  const run = await confetctl(['status', '--local', '/etc/x', '--endpoints', server.endpoint]);
   server.stop();
   expect(run).toMatchObject({
     exitCode: 1,
@@ -104,7 +110,7 @@ test('shows every host in --endpoints, and fails if one doesn’t respond', asyn
   const servers = [await daemon({ sourceRevision: 3 }), await daemon({ sourceRevision: 4 }), await serve([])];
   const [a = '', b = '', etcd = ''] = servers.map(({ endpoint }) => endpoint);
   const status = (...args: readonly string[]) =>
-    confetctl(['render', 'status', '--endpoints', [a, UNREACHABLE, b, etcd].join(), ...args]);
+    confetctl(['status', '--local', '--endpoints', [a, UNREACHABLE, b, etcd].join(), ...args]);
   try {
     const { exitCode, stdout } = await status();
     expect(stdout).toMatch(
@@ -120,7 +126,7 @@ test('shows every host in --endpoints, and fails if one doesn’t respond', asyn
       expect.objectContaining({ endpoint: b, source_revision: 4 }),
       { endpoint: etcd, error: expect.stringContaining('renders no files') },
     ]);
-    expect((await confetctl(['render', 'status', '--endpoints', `${a},${b},${etcd}`])).exitCode).toBe(0);
+    expect((await confetctl(['status', '--local', '--endpoints', `${a},${b},${etcd}`])).exitCode).toBe(0);
   } finally {
     for (const server of servers) server.stop();
   }
@@ -145,7 +151,7 @@ test.each([
 ])('the exit code for all files, for /a and for /b, if /a %s', async (_name, response, exitCodes) => {
   const server = await daemon(response);
   const exitCode = async (endpoints: string, ...args: readonly string[]) =>
-    (await confetctl(['render', 'status', ...args, '--endpoints', endpoints])).exitCode;
+    (await confetctl(['status', '--local', ...args, '--endpoints', endpoints])).exitCode;
   try {
     for (const endpoints of [server.endpoint, `${server.endpoint},${server.endpoint}`])
       expect([

@@ -174,7 +174,7 @@ describe('a daemon that renders', () => {
     expect(await run('put', '--wait', '/k', 'v')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringMatching(
-        `^warning: /a: ${UNVERIFIED.message}\nwarning: and 2 more: see confetctl render status --endpoints=\\S+\n$`,
+        `^warning: /a: ${UNVERIFIED.message}\nwarning: and 2 more: see confetctl status --endpoints=\\S+\n$`,
       ),
     });
   });
@@ -195,8 +195,8 @@ describe('a daemon that renders', () => {
     });
   });
 
-  test('render status as text, as a table, as JSON, as fields', async () => {
-    expect((await run('render', 'status')).stdout).toBe(
+  test('status as text, as a table, as JSON, as fields', async () => {
+    expect((await run('status', '--local')).stdout).toBe(
       [
         'config error: conf.d/bad.toml:3: unknown key "dset"',
         'FAILED     out/haproxy.cfg  rev 9, wanted 12; retry in 4 s',
@@ -206,7 +206,7 @@ describe('a daemon that renders', () => {
         '',
       ].join('\n'),
     );
-    const { stdout, exitCode } = await run('render', 'status', '-w', 'table');
+    const { stdout, exitCode } = await run('status', '--local', '-w', 'table');
     expect(exitCode).toBe(1);
     expect(stdout).toBe(
       [
@@ -221,7 +221,7 @@ describe('a daemon that renders', () => {
         '',
       ].join('\n'),
     );
-    const json: unknown = JSON.parse((await run('render', 'status', '-w', 'json')).stdout);
+    const json: unknown = JSON.parse((await run('status', '--local', '-w', 'json')).stdout);
     expect(json).toMatchObject({
       source_revision: 12,
       resources: [
@@ -233,9 +233,9 @@ describe('a daemon that renders', () => {
         },
       ],
     });
-    expect((await run('render', 'status', '-w', 'fields')).stdout).toContain(
+    expect((await run('status', '--local', '-w', 'fields')).stdout).toContain(
       '"Reason" : "CheckFailed"\n"Message" : "line one\\nline two"\n',
     );
-    expect((await run('render', 'status', '-w', 'protobuf')).exitCode).toBe(4);
+    expect((await run('status', '--local', '-w', 'protobuf')).exitCode).toBe(4);
   });
 });

@@ -51,14 +51,14 @@ async function wait(daemon: Daemon, ...args: readonly string[]) {
     ],
   ]);
   try {
-    const run = await confetctl(['render', 'wait', ...args, '--endpoints', server.endpoint]);
+    const run = await confetctl(['wait', '--local', ...args, '--endpoints', server.endpoint]);
     return { ...run, requests };
   } finally {
     server.stop();
   }
 }
 
-describe('render wait', () => {
+describe('wait', () => {
   test('asks the daemon for the newest revision, and reports that no file changed', async () => {
     const run = await wait(unchanged);
     expect(run).toMatchObject({
@@ -185,7 +185,7 @@ describe('render wait', () => {
       exitCode: 1,
       stdout: '',
       stderr: expect.stringContaining(
-        `revision 7 was not rendered within 50ms, ${RENDERER_AT_REVISION} 6, still pending: /etc/b: see confetctl render status --endpoints=`,
+        `revision 7 was not rendered within 50ms, ${RENDERER_AT_REVISION} 6, still pending: /etc/b: see confetctl status --endpoints=`,
       ),
     });
     expect(JSON.parse((await wait(daemon, '-w', 'json')).stdout)).toMatchObject({
@@ -202,7 +202,7 @@ describe('render wait', () => {
   test.each([
     [['x'], '"x" is not a revision'],
     [['0'], '"0" is not a revision'],
-    [['1', '2'], 'render wait takes one revision'],
+    [['1', '2'], 'wait takes one revision'],
     [['--timeout', '-1s'], '--timeout must not be negative'],
   ])('%j is rejected', async (args, message) => {
     const run = await wait(unchanged, ...args);

@@ -61,14 +61,14 @@ async function why(more: Partial<RenderWhyResponse>, ...args: readonly string[])
     ],
   ]);
   try {
-    const run = await confetctl(['render', 'why', ...args, '--endpoints', server.endpoint]);
+    const run = await confetctl(['why', '--local', ...args, '--endpoints', server.endpoint]);
     return { ...run, requests };
   } finally {
     server.stop();
   }
 }
 
-describe('render why', () => {
+describe('why', () => {
   test('sends the argument both as an absolute path and as a resource name', async () => {
     const { requests } = await why({}, 'web', '--limit', '7');
     expect(requests).toEqual([
@@ -223,8 +223,8 @@ describe('render why', () => {
   });
 
   test('rejects an empty path, a second one, and unsupported formats', async () => {
-    expect((await why({}, '')).stderr).toContain('render why needs the path of a file');
-    expect((await why({}, 'a', 'b')).stderr).toContain('render why takes one file');
+    expect((await why({}, '')).stderr).toContain('why needs the path of a file');
+    expect((await why({}, 'a', 'b')).stderr).toContain('why takes one file');
     expect((await why({}, 'a', '-w', 'fields')).stderr).toContain('fields not supported as output format');
   });
 });

@@ -1,4 +1,4 @@
-// `fleet status`, `fleet why` and `fleet forget`, against a real member that has no history service.
+// `status`, `why` and `forget`, against a real member that has no history service.
 
 import type { sendUnaryData, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -76,7 +76,7 @@ const broken = (dest = '/a', message = 'bad') => [reportedFile(dest, 'failed', '
 const numbered = (length: number, fields: (index: number) => Partial<FakeHost>): readonly FakeHost[] =>
   Array.from({ length }, (_, index) => ({ name: `web${index + 1}`, ...fields(index + 1) }));
 
-describe('fleet status', () => {
+describe('status', () => {
   test('has totals, then problems, then the other hosts, and shows which hosts differ', async () => {
     const warnings = [{ dest: '/a', reason: { code: 'Unverified', message: 'no proof' } }] as const;
     const { ctl } = await fleet([
@@ -85,7 +85,7 @@ describe('fleet status', () => {
       { name: 'm3', presence: 'offline' },
       { name: 'm4', problemFiles: broken(), summary: { digest: '000000000000' } },
     ]);
-    expect(await ctl('fleet', 'status')).toEqual({
+    expect(await ctl('status')).toEqual({
       exitCode: 1,
       stderr: '',
       stdout: `4 hosts: 1 failed, 1 offline, 1 stopped, 1 up to date
@@ -115,10 +115,10 @@ DIFFERENT: the hosts have 2 configurations
       { name: 'm2', revision: 4 },
       { name: 'm3', revision: 4, subtrees: ['/db'] },
     ]);
-    expect((await ctl('fleet', 'status')).stdout).toContain(
+    expect((await ctl('status')).stdout).toContain(
       'pending    m2  4 files, rev 4, wanted 5\nup to date m1  4 files, rev 5\nup to date m3  4 files, rev 4\n',
     );
-    expect((await ctl('fleet', 'why')).stdout).toMatch(/^m2 hasn't reported the newest change/);
+    expect((await ctl('why')).stdout).toMatch(/^m2 hasn't reported the newest change/);
   });
 
   test.each<[string, Partial<FakeHost>, number]>([
@@ -129,7 +129,7 @@ DIFFERENT: the hosts have 2 configurations
     ['stopped', { presence: 'stopped', problemFiles: broken() }, 0],
   ])('has its exit code if a host is %s', async (state, host, exitCode) => {
     const { ctl } = await fleet([{ name: 'm1' }, { name: 'm2', ...host }]);
-    const run = await ctl('fleet', 'status', '-w', 'json');
+    const run = await ctl('status', '-w', 'json');
     expect(run.exitCode).toBe(exitCode);
     expect(JSON.parse(run.stdout)).toMatchObject({
       totals: { up_to_date: 1, [state]: 1 },
@@ -145,7 +145,7 @@ DIFFERENT: the hosts have 2 configurations
         details: { errors: ['\u001b[2Jbad'] },
       },
     ]);
-    const { stdout } = await ctl('fleet', 'status');
+    const { stdout } = await ctl('status');
     expect(stdout.split('\n').filter((line) => line.length > 80 || line.includes('\u001b'))).toEqual([]);
   });
 
@@ -157,18 +157,16 @@ DIFFERENT: the hosts have 2 configurations
           number <= 100 ? broken() : number <= 400 ? broken('/b', `${number} ${'x '.repeat(400)}`) : [],
       })),
     );
-    const { stdout } = await ctl('fleet', 'status');
+    const { stdout } = await ctl('status');
     expect(store.bytesRead).toBeLessThan(400_000);
     expect(stdout).toMatch(/^1000 hosts: 400 failed, 600 up to date\n\nFAILED +web1, web2, web3 and 97 more/);
     expect(stdout).toContain('up to date web401, web402, web403 and 597 more  2000 files, rev 5\n');
     expect(stdout).toContain("the details of 281 hosts aren't shown");
-    expect((await ctl('fleet', 'status', '--all')).stdout.match(/^(FAILED|up to date) /gm)).toHaveLength(
-      1_000,
-    );
-    expect((await ctl('fleet', 'why')).stdout).toContain(
+    expect((await ctl('status', '--all')).stdout.match(/^(FAILED|up to date) /gm)).toHaveLength(1_000);
+    expect((await ctl('why')).stdout).toContain(
       "the problems of web200, web201, web202 and 198 more aren't shown",
     );
-    expect((await ctl('fleet', 'why', 'web400')).stdout).toMatch(/^\/b failed on web400\n +400 x/);
+    expect((await ctl('why', 'web400')).stdout).toMatch(/^\/b failed on web400\n +400 x/);
   });
 
   test('warns of records that make no sense, and never calls their hosts up to date', async () => {
@@ -179,7 +177,7 @@ DIFFERENT: the hosts have 2 configurations
     ]);
     await set('/_confetd/alive/ghost', '1');
     await set('/_confetd/details/c', '{', LEASE);
-    const { stdout, stderr } = await ctl('fleet', 'status');
+    const { stdout, stderr } = await ctl('status');
     expect(stdout).toMatch(/^3 hosts: 1 failed, 1 pending, 1 up to date\n/);
     expect(stderr.match(/^warning: \S+ is ignored/gm)).toEqual(
       ['alive/ghost', 'hosts/b', 'details/c'].map((key) => `warning: /_confetd/${key} is ignored`),
@@ -189,19 +187,19 @@ DIFFERENT: the hosts have 2 configurations
   test('warns of a store that is nearly full, and fails if it is full', async () => {
     const { ctl, store } = await fleet([{ name: 'a' }]);
     store.dbSize = 900_000;
-    expect(await ctl('fleet', 'status')).toMatchObject({
+    expect(await ctl('status')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringContaining('nearly full, with 900 kB of 1.0 MB'),
     });
     store.isFull = true;
-    expect(await ctl('fleet', 'status')).toMatchObject({
+    expect(await ctl('status')).toMatchObject({
       exitCode: 1,
       stdout: expect.stringMatching(String.raw`^1 host: 1 up to date\n${STORE_FULL}`),
     });
   });
 });
 
-describe('fleet why', () => {
+describe('why', () => {
   test('groups hosts, and shows a failure before the files that it blocks', async () => {
     const reason = { code: 'RolloutHalted', message: 'halted', rollout: 'web', host: 'm3' };
     const halted = [reportedFile('/a', 'blocked', '', '', { reason })];
@@ -212,24 +210,24 @@ describe('fleet why', () => {
       { name: 'm4' },
       { name: 'm5', presence: 'stopped', problemFiles: broken() },
     ]);
-    expect((await ctl('fleet', 'why')).stdout).toBe(
+    expect((await ctl('why')).stdout).toBe(
       '/a failed on m3\n    bad\n    As a result, /a is blocked on m1, m2: halted\n',
     );
   });
 
   test('prints the commands to run, with names quoted for a shell', async () => {
     const dest = '/a b;$(touch marker)';
-    const steps = [{ text: 'Again', command: 'render retry', operands: [dest] }] as const;
+    const steps = [{ text: 'Again', command: 'retry', operands: [dest] }] as const;
     const reason = { code: 'CheckFailed', message: 'bad', steps };
     const { ctl } = await fleet([
       { name: 'm1', problemFiles: [reportedFile(dest, 'failed', '', '', { reason })] },
       { name: '--m 2', presence: 'offline' },
     ]);
-    const { stdout } = await ctl('fleet', 'why');
+    const { stdout } = await ctl('why');
     expect(stdout).toContain(
-      "    Again:\n      confetctl render retry '/a b;$(touch marker)' --hosts m1 --endpoints=127.0.0.1:",
+      "    Again:\n      confetctl retry '/a b;$(touch marker)' --hosts m1 --endpoints=127.0.0.1:",
     );
-    expect(stdout).toContain(" fleet forget -- '--m 2'\n");
+    expect(stdout).toContain(" forget -- '--m 2'\n");
   });
 
   test('takes a path, a relative path or the name of a resource', async () => {
@@ -238,12 +236,12 @@ describe('fleet why', () => {
     });
     const { ctl } = await fleet([{ name: 'm1', problemFiles: [file] }]);
     for (const name of [file.dest, 'lb.cfg', 'haproxy'])
-      expect((await ctl('fleet', 'why', name)).stdout).toContain('/lb.cfg failed on m1\n');
-    expect((await ctl('fleet', 'why', 'nginx')).stdout).toBe('nginx: no host reports a problem with it\n');
+      expect((await ctl('why', name)).stdout).toContain('/lb.cfg failed on m1\n');
+    expect((await ctl('why', 'nginx')).stdout).toBe('nginx: no host reports a problem with it\n');
   });
 });
 
-test('fleet forget removes several hosts and copied records, or nothing if one of them runs', async () => {
+test('forget removes several hosts and copied records, or nothing if one of them runs', async () => {
   const { ctl, set } = await fleet([
     { name: 'a' },
     { name: 'b', presence: 'offline', problemFiles: broken() },
@@ -251,10 +249,8 @@ test('fleet forget removes several hosts and copied records, or nothing if one o
   ]);
   await set('/_confetd/alive/ghost', '1');
   for (const other of ['a', 'unknown'])
-    expect(await ctl('fleet', 'forget', 'b', other)).toMatchObject({ exitCode: 1, stdout: '' });
-  expect((await ctl('fleet', 'forget', 'b', 'c', 'ghost')).stdout).toBe(
-    'b removed\nc removed\nghost removed\n',
-  );
+    expect(await ctl('forget', 'b', other)).toMatchObject({ exitCode: 1, stdout: '' });
+  expect((await ctl('forget', 'b', 'c', 'ghost')).stdout).toBe('b removed\nc removed\nghost removed\n');
   expect((await ctl('get', '--prefix', '--keys-only', '/_confetd/')).stdout.match(/\S+/g)).toEqual(
     ['alive', 'hosts', 'resources'].map((kind) => `/_confetd/${kind}/a`),
   );

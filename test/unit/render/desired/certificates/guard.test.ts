@@ -31,7 +31,7 @@ describe('an expired certificate', () => {
     const rig = await started();
     const { errors } = await rig.wait(await rig.put({ '/crt': expired.crt }), 1_000);
     expect(errors).toEqual([expect.stringMatching(/^\/out\/x: blocked: .* expired at 2023-/)]);
-    expect(rig.status('x').commands).toEqual(['confetctl render accept /out/x']);
+    expect(rig.status('x').commands).toEqual(['confetctl accept /out/x']);
     expect(rig.out('x')).toBe(valid.crt);
     expect(rig.service.reloads).toBe(1);
     expect(rig.status('x').certificateExpiresAt).toBe(NOW + 24 * HOUR);

@@ -60,7 +60,7 @@ describe('contents that a service has rejected', () => {
       'change x=bad y=bad too',
       'rollback x=1 y=1',
     ]);
-    expect(rig.status('x').commands).toContain('confetctl render retry /out/x');
+    expect(rig.status('x').commands).toContain('confetctl retry /out/x');
     rig.service.refuses = () => false;
     expect(rig.renderer.retry('')).toEqual(['/out/x', '/out/y']);
     await rig.renderer.idle();

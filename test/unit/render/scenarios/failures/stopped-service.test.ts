@@ -111,7 +111,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.service.running).toEqual({ x: '2', y: '1' });
   });
 
-  it.each(['/out/x', ''])('is written with a warning by `render retry %s`', async (dest) => {
+  it.each(['/out/x', ''])('is written with a warning by `retry %s`', async (dest) => {
     const rig = await reboot(await rejected());
     await rig.put({ '/a': '2' });
     rig.renderer.retry(dest);
@@ -120,7 +120,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.log.join('\n')).toContain('may not start with');
   });
 
-  it('is not written by `render accept`', async () => {
+  it('is not written by `accept`', async () => {
     const rig = await reboot(await rejected());
     await rig.renderer.accept('/out/x');
     await rig.renderer.idle();

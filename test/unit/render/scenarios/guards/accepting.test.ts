@@ -75,6 +75,6 @@ describe('accepting the source', () => {
   it('is suggested for each file', async () => {
     const rig = await blocked();
     for (const name of ['x', 'y'])
-      expect(rig.status(name).commands).toEqual([`confetctl render accept /out/${name}`]);
+      expect(rig.status(name).commands).toEqual([`confetctl accept /out/${name}`]);
   });
 });

@@ -30,7 +30,7 @@ describe('guards', () => {
     restored.source.confirm();
     await restored.renderer.idle();
     const reason = expect.stringMatching(/restored or has lost data since /);
-    expect(restored.status('x').commands).toEqual(['confetctl render accept /out/x']);
+    expect(restored.status('x').commands).toEqual(['confetctl accept /out/x']);
     expect(restored.status('x')).toMatchObject({ state: 'blocked', lastError: reason });
     // Services go on registering, and the revision passes that of the file.
     while (restored.source.revision < 15) await restored.put({ '/a': `old ${restored.source.revision}` });
@@ -257,7 +257,7 @@ describe('guards', () => {
     expect(rig.status('x')).toMatchObject({
       state: 'blocked',
       drifts: 1,
-      commands: ['confetctl render accept /out/x'],
+      commands: ['confetctl accept /out/x'],
     });
     await rig.renderer.accept('/out/x');
     await rig.renderer.idle();

@@ -31,7 +31,7 @@ describe('a file whose leased keys have all expired within one TTL', () => {
     const rig = await cutOff();
     expect([rig.out('x'), rig.out('y')]).toEqual(['80 a,b', '80 default']);
     expect(warningsOf(rig)).toEqual([expect.stringMatching(/under \/s .* keeps 2 /)]);
-    expect(rig.status('x').commands).toEqual(['confetctl render accept /out/x']);
+    expect(rig.status('x').commands).toEqual(['confetctl accept /out/x']);
     await rig.put({ '/port': '81' });
     expect(rig.out('x')).toBe('81 a,b');
     await rig.put({ '/s/b': 'b' });

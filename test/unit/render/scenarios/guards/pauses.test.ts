@@ -18,7 +18,7 @@ describe('a paused destination', () => {
     await rig.put({ '/a': '2' });
     expect(both(rig)).toEqual(['1', '2']);
     expect(rig.status('x')).toMatchObject({ state: 'paused' });
-    expect(rig.status('x').commands).toEqual(['confetctl render resume /out/x']);
+    expect(rig.status('x').commands).toEqual(['confetctl resume /out/x']);
     rig.files.put('/out/x', 'by hand');
     await rig.renderer.resync();
     expect(rig.out('x')).toBe('by hand');
@@ -53,7 +53,7 @@ describe('a paused destination', () => {
     await rig.put({ '/a': '2' });
     expect(both(rig)).toEqual(['1', '1']);
     expect(rig.status('y').lastError).toMatch(/^paused at \S+, until \d{4}-.*Z$/);
-    expect(rig.status('x').commands).toEqual(['confetctl render resume']);
+    expect(rig.status('x').commands).toEqual(['confetctl resume']);
     await rig.advance(3_599_000);
     expect(both(rig)).toEqual(['1', '1']);
     await rig.advance(1_000);
@@ -143,7 +143,7 @@ describe('a paused destination', () => {
     await expect(rig.renderer.resume('/out/x')).rejects.toThrow('/out/x stays paused');
     await rig.renderer.idle();
     expect(rig.status('x').lastError).toMatch(/^paused by bob at /);
-    expect(rig.status('x').commands).toEqual(['confetctl render resume']);
+    expect(rig.status('x').commands).toEqual(['confetctl resume']);
   });
 
   it('must exist, and must be paused to be resumed', async () => {

@@ -5,7 +5,7 @@ import { Rig, resource, sourceOf } from '../support/rig.js';
 import { WEB } from '../support/service-pair.js';
 import { wiped } from '../support/wiped.js';
 
-const RELEASE = 'confetctl render accept /out/x';
+const RELEASE = 'confetctl accept /out/x';
 
 describe("the first takeover of a service's file", () => {
   const half = (template = '*/s/a/* */s/b/*') => wiped({ '/s/a/1': 'a' }).template('x', template);
