@@ -88,7 +88,6 @@ export { type AskOptions, askHosts, GRACE_MS, type Replies } from './requests/as
 export { applyControl, type Control, type Controls } from './requests/control.js';
 export { ControlAnswerSchema } from './requests/control-answer.js';
 export { isHostOf, removedMembers } from './requests/counted.js';
-export { awaitAllFiles } from './requests/handlers.js';
 export {
   hostMatcher,
   isHostPattern,
@@ -98,7 +97,6 @@ export {
 } from './requests/host-pattern.js';
 export { answerPrefix, requestPrefix } from './requests/keys.js';
 export {
-  type AnswerMessage,
   type FleetAnswer,
   type FleetRequest,
   MAX_DRAIN_ADDRESSES,

@@ -18,5 +18,6 @@ export {
   isWarning,
   outcomeOfChange,
   outcomeOfRevision,
+  summarizeWait,
   type WaitOutcome,
 } from './wait-outcome.js';

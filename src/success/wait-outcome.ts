@@ -7,7 +7,7 @@ import {
   type ResourceStatus,
   Status_State,
 } from '../proto/generated/render.js';
-import { isProblem, stateName } from '../proto/index.js';
+import { isProblem, STATES, stateName } from '../proto/index.js';
 import { caveatOf, type Finding } from './findings.js';
 
 /** What a wait on one host has found, and the messages that explain it. Whether a key is unread isn't among it. */
@@ -78,6 +78,23 @@ export function outcomeOfRevision(
     ...warnings.map((warning) => caveatOfNotice(warning) ?? 'warning'),
   ];
   return { findings: [...new Set(findings)], problems, warnings: [...stale, ...warnings] };
+}
+
+/** The state of a host after a wait, its problems with the most severe first, and how its services got the `files`. */
+export function summarizeWait(outcome: WaitOutcome, files: RenderWaitResponse['files']) {
+  const problems = outcome.problems.toSorted((a, b) => severity(a) - severity(b));
+  const [worst] = problems;
+  const state = worst === undefined || isWarning(worst) ? 'up_to_date' : stateName(worst);
+  const activation = (['reloaded', 'updated'] as const).find((method) =>
+    files.some((file) => file.activation === method),
+  );
+  // A wait gives up on a pending hook if a host that the hook waits for is stuck.
+  return { state: state === 'pending' ? 'blocked' : state, problems, ...(activation && { activation }) };
+}
+
+/** A skipped value has no state, and comes last. */
+function severity(problem: RenderProblem): number {
+  return isWarning(problem) ? STATES.length : STATES.indexOf(stateName(problem));
 }
 
 /** Whether a notice is the warning of a file, such as `Unverified`, and not the problem of another one. */

@@ -25,7 +25,6 @@ const moveLeader = () => import('./cluster/move-leader.js');
 const put = () => import('./keys/put.js');
 const register = () => import('./service/register.js');
 const renderStatus = () => import('./files/status.js');
-const renderWait = () => import('./files/wait.js');
 const renderWhy = () => import('./files/why.js');
 const role = () => import('./access/role.js');
 const rollback = () => import('./keys/rollback.js');
@@ -36,6 +35,7 @@ const serviceTry = () => import('./service/try.js');
 const txn = () => import('./keys/txn.js');
 const user = () => import('./access/user.js');
 const version = () => import('./version.js');
+const wait = () => import('./wait/command.js');
 const watch = () => import('./keys/watch.js');
 
 type Commands = Readonly<Record<string, CommandEntry<Invocation>>>;
@@ -60,7 +60,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     resume: lazyCommand(controls, 'resume', 'resumes paused files and hooks'),
     retry: lazyCommand(controls, 'retry', 'retries files that have failed'),
     status: lazyCommand(renderStatus, 'renderStatus', 'shows the state of each rendered file'),
-    wait: lazyCommand(renderWait, 'renderWait', 'waits until all files and hooks are up to date'),
+    wait: lazyCommand(wait, 'waitForHosts', 'waits until all files and hooks are up to date'),
     why: lazyCommand(renderWhy, 'renderWhy', 'explains why a file has changed, or hasn’t'),
     'service list': lazyCommand(recipes, 'serviceList', 'lists the services for which confetd has a recipe'),
     'service show': lazyCommand(recipes, 'serviceShow', 'shows the recipe of a service'),

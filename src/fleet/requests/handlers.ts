@@ -4,10 +4,16 @@ import type {
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../proto/generated/render.js';
-import { STATES, stateName } from '../../proto/index.js';
+import { stateName } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
 import type { WaitOptions } from '../../render/index.js';
-import { isWarning, outcomeOfChange, outcomeOfRevision, type WaitOutcome } from '../../success/index.js';
+import {
+  isWarning,
+  outcomeOfChange,
+  outcomeOfRevision,
+  summarizeWait,
+  type WaitOutcome,
+} from '../../success/index.js';
 import { reportedReason } from '../hosts/reason.js';
 import { type AnswerMessage, type FleetAnswer, type FleetRequest, toKeyBitmap } from './records.js';
 
@@ -25,6 +31,7 @@ const WAIT_MS = 30_000;
 export const SERVERS_MS = 500;
 /** Bounds for the size of an answer: about 25 KB. */
 const MAX_MESSAGES = 5;
+const MAX_CHANGED = 10;
 const MAX_SUBJECT_LENGTH = 200;
 
 /** A request is handled repeatedly until it has an answer, but needs only one successful read of the polled inputs. */
@@ -90,12 +97,9 @@ async function awaitChange(
 ): Promise<FleetAnswer<'wait'> | undefined> {
   const response = await renderer.wait(revision, timeoutMs, change);
   if (response.timedOut) return undefined;
-  const activation = (['reloaded', 'updated'] as const).find((method) =>
-    response.files.some((file) => file.activation === method),
-  );
   const answer = {
-    ...toAnswer(outcomeOfChange(response), response.moreNotices),
-    ...(activation && { activation }),
+    ...toAnswer(outcomeOfChange(response), response),
+    ...(response.hooks.length > 0 && { hooks: response.hooks.slice(0, MAX_CHANGED) }),
   };
   if (response.unread) return { ...answer, unread: true };
   const unread = new Set(response.unreadKeys);
@@ -104,8 +108,8 @@ async function awaitChange(
 }
 
 /** Undefined if the time is up, or if the host has another configuration than that of `digest`. */
-export async function awaitAllFiles(
-  renderer: Pick<RequestedRenderer, 'status' | 'wait'>,
+async function awaitAllFiles(
+  renderer: RequestedRenderer,
   revision: number,
   digest: string | undefined,
   timeoutMs: number,
@@ -131,30 +135,24 @@ export async function awaitAllFiles(
     resources: status.resources.filter(({ dest }) => !exempt.has(dest)),
   });
   const notices = response.notices.filter((notice) => !isWarning(notice) && exempt.has(notice.dest));
-  return toAnswer({ ...outcome, warnings: [...outcome.warnings, ...notices] }, response.moreNotices);
+  return toAnswer({ ...outcome, warnings: [...outcome.warnings, ...notices] }, response);
 }
 
-function toAnswer({ findings, problems, warnings }: WaitOutcome, moreWarnings: number): FleetAnswer<'wait'> {
-  const sorted = problems.toSorted((a, b) => severity(a) - severity(b));
-  const [worst] = sorted;
-  const state = worst === undefined || isWarning(worst) ? 'up_to_date' : stateName(worst);
+function toAnswer(outcome: WaitOutcome, { files, moreNotices }: RenderWaitResponse): FleetAnswer<'wait'> {
+  const { findings, warnings } = outcome;
+  const { problems, ...summary } = summarizeWait(outcome, files);
   const more =
-    Math.max(0, problems.length - MAX_MESSAGES) + Math.max(0, warnings.length - MAX_MESSAGES) + moreWarnings;
+    Math.max(0, problems.length - MAX_MESSAGES) + Math.max(0, warnings.length - MAX_MESSAGES) + moreNotices;
   // A warning that a finding rests on must not be displaced by the problems of unrelated files.
   const ownFirst = warnings.toSorted((a, b) => Number(isWarning(b)) - Number(isWarning(a)));
   return {
-    // A wait gives up on a pending hook if a host that the hook waits for is stuck.
-    state: state === 'pending' ? 'blocked' : state,
+    ...summary,
+    ...(files.length > 0 && { files: files.slice(0, MAX_CHANGED) }),
     ...(findings.length > 0 && { findings: [...findings] }),
-    ...(problems.length > 0 && { problems: sorted.slice(0, MAX_MESSAGES).map(toMessage) }),
+    ...(problems.length > 0 && { problems: problems.slice(0, MAX_MESSAGES).map(toMessage) }),
     ...(warnings.length > 0 && { warnings: ownFirst.slice(0, MAX_MESSAGES).map(toWarning) }),
     ...(more > 0 && { more }),
   };
-}
-
-/** A skipped value has no state, and comes last. */
-function severity(problem: RenderProblem): number {
-  return isWarning(problem) ? STATES.length : STATES.indexOf(stateName(problem));
 }
 
 function toMessage(problem: RenderProblem): AnswerMessage {

@@ -56,6 +56,18 @@ const WaitAnswerSchema = v.object({
   problems: v.optional(v.array(MessageSchema)),
   warnings: v.optional(v.array(MessageSchema)),
   more: v.optional(v.number()),
+  /** The first files that the revision has changed (see `RenderedFile`), and the first hooks that have run for a change. */
+  files: v.optional(
+    v.array(
+      v.object({
+        dest: v.string(),
+        revision: RevisionSchema,
+        latencyMs: v.optional(v.number()),
+        activation: v.optional(v.string()),
+      }),
+    ),
+  ),
+  hooks: v.optional(v.array(v.string())),
   /** That of the change's files (see `RenderedFile`); `reloaded` if they differ. */
   activation: v.optional(v.picklist(['updated', 'reloaded'])),
   /** `true` if nothing on the host reads any key of the change. Otherwise, the keys that are unread as a `KeyBitmap`. */

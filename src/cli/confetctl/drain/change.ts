@@ -5,19 +5,19 @@ import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { ReadPrevious, RequestedChange, WaitForChange } from '../change.js';
 import type { Invocation } from '../command.js';
-import { prepareWaitRequest } from '../hosts/request.js';
+import { prepareWaitRequest, selectHosts } from '../hosts/request.js';
 import { requestForChange } from '../hosts/wait.js';
 import { waitCommand } from '../hosts/wait-again.js';
+import type { HostFlags } from '../keys/wait-flags.js';
 import { compareAddresses, limited, parseAddressList } from './addresses.js';
 import { requestDrain } from './request.js';
 import { awaitDrain, whyUndrained } from './wait.js';
 
-export interface DrainSettings {
+export interface DrainSettings extends HostFlags {
   /** The value of `--drain=`; undefined if the addresses are those in the previous values. */
   readonly named: string | undefined;
   /** The keys and values of `apply`. That command is meant to be repeated, so it may have no server to drain. */
   readonly list: ReadonlyMap<string, string> | undefined;
-  readonly hosts: string;
   readonly timeoutMs: number;
   readonly strictness: Strictness;
 }
@@ -28,7 +28,7 @@ export interface DrainSettings {
  */
 export async function prepareDrain(
   invocation: Invocation,
-  { named, list, hosts, timeoutMs, strictness }: DrainSettings,
+  { named, list, timeoutMs, strictness, ...selection }: DrainSettings,
   readPrevious: ReadPrevious,
   prepareWait: () => Promise<WaitForChange>,
 ): Promise<WaitForChange> {
@@ -38,6 +38,7 @@ export async function prepareDrain(
   const isEmpty = addressesIn(expected).length === 0;
   if (isEmpty && list === undefined)
     throw failure(`${whyEmpty(expected)}: name the server with --drain=HOST:PORT`);
+  const hosts = await selectHosts(invocation, selection);
   const fleet = await prepareWaitRequest(invocation, 'drain', hosts);
 
   /**
@@ -94,7 +95,7 @@ export async function prepareDrain(
     return async (report, change) => {
       await report(
         `${compareAddresses(expected, list).kept.length > 0 ? '' : 'drained nothing: '}${whyEmpty(expected)}\n`,
-        { addresses: [] },
+        { addresses: [], unverified: [] },
       );
       await withUndrained(expected, change, () => wait(report, { ...change, skipsHooks: true }));
     };

@@ -7,7 +7,8 @@ import { printableLine } from '../../../lib/text/index.js';
 import { ExitError, failure } from '../../exit-error.js';
 import type { Invocation } from '../command.js';
 import { NO_HOSTS } from '../hosts/reports.js';
-import { type KnownFleet, prepareRequest, whyUnmatched } from '../hosts/request.js';
+import { type KnownFleet, prepareRequest, selectHosts, whyUnmatched } from '../hosts/request.js';
+import type { HostFlags } from '../keys/wait-flags.js';
 import { requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
 import { whyUndrained } from './wait.js';
@@ -15,20 +16,19 @@ import { whyUndrained } from './wait.js';
 /** Timeout for the renderers to apply the removal; their reloads may be rate-limited. */
 const RENDER_TIMEOUT_MS = 15_000;
 
-export interface Removal {
+export interface Removal extends HostFlags {
   readonly key: string;
   /** Undefined if the store didn't respond, and 0 if the key was gone already. */
   readonly revision: number | undefined;
   /** Those of the server; empty if they aren't known. */
   readonly addresses: readonly string[];
-  readonly hosts: string;
   readonly timeoutMs: number;
   /** The minimum time from the removal on, if the server has been drained, and if it hasn't. */
   readonly minMs: { readonly drained: number; readonly undrained: number };
   readonly requestTimeoutMs: number;
 }
 
-type Server = Pick<Removal, 'key' | 'addresses' | 'hosts'>;
+type Server = Pick<Removal, 'key' | 'addresses' | keyof HostFlags>;
 
 /**
  * Returns a function that warns, once, if the drain is bound to fail, so that the operator learns of it long before the
@@ -51,12 +51,15 @@ export function earlyDrainWarning(invocation: Invocation, server: Server): () =>
 }
 
 /** @throws {ExitError} If the hosts can't be asked to drain the server. Any other error is the store's. */
-async function prepare(invocation: Invocation, { key, addresses, hosts }: Server): Promise<KnownFleet> {
+async function prepare(
+  invocation: Invocation,
+  { key, addresses, ...selection }: Server,
+): Promise<KnownFleet> {
   if (addresses.length === 0)
     throw failure("the value isn't a TCP address: name the server with --drain-address HOST:PORT");
   if (!(await hasPermissions(await invocation.client(), DRAIN_PERMISSIONS)))
     throw failure(`this user may not ask the hosts; ${roleAdvice(key)}`);
-  return await prepareRequest(invocation, 'drain', hosts);
+  return await prepareRequest(invocation, 'drain', await selectHosts(invocation, selection));
 }
 
 /**
@@ -104,14 +107,14 @@ function notDrained(reason: string): string {
 /** Resolves with a warning if the server may still be in use. */
 async function tryToDrain(
   invocation: Invocation,
-  { key, revision, addresses, hosts, timeoutMs }: Removal,
+  { key, revision, addresses, hosts, local, timeoutMs }: Removal,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (revision === undefined) return notDrained("the key couldn't be removed");
-  const fleet = await prepare(invocation, { key, addresses, hosts });
+  const fleet = await prepare(invocation, { key, addresses, hosts, local });
   if (fleet.hosts.length === 0) return notDrained(NO_HOSTS);
   const removal = revision > 0 && { revision, change: { keys: [key], since: revision } };
-  const request = { hosts, ...removal, addresses: [...addresses], stopsAnyway: true };
+  const request = { hosts: fleet.pattern, ...removal, addresses: [...addresses], stopsAnyway: true };
   const replies = await requestDrain(invocation, fleet, request, { timeoutMs, signal });
   const reason = whyUndrained(replies, timeoutMs) ?? whyUnmatched(fleet);
   return reason === undefined ? whyUnverified(replies, request)[0] : notDrained(reason);

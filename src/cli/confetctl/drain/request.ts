@@ -6,17 +6,14 @@ import { printableLine } from '../../../lib/text/index.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import type { Invocation } from '../command.js';
 import { ask, type KnownFleet, NO_ANSWER_TEXT } from '../hosts/request.js';
-import { describeAnswer } from '../hosts/wait.js';
+import { describeAnswer, type HostResult } from '../wait/report.js';
 import { downBackendWarner } from './down-backends.js';
 
 /** Where there is no terminal, lines are printed at most this often. */
 const LINE_INTERVAL_MS = 2_000;
 
-export interface HostDrain {
-  readonly name: string;
+export interface HostDrain extends HostResult {
   readonly state: FleetAnswer<'drain'>['state'] | 'stopped' | 'offline';
-  readonly message: string;
-  readonly connections?: number | undefined;
 }
 
 /** Sends the request, and shows what it waits for: in a status line, or else in lines on standard error. */
@@ -75,6 +72,7 @@ export function describeHosts(replies: Replies<'drain'>): readonly HostDrain[] {
       name,
       state: answer.state,
       message: messageOf(answer),
+      answer: answer.applied,
     })),
     ...replies.silent.map((host) => describeSilence(host, replies)),
   ].sort((a, b) => compare(a.name, b.name));

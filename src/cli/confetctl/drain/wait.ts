@@ -6,9 +6,10 @@ import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../command.js';
 import { hostLines, printUncounted } from '../hosts/request.js';
-import { enforceFindings, type FleetWait, findUnread, printCauses } from '../hosts/wait.js';
+import { type FleetWait, findUnread } from '../hosts/wait.js';
 import { absentHostsAdvice, waitCommand } from '../hosts/wait-again.js';
 import type { Report } from '../report.js';
+import { enforceFindings, printWait } from '../wait/report.js';
 import { describeHosts, type HostDrain, isDone, requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
 
@@ -72,16 +73,11 @@ async function judgeDrain(
   const problem = whyUndrained(replies, timeoutMs);
   const unverified = problem === undefined ? whyUnverified(replies, request) : [];
 
-  await report(hostLines(results), {
-    addresses: [...addresses],
-    hosts: results.map(({ name, state, message, connections }) => ({ name, state, message, connections })),
-    uncounted: uncounted.length === 0 ? undefined : uncounted.map(({ name, why }) => ({ name, reason: why })),
-    unread,
-    unverified: unverified.length === 0 ? undefined : [...unverified],
-  });
-  await printCauses(invocation, request, answered);
+  const revision = request.revision ?? replies.revision - 1;
+  const result = { revision, hosts: results, text: hostLines(results), uncounted, unread };
+  await printWait(invocation, report, result);
+  await report('', { addresses: [...addresses], unverified: [...unverified] });
   await printUncounted(invocation, replies);
-  if (unread !== undefined) await invocation.deps.stderr(`warning: ${unread}\n`);
   for (const sentence of unverified) await invocation.deps.stderr(`warning: ${printableLine(sentence)}\n`);
 
   if (problem !== undefined) {
@@ -96,7 +92,7 @@ async function judgeDrain(
   }
   if (unverified.length > 0 && isFailure('unconfirmed', strictness))
     throw failure('the drain is unverified (--strict)');
-  enforceFindings(answered, unread, strictness);
+  enforceFindings(result, strictness);
 }
 
 /**

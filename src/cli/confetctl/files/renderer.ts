@@ -1,7 +1,6 @@
 import type { Client } from '../../../client/index.js';
 import { codeOf } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
-import type { GoJson } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { stateName } from '../../../proto/index.js';
 import { NoRendererError } from '../../exit-error.js';
@@ -29,7 +28,7 @@ export interface ChangedFile {
   readonly dest: string;
   readonly revision: number;
   /** Time from the revision's commit until the file was installed and reloaded; undefined if another revision caused the change. */
-  readonly latencyMs: number | undefined;
+  readonly latencyMs?: number | undefined;
   /** See `RenderedFile`. */
   readonly activation?: string | undefined;
 }
@@ -95,15 +94,6 @@ export function fileLines(files: readonly ChangedFile[]): string {
     return `${padToWidth(names[index] ?? '', width)}  rev ${revision}${latency}${activation ? `  ${activation}` : ''}\n`;
   };
   return files.map(line).join('');
-}
-
-export function filesJson(files: readonly ChangedFile[]): GoJson {
-  return files.map(({ dest, revision, latencyMs, activation }) => ({
-    dest,
-    revision,
-    latency_ms: latencyMs ?? null,
-    activation,
-  }));
 }
 
 /** Interval between two status requests, in milliseconds. */

@@ -16,7 +16,6 @@ import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { commandAuthor } from '../author.js';
 import type { Invocation } from '../command.js';
 import { askEndpoints } from '../files/endpoints.js';
-import { ENDPOINT } from './endpoint.js';
 import { printIgnored, reader } from './reports.js';
 import { NO_ANSWER_TEXT, prepareRequest, sendRequest } from './request.js';
 
@@ -43,7 +42,7 @@ interface Outcome {
  * reached or has failed, or if the control applies to none.
  */
 export async function sendControl(invocation: Invocation, control: Control, hosts: string): Promise<void> {
-  const { answers, others } = await (hosts === '' || hosts === ENDPOINT
+  const { answers, others } = await (hosts === ''
     ? throughEndpoints(invocation, control)
     : throughStore(invocation, control, hosts));
   const width = maxDisplayWidth(answers.map(({ name }) => name));

@@ -6,9 +6,6 @@ import type { RenderHostResponse } from '../../../proto/generated/render.js';
 import { badArguments, type Invocation } from '../command.js';
 import { ifImplemented } from '../request.js';
 
-/** The value of `--hosts` that selects the endpoint's host. */
-export const ENDPOINT = '@endpoint';
-
 /** Undefined if the server renders no files, or hides its renderer from this caller. */
 export function hostAt(client: Client): Promise<RenderHostResponse | undefined> {
   return client.renderHost().catch((error: unknown) => {
@@ -17,15 +14,19 @@ export function hostAt(client: Client): Promise<RenderHostResponse | undefined> 
   });
 }
 
-/** The host that {@link ENDPOINT} selects. Fails if there are several endpoints, or if the endpoint is no host. */
-export async function endpointHost(invocation: Invocation): Promise<RenderHostResponse> {
-  const { endpoints } = invocation.globals;
+/** With several endpoints, chance would decide which host --local means. */
+export function requireSingleEndpoint({ globals: { endpoints } }: Invocation): void {
   if (endpoints.length > 1)
     throw badArguments(
-      `--hosts ${ENDPOINT} needs a single endpoint: choose one of ${endpoints.join(', ')} with --endpoints`,
+      `--local needs a single endpoint: choose one of ${endpoints.join(', ')} with --endpoints`,
     );
+}
+
+/** The host that --local selects. Fails if the endpoint is no host. */
+export async function endpointHost(invocation: Invocation): Promise<RenderHostResponse> {
+  requireSingleEndpoint(invocation);
   return await ifImplemented(
     (await invocation.client()).renderHost(),
-    `this server renders no files: without --hosts ${ENDPOINT}, the command asks the hosts that do`,
+    'this server renders no files: without --local, the command asks the hosts that do',
   );
 }

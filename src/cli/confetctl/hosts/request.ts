@@ -27,8 +27,9 @@ import { labeled } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { badArguments, type Invocation } from '../command.js';
+import type { HostFlags } from '../keys/wait-flags.js';
 import { storeConnection, suggest } from '../suggestions.js';
-import { ENDPOINT, endpointHost, hostAt } from './endpoint.js';
+import { endpointHost, hostAt } from './endpoint.js';
 import { askAbsentMembers } from './members.js';
 import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.js';
 
@@ -45,19 +46,21 @@ export interface KnownFleet
   readonly pattern: string;
 }
 
-/** Fails, without writing anything, if a request couldn't reach the hosts that `selection`, the value of --hosts, selects. */
+/** The pattern for the hosts that the flags --hosts and --local select. */
+export async function selectHosts(invocation: Invocation, { hosts, local }: HostFlags): Promise<string> {
+  return local ? patternFor([(await endpointHost(invocation)).name]) : hosts;
+}
+
+/** Fails, without writing anything, if a request couldn't reach the hosts that `pattern` selects. */
 export async function prepareRequest(
   invocation: Invocation,
   kind: RequestKind,
-  selection: string,
+  pattern: string,
 ): Promise<KnownFleet> {
-  if (selection !== ENDPOINT && (!isHostPattern(selection) || selection.includes(ENDPOINT)))
-    throw badArguments(
-      `--hosts ${JSON.stringify(selection)}: expected globs such as 'web-*,!web-3', or only ${ENDPOINT}`,
-    );
+  if (!isHostPattern(pattern))
+    throw badArguments(`--hosts ${JSON.stringify(pattern)}: expected globs such as 'web-*,!web-3'`);
   const client = await invocation.client();
-  const own = selection === ENDPOINT ? await endpointHost(invocation) : await hostAt(client);
-  const pattern = own !== undefined && selection === ENDPOINT ? patternFor([own.name]) : selection;
+  const own = await hostAt(client);
   const isSelected = hostMatcher(pattern);
   if (own?.isOnly === true && !isSelected(own.name))
     throw failure(`--hosts selects no host: the only one is ${printableLine(own.name)}`);
@@ -127,10 +130,10 @@ function denial({ globals, deps }: Invocation, kind: RequestKind, isEndpointHost
     `  ${suggest(connection, 'role', 'add', 'ROLE', '--deploy', 'PATH')}`,
   ];
   const [first = '', ...more] = globals.endpoints;
-  const flags = `${more.length === 0 ? '' : `--endpoints ${shellQuote(first)} `}--hosts ${ENDPOINT}`;
+  const flags = `${more.length === 0 ? '' : `--endpoints ${shellQuote(first)} `}--local`;
   const alternative = isEndpointHost
     ? `To wait only for the endpoint's host, which needs no further permission, add ${flags}`
-    : `At an endpoint that renders files, --hosts ${ENDPOINT} waits only for that host, and needs no further permission.`;
+    : `At an endpoint that renders files, --local waits only for that host, and needs no further permission.`;
   return failure(
     [
       'this user may not ask the hosts. An administrator can allow that for a ROLE of the user:',
@@ -143,8 +146,7 @@ function denial({ globals, deps }: Invocation, kind: RequestKind, isEndpointHost
 }
 
 function unreachable(kind: RequestKind, pattern: string, names: readonly string[]): Error {
-  const alternative =
-    kind === 'wait' ? `, or wait only for the endpoint's host with --hosts ${ENDPOINT}` : '';
+  const alternative = kind === 'wait' ? `, or wait only for the endpoint's host with --local` : '';
   return failure(
     printableLine(
       `${abbreviateList(names)} can't be asked, because confetd runs with --report=false there: ask only the other hosts with --hosts ${shellQuote(withoutHosts(pattern, names))}${alternative}`,

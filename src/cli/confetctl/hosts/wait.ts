@@ -1,9 +1,6 @@
 import type { Client } from '../../../client/index.js';
 import {
-  type AnswerMessage,
-  type FleetAnswer,
   type FleetRequest,
-  groupByCause,
   type Host,
   type HostDetails,
   type Replies,
@@ -11,18 +8,15 @@ import {
   unreadByAll,
 } from '../../../fleet/index.js';
 import { messageOf } from '../../../lib/index.js';
-import { byteText, printable } from '../../../lib/text/index.js';
-import type { State } from '../../../proto/index.js';
+import { byteText } from '../../../lib/text/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
-import type { Finding, Strictness } from '../../../success/index.js';
+import type { Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
-import { abbreviateList } from '../../progress.js';
-import { describeUnread, enforceContract, type RequestedChange, waitRequestOf } from '../change.js';
+import { describeUnread, type RequestedChange, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
-import { causeLines, storeConnection, suggest } from '../suggestions.js';
-import { ENDPOINT } from './endpoint.js';
-import { reader, readHosts, reportedReasonJson } from './reports.js';
+import { describeAnswer, enforceFindings, type HostResult, printWait } from '../wait/report.js';
+import { reader, readHosts } from './reports.js';
 import {
   hostLines,
   type KnownFleet,
@@ -33,12 +27,8 @@ import {
 } from './request.js';
 import { absentHostsAdvice } from './wait-again.js';
 
-/** Bounds the causes that are printed for all hosts together. */
-const MAX_CAUSES = 10;
 /** How much is read to explain why hosts haven't answered. */
 const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
-
-type Answered = Replies<'wait'>['answered'];
 
 export interface FleetWait {
   readonly fleet: KnownFleet;
@@ -79,10 +69,10 @@ function withPendingAnswers(replies: Replies<'wait'>): Replies<'wait'> {
   return { ...replies, answered: [...replies.answered, ...late], silent };
 }
 
-export async function judgeReplies(
+async function judgeReplies(
   invocation: Invocation,
   report: Report,
-  { request, change, confdir, timeoutMs, strictness }: Omit<FleetWait, 'fleet'>,
+  { request, change, confdir, timeoutMs, strictness }: FleetWait,
   replies: Replies<'wait'>,
 ): Promise<void> {
   const client = await invocation.client();
@@ -90,32 +80,14 @@ export async function judgeReplies(
   const revision = request.revision ?? replies.revision - 1;
   const late = await readLateHosts(client, silent).catch(() => undefined);
   const { compare } = new Intl.Collator('en', { numeric: true });
-  const results = [
-    ...answered.map(({ name, answer }) => ({ name, ...describeAnswer(answer), answer })),
-    ...silent.map((host) => ({
-      name: host.name,
-      ...describeSilence(host, late?.get(host.name), request),
-      answer: undefined,
-    })),
+  const hosts = [
+    ...answered.map(({ name, answer }) => ({ name, ...describeAnswer(answer) })),
+    ...silent.map((host) => ({ name: host.name, ...describeSilence(host, late?.get(host.name), request) })),
   ].sort((a, b) => compare(a.name, b.name));
   const unread = change && silent.length === 0 ? findUnread(change, request, replies) : undefined;
-
-  await report(hostLines(results), {
-    hosts: results.map(({ name, state, message, answer }) => ({
-      name,
-      state,
-      message,
-      activation: answer?.activation,
-      findings: answer?.findings,
-      errors: answer?.problems?.map(messageJson),
-      warnings: answer?.warnings?.map(messageJson),
-    })),
-    uncounted: uncounted.length === 0 ? undefined : uncounted.map(({ name, why }) => ({ name, reason: why })),
-    unread,
-  });
-  await printCauses(invocation, request, answered);
+  const result = { revision, hosts, text: hostLines(hosts), uncounted, unread };
+  await printWait(invocation, report, result);
   await printUncounted(invocation, replies);
-  if (unread !== undefined) await invocation.deps.stderr(`warning: ${unread}\n`);
 
   const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;
   const task = change?.since === undefined ? `applied revision ${revision}` : 'applied it';
@@ -123,47 +95,7 @@ export async function judgeReplies(
     const advice = absentHostsAdvice(invocation, { ...request, ...strictness, confdir }, replies);
     throw failure([messageOf(error), ...advice].join('\n'));
   });
-  enforceFindings(answered, unread, strictness);
-}
-
-/** Fails if the findings of the hosts, or a key that is `unread`, are a failure. */
-export function enforceFindings(
-  answered: Answered,
-  unread: string | undefined,
-  strictness: Strictness,
-): void {
-  const hostsWith = (finding: Finding): string[] =>
-    answered.filter(({ answer }) => answer.findings?.includes(finding)).map(({ name }) => name);
-  const findings = answered.flatMap(({ answer }) => answer.findings ?? []);
-  enforceContract(
-    unread === undefined ? findings : [...findings, 'unread'],
-    strictness,
-    (clause, finding) => {
-      const where = finding === 'unread' ? '' : ` on ${printable(abbreviateList(hostsWith(finding)))}`;
-      return `${clause}${where}`;
-    },
-  );
-}
-
-interface HostResult {
-  readonly state: State | 'offline';
-  readonly message: string;
-}
-
-export function describeAnswer({
-  state,
-  activation,
-  findings = [],
-  problems: [first] = [],
-}: FleetAnswer<'wait'>): HostResult {
-  if (state !== 'up_to_date')
-    return { state, message: `${state}: ${first?.dest || (first?.reason.message.split('\n')[0] ?? '')}` };
-  if (findings.includes('skipped')) return { state, message: 'written, but skips a value' };
-  if (findings.includes('unhealthy')) return { state, message: 'loaded, but a server isn’t up' };
-  if (findings.includes('stale')) return { state, message: 'written, but a list is stale' };
-  const success = activation === undefined ? 'up to date' : `up to date (${activation})`;
-  const isUnconfirmed = findings.includes('unconfirmed');
-  return { state, message: isUnconfirmed ? 'written, but a service is stopped or unverified' : success };
+  enforceFindings(result, strictness);
 }
 
 interface LastReport {
@@ -188,7 +120,7 @@ function describeSilence(
   { presence }: Host,
   report: LastReport | undefined,
   { digest }: FleetRequest<'wait'>,
-): HostResult {
+): Omit<HostResult, 'name'> {
   if (presence === 'offline') return { state: 'offline', message: 'offline: not running, or cut off' };
   const { summary, details } = report ?? {};
   if (digest !== undefined && summary !== undefined && summary.digest !== digest)
@@ -215,34 +147,4 @@ export function findUnread(
     { unread: answers.every(({ unread }) => unread === true), unreadKeys },
     where,
   );
-}
-
-/** Prints on standard error what the hosts have found: each cause once, with its hosts and its next steps. */
-export async function printCauses(
-  invocation: Invocation,
-  { hosts }: FleetRequest<'wait'>,
-  answered: Answered,
-): Promise<void> {
-  const { deps } = invocation;
-  const causes = groupByCause(
-    answered.flatMap(({ name, answer: { problems = [], warnings = [] } }) =>
-      [...problems, ...warnings].map((one) => ({ ...one, host: hosts === ENDPOINT ? '' : name })),
-    ),
-  );
-  for (const cause of causes.slice(0, MAX_CAUSES))
-    await deps.stderr(`${causeLines(cause, storeConnection(invocation)).join('\n')}\n`);
-  const unlisted = answered.reduce((most, { answer }) => Math.max(most, answer.more ?? 0), 0);
-  const more = unlisted + Math.max(0, causes.length - MAX_CAUSES);
-  if (more > 0)
-    await deps.stderr(
-      `warning: and at least ${more} more: see ${suggest(storeConnection(invocation), 'why')}\n`,
-    );
-}
-
-function messageJson({ dest, state, reason }: AnswerMessage) {
-  return {
-    dest: dest === '' ? null : dest,
-    state: state === 'warning' ? null : state,
-    reason: reportedReasonJson(reason),
-  };
 }

@@ -6,16 +6,22 @@ import { goQuote } from '../../output/text.js';
 import type { RangeSelector } from '../arguments.js';
 import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../change.js';
 import { badArguments, type Invocation } from '../command.js';
-import { ENDPOINT, endpointHost, hostAt } from '../hosts/endpoint.js';
-import type { Report } from '../report.js';
+import { endpointHost, hostAt } from '../hosts/endpoint.js';
 
 export const STRICT_FLAG = flag.boolean(
   'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, if a follower would undo the change, if del finds no key, or if HAProxy has a new server or a drained backend down',
 );
 
-export const HOSTS_FLAG = flag.string(
-  `wait only for the hosts whose names match, such as 'web-*,lb-?,!web-3'; ${ENDPOINT} is the endpoint’s host`,
-);
+export const HOST_FLAGS = {
+  hosts: flag.string("wait only for the hosts whose names match, such as 'web-*,lb-?,!web-3'"),
+  local: flag.boolean('wait only for the daemon that is asked, and for no other host'),
+} satisfies FlagSet;
+
+export type HostFlags = FlagValues<typeof HOST_FLAGS>;
+
+export function validateHostFlags({ hosts, local }: HostFlags): void {
+  if (local && hosts !== '') throw badArguments('--local and --hosts exclude each other');
+}
 
 /** The value of a `--drain` that names no address. */
 const PREVIOUS = 'previous';
@@ -28,7 +34,7 @@ export const WAIT_FLAGS = {
     'like --wait without waiting for hooks, and then wait until no nginx or HAProxy uses the servers that the keys held before; to name the servers, write --drain=HOST:PORT,…',
     { bare: PREVIOUS },
   ),
-  hosts: HOSTS_FLAG,
+  ...HOST_FLAGS,
   timeout: flag.seconds('maximum time to wait with --wait; with --drain, the default is 5m', 30),
   strict: STRICT_FLAG,
 } satisfies FlagSet;
@@ -45,6 +51,8 @@ export function validateWaitFlags(flags: WaitFlags, origins: Origins): void {
   const wait = flags.wait || drain !== '';
   if (strict && !wait && check !== true)
     throw badArguments(`--strict needs --wait${check === undefined ? '' : ' or --check'}`);
+  validateHostFlags(flags);
+  if (flags.local && !wait) throw badArguments('--local needs --wait or --drain');
   if (hosts !== '' && !wait) throw badArguments('--hosts needs --wait or --drain');
   if (timeoutMs !== WAIT_FLAGS.timeout.default && !wait)
     throw badArguments('--timeout needs --wait; to limit a request, use --command-timeout');
@@ -115,44 +123,35 @@ function rethrowAfter(beginning: string): (error: unknown) => never {
 /** Like {@link prepareWait}, but the errors don’t say whether the change is stored. */
 export async function chooseWait(
   invocation: Invocation,
-  { drain, hosts, timeout: givenMs, list, ...strictness }: WaitFlags,
+  { drain, hosts, local, timeout: givenMs, list, ...strictness }: WaitFlags,
   origins: Origins,
   readPrevious: ReadPrevious,
 ): Promise<WaitForChange> {
   const timeoutMs = drain !== '' && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : givenMs;
-  const plainWait = () => preparePlainWait(invocation, hosts, timeoutMs, strictness);
+  const plainWait = () => preparePlainWait(invocation, { hosts, local }, timeoutMs, strictness);
   if (drain === '') return await plainWait();
   const { prepareDrain } = await import('../drain/change.js');
   const named = drain === PREVIOUS ? undefined : drain;
-  const settings = { named, list, hosts, timeoutMs, strictness };
+  const settings = { named, list, hosts, local, timeoutMs, strictness };
   return await prepareDrain(invocation, settings, readPrevious, plainWait);
 }
 
 async function preparePlainWait(
   invocation: Invocation,
-  hosts: string,
+  { hosts, local }: HostFlags,
   timeoutMs: number,
   strictness: Strictness,
 ): Promise<WaitForChange> {
-  const nested =
-    (report: Report): Report =>
-    (text, fields) =>
-      report(text, { wait: fields });
-  if (await selectsOnlyEndpoint(invocation, hosts)) {
-    const { waitForRender } = await import('../files/wait-for-change.js');
-    return (report, change) => waitForRender(invocation, nested(report), change, timeoutMs, strictness);
+  const own = local ? await endpointHost(invocation) : await hostAt(await invocation.client());
+  if (own !== undefined && (local || (own.isOnly && hosts === ''))) {
+    const { awaitChange, judgeDaemon } = await import('../wait/daemon.js');
+    return async (report, change) =>
+      judgeDaemon(invocation, report, await awaitChange(invocation, own.name, change, timeoutMs), strictness);
   }
   const fleet = await (await import('../hosts/request.js')).prepareWaitRequest(invocation, 'wait', hosts);
   const { awaitHosts, requestForChange } = await import('../hosts/wait.js');
   return (report, change) => {
     const request = requestForChange(change, hosts);
-    return awaitHosts(invocation, nested(report), { fleet, request, change, timeoutMs, strictness });
+    return awaitHosts(invocation, report, { fleet, request, change, timeoutMs, strictness });
   };
-}
-
-/** The endpoint's own API then suffices, which needs no further permission, and also names the files. */
-async function selectsOnlyEndpoint(invocation: Invocation, hosts: string): Promise<boolean> {
-  if (hosts === '') return (await hostAt(await invocation.client()))?.isOnly === true;
-  if (hosts === ENDPOINT) await endpointHost(invocation);
-  return hosts === ENDPOINT;
 }

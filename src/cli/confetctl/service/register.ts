@@ -21,7 +21,7 @@ import { badArguments, command } from '../command.js';
 import type { CliDeps, RegisterDeps } from '../deps.js';
 import { parseAddressList } from '../drain/addresses.js';
 import { drainRemoved, earlyDrainWarning } from '../drain/registration.js';
-import { HOSTS_FLAG } from '../keys/wait-flags.js';
+import { HOST_FLAGS, validateHostFlags } from '../keys/wait-flags.js';
 
 const FLAGS = {
   ttl: flag.seconds('time after which the key disappears if this host fails', 10),
@@ -36,7 +36,7 @@ const FLAGS = {
   ),
   'drain-timeout': flag.seconds('maximum time to wait until no load balancer uses the server', 60),
   'drain-address': flag.string('HOST:PORT,… of the server, if the key’s value doesn’t contain its address'),
-  hosts: HOSTS_FLAG,
+  ...HOST_FLAGS,
 };
 
 /** Timeout for removing the key. If the store doesn't respond, the key expires with its lease. */
@@ -85,7 +85,8 @@ export const register = command({
     const report = (text: string): void => void deps.stderr(`${key}: ${text}\n`);
     const { clock, random } = deps;
     const statuses = new Set<string>();
-    const warnEarly = earlyDrainWarning(invocation, { key, addresses, hosts: flags.hosts });
+    const server = { key, addresses, hosts: flags.hosts, local: flags.local };
+    const warnEarly = earlyDrainWarning(invocation, server);
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
@@ -108,9 +109,9 @@ export const register = command({
     else report(revision === 0 ? 'there is no key to remove' : 'removed');
     // Requests may outlast a key that the probe or the lease has removed.
     if (earlyExit === undefined && (revision !== 0 || statuses.has('registered'))) {
-      const { hosts, 'stop-delay': delayMs, 'drain-timeout': timeoutMs } = flags;
+      const { 'stop-delay': delayMs, 'drain-timeout': timeoutMs } = flags;
       const minMs = { drained: origins['stop-delay'] === 'default' ? 0 : delayMs, undrained: delayMs };
-      const removal = { key, revision, addresses, hosts, timeoutMs, minMs, requestTimeoutMs };
+      const removal = { ...server, revision, timeoutMs, minMs, requestTimeoutMs };
       const abort = new AbortController();
       void Promise.race([exited, requests.second]).then(() => abort.abort());
       await drainRemoved(invocation, removal, abort.signal);
@@ -137,6 +138,7 @@ function parseSettings(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: P
   if (timeoutMs <= 0) throw badArguments('--probe-timeout must be positive');
   if (flags['stop-delay'] < 0) throw badArguments('--stop-delay must not be negative');
   if (flags['drain-timeout'] < 0) throw badArguments('--drain-timeout must not be negative');
+  validateHostFlags(flags);
   if (!isHostPattern(flags.hosts)) throw badArguments("--hosts: expected globs such as 'web-*,!web-3'");
   const targets = {
     http: flags['probe-http'] || undefined,

@@ -87,6 +87,7 @@ export class Waits {
       const wait = await chooseWait(task, waitFlags, origins, async () => []);
       await wait(async (text) => this.#log.info(labeled(change, text.toString())), {
         ...change,
+        strict: flags.strict,
         skipsHooks: flags.drain !== '',
       });
       const drained = addresses.filter((address) => !this.#listed.has(address));

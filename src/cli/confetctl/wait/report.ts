@@ -1,0 +1,178 @@
+// The report of every wait and drain. `daemon.ts` gets the result from one daemon's API, and `hosts/wait.ts` from any
+// number of hosts through the store. A plain `put --wait` loads this file, so it imports nothing that sends requests.
+
+import { type FleetAnswer, groupByCause, type Occurrence, type Replies } from '../../../fleet/index.js';
+import { type GoJsonObject, printable, truncatedList } from '../../../lib/text/index.js';
+import { warningLabel } from '../../../proto/index.js';
+import type { Finding, Strictness } from '../../../success/index.js';
+import { omitEmpty } from '../../output/json-line.js';
+import { abbreviateList } from '../../progress.js';
+import { enforceContract } from '../change.js';
+import type { Invocation } from '../command.js';
+import { stepsJson } from '../files/json.js';
+import { shortenPathsIn } from '../files/paths.js';
+import type { Report } from '../report.js';
+import { type Connection, causeLines, stepLines, storeConnection, suggest } from '../suggestions.js';
+
+/** Bounds the causes that are printed for all hosts together. */
+const MAX_CAUSES = 10;
+const MAX_NAMED_FILES = 10;
+
+type Message = Pick<Occurrence, 'dest' | 'state' | 'reason'>;
+
+/** What one host has found. The messages of a daemon that is asked directly have no limit in number or length. */
+export type Answer = Omit<FleetAnswer<'wait'>, 'problems' | 'warnings'> & {
+  readonly problems?: readonly Message[] | undefined;
+  readonly warnings?: readonly Message[] | undefined;
+};
+
+export interface HostResult {
+  readonly name: string;
+  /** `pending` means that the time was up. */
+  readonly state: string;
+  readonly message: string;
+  readonly answer?: Answer | undefined;
+  /** Those that a drain still waits for. */
+  readonly connections?: number | undefined;
+}
+
+export interface WaitResult {
+  readonly revision: number;
+  readonly hosts: readonly HostResult[];
+  /** A line for each host, or for each file and hook of a daemon that was asked directly. */
+  readonly text: string;
+  /** Set if one daemon was asked directly. Messages and commands then name no host. */
+  readonly daemon?: Connection;
+  readonly uncounted?: Replies<'wait'>['uncounted'];
+  /** Says which keys of the change nothing reads. */
+  readonly unread?: string | undefined;
+}
+
+export function describeAnswer(answer: Answer): Omit<HostResult, 'name'> {
+  const { state, unread, findings = [] } = answer;
+  return state === 'up_to_date' && unread === true && findings.length === 0
+    ? { state: 'unaffected', message: 'unaffected: no file or hook reads the change', answer }
+    : { state, message: summaryOf(answer), answer };
+}
+
+function summaryOf({ state, activation, findings = [], problems: [first] = [] }: Answer): string {
+  if (state !== 'up_to_date')
+    return `${state}: ${first?.dest || (first?.reason.message.split('\n')[0] ?? '')}`;
+  if (findings.includes('skipped')) return 'written, but skips a value';
+  if (findings.includes('unhealthy')) return 'loaded, but a server isn’t up';
+  if (findings.includes('stale')) return 'written, but a list is stale';
+  if (findings.includes('unconfirmed')) return 'written, but a service is stopped or unverified';
+  return activation === undefined ? 'up to date' : `up to date (${activation})`;
+}
+
+/** Reports the result, and prints on standard error what the hosts have found. */
+export async function printWait(invocation: Invocation, report: Report, result: WaitResult): Promise<void> {
+  const { revision, hosts, text, daemon, uncounted = [], unread } = result;
+  await report(text, {
+    wait: {
+      revision,
+      timed_out: hosts.some(({ state }) => state === 'pending'),
+      hosts: hosts.map(hostJson),
+      uncounted: uncounted.map(({ name, why }) => ({ name, reason: why })),
+      unread: unread ?? null,
+    },
+  });
+  const lines = [
+    ...(daemon === undefined
+      ? linesByCause(hosts, storeConnection(invocation))
+      : hosts.flatMap(({ answer }) => (answer ? linesByFile(answer, daemon) : []))),
+    ...(unread === undefined ? [] : [`warning: ${unread}`]),
+  ];
+  for (const line of lines) await invocation.deps.stderr(`${line}\n`);
+}
+
+/** Fails if the findings of the hosts, or an unread key, are a failure. */
+export function enforceFindings({ hosts, daemon, unread }: WaitResult, strictness: Strictness): void {
+  const findings: Finding[] = hosts.flatMap(({ answer }) => answer?.findings ?? []);
+  if (unread !== undefined) findings.push('unread');
+  enforceContract(findings, strictness, (clause, finding) => {
+    if (finding === 'unread') return `${clause}: check the name of the key`;
+    const names = hosts.filter(({ answer }) => answer?.findings?.includes(finding)).map(({ name }) => name);
+    if (daemon === undefined) return `${clause} on ${printable(abbreviateList(names))}`;
+    // The status doesn't show the health of servers.
+    return finding === 'unhealthy' ? clause : `${clause}: see ${suggest(daemon, 'status')}`;
+  });
+}
+
+/** Each cause once, with its hosts and its next steps. */
+function linesByCause(hosts: readonly HostResult[], connection: Connection): string[] {
+  const causes = groupByCause(
+    hosts.flatMap(({ name, answer }) =>
+      [...(answer?.problems ?? []), ...(answer?.warnings ?? [])].map((one) => ({ ...one, host: name })),
+    ),
+  );
+  const unlisted = hosts.reduce((most, { answer }) => Math.max(most, answer?.more ?? 0), 0);
+  const more = unlisted + Math.max(0, causes.length - MAX_CAUSES);
+  return [
+    ...causes.slice(0, MAX_CAUSES).flatMap((cause) => causeLines(cause, connection)),
+    ...(more > 0 ? [`warning: and at least ${more} more: see ${suggest(connection, 'why')}`] : []),
+  ];
+}
+
+/** One host's problems, and then its warnings. Files with the same problem share its next steps. */
+function linesByFile({ problems = [], warnings = [], more = 0 }: Answer, connection: Connection): string[] {
+  return [
+    ...groupByCause(problems.map((one) => ({ ...one, host: '' }))).flatMap((cause) => [
+      messageLine(cause.occurrences),
+      ...stepLines(cause.steps, connection),
+      ...cause.consequences.map(({ occurrences }) => messageLine(occurrences)),
+    ]),
+    ...warnings.flatMap((warning) => [
+      `${warningLabel(warning.reason)}: ${messageLine([warning])}`,
+      // The problems of files that the change doesn't concern are only mentioned.
+      ...stepLines(warning.state === 'warning' ? (warning.reason.steps ?? []) : [], connection),
+    ]),
+    ...(more > 0 ? [`warning: and ${more} more: see ${suggest(connection, 'status')}`] : []),
+  ];
+}
+
+function messageLine(alike: readonly [Message, ...Message[]]): string {
+  const [{ state, reason }] = alike;
+  const dests = alike.flatMap(({ dest }) => dest || []);
+  // The message of a failure or a pause says what the state is; that of a guard only says what it has found.
+  const parts = [truncatedList(dests, MAX_NAMED_FILES), state === 'blocked' ? state : '', reason.message];
+  return shortenPathsIn(parts.filter((part) => part !== '').join(': '));
+}
+
+function hostJson({ name, state, message, answer, connections }: HostResult): GoJsonObject {
+  const {
+    activation = null,
+    files = [],
+    hooks = [],
+    findings = [],
+    problems = [],
+    warnings = [],
+  } = answer ?? {};
+  return {
+    name,
+    state,
+    message,
+    activation,
+    files: files.map(({ dest, revision, latencyMs = null, activation = null }) => ({
+      dest,
+      revision,
+      latency_ms: latencyMs,
+      activation,
+    })),
+    hooks,
+    findings,
+    errors: problems.map((one) => ({
+      ...messageJson(one),
+      state: one.state === 'warning' ? null : one.state,
+    })),
+    warnings: warnings.map(messageJson),
+    connections,
+  };
+}
+
+/** Has only those fields of a reason that also reach the caller through the store. */
+function messageJson({ dest, reason }: Message): GoJsonObject {
+  const { code, message, steps, rolledBack = false, item = '', by = '', rollout = '', host = '' } = reason;
+  const details = omitEmpty({ rolled_back: rolledBack, item, by, rollout, host });
+  return { dest: dest || null, reason: { code, message, ...details, ...stepsJson(steps) } };
+}
