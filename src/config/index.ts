@@ -26,6 +26,6 @@ export {
 } from './preview-flags.js';
 export { logSource, logsIn, mockSourceSpec, onetimeSourceSpec, sourceSpec } from './source-spec.js';
 export { withSrvNodes } from './srv.js';
-export { storeFlags } from './store-flags.js';
+export { clientPortFlags, storeFlags } from './store-flags.js';
 export { SUBCOMMAND_SUMMARIES } from './subcommand-summaries.js';
 export { requiresPeerCertificate, tlsProtocol } from './tls-settings.js';

@@ -15,12 +15,7 @@ const DEFAULT_ENDPOINT = /^(http:\/\/)?(127\.0\.0\.1|localhost):2379\/?$/;
  */
 export function storeFlags(flags: DaemonFlags): readonly string[] | undefined {
   const store = storeOf(sourceSpec(flags));
-  if (store.type === 'embedded') {
-    const plain = flags['listen-client-urls'].find((url) => !isTlsUrl(url));
-    if (plain !== undefined) return endpointFlag([plain.replace(/\/\/(0\.0\.0\.0|\[::\]):/, '//127.0.0.1:')]);
-    // The server's certificate is made for the advertised names. The client's certificate is the operator's own.
-    return [...endpointFlag(flags['advertise-client-urls']), ...fileFlag('cacert', flags['trusted-ca-file'])];
-  }
+  if (store.type === 'embedded') return clientPortFlags(flags);
   if (store.type !== 'etcdv3') return undefined;
   const { endpoints, tls, credentials } = store;
   return [
@@ -32,6 +27,14 @@ export function storeFlags(flags: DaemonFlags): readonly string[] | undefined {
     // The daemon's own user usually may only read. confetctl asks for the password.
     ...(credentials === undefined ? [] : ['--user=root']),
   ];
+}
+
+/** The flags with which confetctl, on this host, reaches the client port of a member or a proxy. */
+export function clientPortFlags(flags: DaemonFlags): readonly string[] {
+  const plain = flags['listen-client-urls'].find((url) => !isTlsUrl(url));
+  if (plain !== undefined) return endpointFlag([plain.replace(/\/\/(0\.0\.0\.0|\[::\]):/, '//127.0.0.1:')]);
+  // The server's certificate is made for the advertised names. The client's certificate is the operator's own.
+  return [...endpointFlag(flags['advertise-client-urls']), ...fileFlag('cacert', flags['trusted-ca-file'])];
 }
 
 function endpointFlag(endpoints: readonly string[]): readonly string[] {

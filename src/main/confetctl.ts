@@ -43,6 +43,8 @@ const deps: CliDeps = {
     const { connectionError } = await import('../lib/local-socket/index.js');
     return (await connectionError({ ...address, timeout })) === undefined;
   },
+  foreignPortOwner: async (port) =>
+    (await import('../lib/local-socket/index.js')).foreignPortOwner(port, process.env),
   snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
   configDigest: async (confdir) =>
     (await import('../render/confdir/index.js')).requireConfigDigest(confdir, clock),

@@ -136,6 +136,7 @@ export class RunningCommand {
       localSockets: async () => (env.CONFETD_RUNTIME_DIR === undefined ? [] : await findLocalSockets(env)),
       // The client then finds out by itself whether the default endpoint answers.
       isListening: async () => true,
+      foreignPortOwner: async () => undefined,
       snapshots: async () => (await import('../../src/main/adapters/snapshot-files.js')).snapshotFiles,
       services: async () => {
         const { loadServiceDeps } = await import('../../src/main/adapters/service-deps.js');

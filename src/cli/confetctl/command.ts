@@ -124,6 +124,7 @@ export class Invocation {
     const other = new Invocation(this.args, this.argsBeforeDashes, globals, this.deps, {
       given: this.endpointsGiven,
     });
+    other.#credentials = this.#credentials;
     this.#clients.push(other);
     return other;
   }

@@ -90,6 +90,8 @@ export interface CliDeps {
   /** The sockets of the daemons on this host. */
   localSockets(): Promise<readonly LocalSocket[]>;
   isListening(address: { readonly host: string; readonly port: number }, timeoutMs: number): Promise<boolean>;
+  /** The account that listens on this port of 127.0.0.1, such as `user alice`, unless it is trusted. */
+  foreignPortOwner(port: number): Promise<string | undefined>;
   /** `snapshots`, `services` and `operatingSystem` load their modules on first use. */
   snapshots(): Promise<SnapshotFiles>;
   services(): Promise<RegisterDeps>;

@@ -12,7 +12,7 @@ export const DEFAULT_ADDRESS = { host: '127.0.0.1', port: 2379 };
 /** Flags of every command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
 export const GLOBAL_FLAGS = {
   endpoints: flag.list(
-    'endpoints of confetd or etcd, comma-separated; without them, `render` asks the daemon of this host',
+    'endpoints of confetd or etcd, comma-separated; without them, commands for files, such as `status`, ask the daemon of this host',
     {
       synonyms: ['node'],
       separator: ',',

@@ -24,13 +24,14 @@ Usage: confetctl [flags] <command> [args…]
 const MAIN_COMMANDS: Sections = {
   Keys: [
     ['get, put, del, watch', 'read, store, delete and follow keys'],
+    ['exec-watch', 'run a command for each change'],
     ['export, apply', 'print keys as a file; check such a file, and store it'],
     ['history, rollback', 'show who changed a key; restore an earlier revision'],
   ],
   'Rendered files': [
-    ['status, why', 'show the state of this host’s files, and the reason for it'],
-    ['pause, resume', 'stop and continue updates'],
-    ['status, rollout status', 'show the files of all hosts, and how far a change has come'],
+    ['status, why', 'show the state of the files on all hosts, and the reason for it'],
+    ['pause, resume, retry, accept', 'stop and continue updates; release a failed or blocked file'],
+    ['wait, rollout status', 'wait for all hosts; show how far a change has come'],
   ],
   Cluster: [
     ['member, endpoint, snapshot', 'add and remove members; check their health; back up and restore'],
@@ -47,6 +48,8 @@ const MAIN_COMMANDS: Sections = {
 export const EXAMPLES: Sections[string] = [
   ['confetctl put /app/port 8080 --wait', 'store a key, and wait for its files'],
   ['confetctl put /app/port 80 --check', 'store it only if the services accept their files'],
+  ['confetctl del /app/web1 --drain', 'remove a server, and wait until it is unused'],
+  ['confetctl status --local', 'show only the files of this host'],
   ['confetctl get /app/ --prefix', 'read all keys below /app/'],
   ['confetctl export /app > keys.yaml', 'save them, to edit them or keep them in git'],
   ['confetctl apply keys.yaml --dry-run', 'show and check what the file would change'],
@@ -65,9 +68,7 @@ const ETCDCTL_ONLY = new Map([
 ]);
 
 /** The commands that only confetd has. */
-const CONFETD_ONLY = ['init', 'schema', 'validate'];
-
-const RENDER_ADVICE = 'To preview files, run confetd render.';
+const CONFETD_ONLY = ['init', 'render', 'schema', 'validate'];
 
 /** Not a global flag, because ETCDCTL_VERSION in the environment often holds the version that an image installs. */
 const VERSION_FLAG = { version: flag.boolean('show the versions of this program and of its API') };
@@ -86,7 +87,7 @@ export async function help(
   const isGroup = first !== undefined && second === undefined && hasCommandOrGroup(API_3, first);
   const isUnknown = first !== undefined && first !== 'help' && !isGroup;
   // The value of a mistyped flag looks like a command, so the flags before an unknown command are checked first.
-  const { given } = withAdvice(isGroup && first === 'render' ? RENDER_ADVICE : 'Try confetctl --help.', () =>
+  const { given } = withAdvice('Try confetctl --help.', () =>
     parseFlags({ ...GLOBAL_FLAGS, ...VERSION_FLAG }, argv, { interspersed: !isUnknown }),
   );
   if (isUnknown) throw unknownCommand(words);
@@ -120,7 +121,7 @@ function groupHelp(group: string): string {
 
 Commands:
 ${summaryLines(API_3, group)}
-confetctl ${group} <command> --help describes a command.${group === 'render' ? ` ${RENDER_ADVICE}` : ''}
+confetctl ${group} <command> --help describes a command.
 `;
 }
 
@@ -138,13 +139,16 @@ function unknownCommand(words: readonly string[]): Error {
 }
 
 function hintForCommand(words: readonly string[]): string {
-  const [first = ''] = words;
+  const [first = '', second = ''] = words;
+  // Natural guesses at a group for the commands that concern files and hosts.
+  if (['render', 'fleet'].includes(first) && Object.hasOwn(COMMANDS, second))
+    return `did you mean confetctl ${second}?`;
   if (CONFETD_ONLY.includes(first)) return `did you mean confetd ${first}?`;
   const names = [...Object.keys(API_3.commands), ...Object.keys(API_2.commands)];
   const firstWords = names.map((name) => name.split(' ')[0] ?? name);
   const suggestion = closestMatch(words.join(' '), names) ?? closestMatch(first, firstWords);
   if (suggestion !== undefined && suggestion !== first) return `did you mean ${suggestion}?`;
-  // Such as `status`, for `status` and others.
+  // Such as `list`, for `member list` and others.
   const inGroups = Object.keys(COMMANDS).filter((name) => name.endsWith(` ${first}`));
   if (inGroups.length > 0) return `did you mean one of ${inGroups.join(', ')}?`;
   return hasCommandOrGroup(API_3, first) ? `see confetctl ${first} --help` : 'see confetctl --help';

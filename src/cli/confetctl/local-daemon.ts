@@ -1,4 +1,4 @@
-// Finds the daemon that `confetctl render` talks to if the user has given no endpoints.
+// Finds the daemon that confetctl talks to if the user has given no endpoints.
 
 import type { FlagSet, GivenFlags } from '../../lib/flags/index.js';
 import { isRemoteEtcdError } from '../../lib/index.js';
@@ -20,6 +20,7 @@ export async function localEndpoints(
   command: string,
   globals: Globals,
   deps: CliDeps,
+  isStrict: boolean,
 ): Promise<readonly string[] | Error> {
   const { clock } = deps;
   const timeoutMs = globals['dial-timeout'];
@@ -33,7 +34,8 @@ export async function localEndpoints(
       );
     if (usable.length === 1) {
       const endpoints = usable.map(endpointOf);
-      if (await needsCertificateUser({ ...globals, endpoints }, deps)) return globals.endpoints;
+      if (await needsCertificateUser({ ...globals, endpoints }, deps))
+        return await defaultEndpoints(globals, deps, isStrict);
       const denied = sockets.filter(({ isTrusted, isDenied }) => isTrusted && isDenied);
       if (denied.length > 0)
         await deps.stderr(
@@ -41,13 +43,28 @@ export async function localEndpoints(
         );
       return endpoints;
     }
-    if (await deps.isListening(DEFAULT_ADDRESS, timeoutMs)) return globals.endpoints;
+    if (await deps.isListening(DEFAULT_ADDRESS, timeoutMs))
+      return await defaultEndpoints(globals, deps, isStrict);
     if (clock.monotonicMs() >= deadlineMs)
       return failure(
         `can't connect: found no daemon's socket to use, and nothing listens on ${globals.endpoints.join()}\n${localAdvice(sockets, command)}`,
       );
     await sleep(clock, POLL_INTERVAL_MS);
   }
+}
+
+/** Any account can take the default port while it is free. A foreign one causes a warning, or an error with --strict. */
+export async function defaultEndpoints(
+  { endpoints }: Globals,
+  deps: CliDeps,
+  isStrict: boolean,
+): Promise<readonly string[] | Error> {
+  const owner = await deps.foreignPortOwner(DEFAULT_ADDRESS.port);
+  if (owner === undefined) return endpoints;
+  const message = `${endpoints.join()} belongs to ${owner}, and may not be this host's confetd: if you trust that account, add --endpoints=${endpoints.join()}`;
+  if (isStrict) return failure(message);
+  await deps.stderr(`warning: ${message}\n`);
+  return endpoints;
 }
 
 /** Says how to run a command on the daemons of this host. */

@@ -40,6 +40,17 @@ const watch = () => import('./keys/watch.js');
 
 type Commands = Readonly<Record<string, CommandEntry<Invocation>>>;
 
+/** The commands that look for the socket of this host's daemon if no endpoints are given. */
+export const DAEMON_COMMANDS: Commands = {
+  accept: lazyCommand(controls, 'accept', 'releases a blocked file, or lets a hook continue'),
+  pause: lazyCommand(controls, 'pause', 'pauses a file or a hook, or all of them'),
+  resume: lazyCommand(controls, 'resume', 'resumes paused files and hooks'),
+  retry: lazyCommand(controls, 'retry', 'retries files that have failed'),
+  status: lazyCommand(renderStatus, 'renderStatus', 'shows this host’s files, and the problems of all hosts'),
+  wait: lazyCommand(wait, 'waitForHosts', 'waits until the files and hooks of all hosts are up to date'),
+  why: lazyCommand(renderWhy, 'renderWhy', 'explains why a file has changed, or hasn’t'),
+};
+
 /** All commands, under their headings in --help-all and the manual. Their modules are loaded when they run. */
 export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
   Keys: {
@@ -54,14 +65,11 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     txn: lazyCommand(txn, 'txn', 'compares keys, then runs requests atomically'),
     watch: lazyCommand(watch, 'watch', 'prints changes to a key, a range or a prefix'),
   },
-  'Rendered files and services on one host': {
-    accept: lazyCommand(controls, 'accept', 'releases a blocked file, or lets a hook continue'),
-    pause: lazyCommand(controls, 'pause', 'pauses a file or a hook, or all of them'),
-    resume: lazyCommand(controls, 'resume', 'resumes paused files and hooks'),
-    retry: lazyCommand(controls, 'retry', 'retries files that have failed'),
-    status: lazyCommand(renderStatus, 'renderStatus', 'shows the state of each rendered file'),
-    wait: lazyCommand(wait, 'waitForHosts', 'waits until all files and hooks are up to date'),
-    why: lazyCommand(renderWhy, 'renderWhy', 'explains why a file has changed, or hasn’t'),
+  'Files, hooks and hosts': {
+    ...DAEMON_COMMANDS,
+    forget: lazyCommand(forget, 'forget', 'removes hosts or followers that no longer exist from the status'),
+  },
+  Services: {
     'service list': lazyCommand(recipes, 'serviceList', 'lists the services for which confetd has a recipe'),
     'service show': lazyCommand(recipes, 'serviceShow', 'shows the recipe of a service'),
     'service try': lazyCommand(
@@ -70,8 +78,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
       'shows whether confetd can handle a service on this host, without changing anything',
     ),
   },
-  'All hosts': {
-    forget: lazyCommand(forget, 'forget', 'removes hosts or followers that no longer exist from the status'),
+  Rollouts: {
     'rollout abort': lazyCommand(rollout, 'rolloutAbort', 'halts a rollout'),
     'rollout now': lazyCommand(rollout, 'rolloutNow', 'lets all hosts change at once'),
     'rollout pause': lazyCommand(rollout, 'rolloutPause', 'pauses a rollout'),

@@ -8,7 +8,7 @@ import { srvConflicts } from '../srv-discovery.js';
 import { Invocation } from './command.js';
 import type { CliDeps } from './deps.js';
 import { GLOBAL_FLAGS, resolveEndpoints } from './globals.js';
-import { API_3, COMMANDS } from './registry.js';
+import { API_3, COMMANDS, DAEMON_COMMANDS } from './registry.js';
 
 /** Environment variables that etcdctl or a command reads and that don't correspond to a global flag. */
 const KNOWN_VARIABLES = [
@@ -82,10 +82,14 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
   const endpointsGiven = settings.origins.endpoints !== 'default' || globals['discovery-srv'] !== '';
   const local = asksDaemonDirectly(name, given) ? await import('./local-daemon.js') : undefined;
   const text = local?.commandText(name, command.flags, given) ?? '';
-  const found =
-    local === undefined || endpointsGiven
-      ? resolved.endpoints
-      : await local.localEndpoints(text, resolved, deps);
+  const isStrict = given.given.get('strict') === true;
+  const findEndpoints = async () => {
+    if (endpointsGiven) return resolved.endpoints;
+    if (local !== undefined) return await local.localEndpoints(text, resolved, deps, isStrict);
+    if (!isStrict) return resolved.endpoints;
+    return await (await import('./local-daemon.js')).defaultEndpoints(resolved, deps, isStrict);
+  };
+  const found = await findEndpoints();
   const invocation = new Invocation(
     given.rest,
     given.restBeforeDashes,
@@ -103,9 +107,7 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
   }
 }
 
-/** With globs in --hosts, a `render` command goes through the store, which a daemon's socket doesn't serve. */
+/** With --hosts, a command goes through the store, which a daemon's socket doesn't serve. */
 function asksDaemonDirectly(name: string, { given }: GivenFlags): boolean {
-  return (
-    ['status', 'why', 'wait', 'retry', 'accept', 'pause', 'resume'].includes(name) && !given.get('hosts')
-  );
+  return Object.hasOwn(DAEMON_COMMANDS, name) && !given.get('hosts');
 }

@@ -10,21 +10,23 @@ import type { LocalMember } from './store.js';
 /** More records than this count as other hosts, even if the first are only copies from another store. */
 const MAX_RECORDS = 16;
 
-export interface LocalHost extends Pick<RenderHostResponse, 'name' | 'reports'> {
+export interface LocalHost extends Pick<RenderHostResponse, 'name' | 'reports' | 'isRenderOnly'> {
   /** The version of confetd. */
   readonly version: string;
   readonly member: LocalMember | undefined;
+  /** Undefined if the daemon has no store. */
+  readonly storeFlags: readonly string[] | undefined;
 }
 
 /** Says which host this daemon is. The only host stores no report, so with `readStatus` it returns one instead. */
 export async function describeHost(
-  { name, reports, version, member }: LocalHost,
+  { name, reports, version, member, isRenderOnly, storeFlags }: LocalHost,
   readStatus?: () => Promise<RenderStatusResponse>,
 ): Promise<RenderHostResponse> {
-  const isOnly = member !== undefined && (await isOnlyHost(member, name));
+  const isOnly = member === undefined ? storeFlags === undefined : await isOnlyHost(member, name);
   const status = isOnly ? await readStatus?.() : undefined;
   const records = status && recordsOf(name, buildReport(status), { version, digest: status.configDigest });
-  return { name, isOnly, reports, records: records ?? [] };
+  return { name, isOnly, reports, records: records ?? [], isRenderOnly, storeFlags: [...(storeFlags ?? [])] };
 }
 
 async function isOnlyHost(member: LocalMember, name: string): Promise<boolean> {

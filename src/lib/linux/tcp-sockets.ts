@@ -73,6 +73,8 @@ export interface TcpListener {
   /** The address that the socket is bound to, in network byte order: 4 or 16 bytes. */
   readonly address: Buffer;
   readonly port: number;
+  /** The user that has created it. */
+  readonly uid: number;
   readonly inode: number;
   /** Whether it has the option IPV6_V6ONLY. Undefined for IPv4. */
   readonly isIpv6Only: boolean | undefined;
@@ -88,6 +90,7 @@ export async function listTcpListeners(): Promise<readonly TcpListener[]> {
       address: Buffer.from(inetDiagSockid.slice(ends, 'idiag_src').subarray(0, addressBytes)),
       port: inetDiagSockid.read(ends, 'idiag_sport'),
       inode: inetDiagMsg.read(entry, 'idiag_inode'),
+      uid: inetDiagMsg.read(entry, 'idiag_uid'),
       isIpv6Only: option && option[0] !== 0,
     });
   });

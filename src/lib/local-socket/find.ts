@@ -35,9 +35,7 @@ interface SocketDirectory {
 
 /** Lists the sockets, except for those that killed daemons have left. Sends nothing to them, and never rejects. */
 export async function findLocalSockets(env: Environment): Promise<readonly LocalSocket[]> {
-  const found = (
-    await Promise.all(runtimeRoots(env).map((root) => directoriesIn(root).catch(() => [])))
-  ).flat();
+  const found = await socketDirectories(env);
   const directories = [
     ...found.filter((directory) => directory.isTrusted),
     ...found.filter((directory) => !directory.isTrusted).slice(0, MAX_UNTRUSTED),
@@ -45,6 +43,10 @@ export async function findLocalSockets(env: Environment): Promise<readonly Local
   const sockets: LocalSocket[] = [];
   for (const directory of directories) sockets.push(...(await socketsIn(directory)));
   return sockets;
+}
+
+export async function socketDirectories(env: Environment): Promise<readonly SocketDirectory[]> {
+  return (await Promise.all(runtimeRoots(env).map((root) => directoriesIn(root).catch(() => [])))).flat();
 }
 
 async function directoriesIn(root: string): Promise<readonly SocketDirectory[]> {

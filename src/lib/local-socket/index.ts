@@ -1,9 +1,11 @@
 /**
- * The Unix socket on which each daemon that renders answers `confetctl render`: see docs/decisions/0034.
+ * The Unix socket on which each daemon that renders answers confetctl: see docs/decisions/0034.
  *
  * directories.ts says where the sockets are, and whose can be trusted. A daemon uses listen.ts, and confetctl find.ts.
+ * port-owner.ts applies the same trust to the port that confetctl uses if it finds no socket.
  */
 
 export { findLocalSockets, type LocalSocket } from './find.js';
 export { listenLocally } from './listen.js';
+export { foreignPortOwner } from './port-owner.js';
 export { connectionError, MAX_SOCKET_PATH_BYTES } from './probe.js';

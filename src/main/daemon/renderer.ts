@@ -1,5 +1,5 @@
 import { packageVersion } from '../../cli/index.js';
-import { backendNames, servesKeys, sourceSpec, storeFlags } from '../../config/index.js';
+import { backendNames, clientPortFlags, servesKeys, sourceSpec, storeFlags } from '../../config/index.js';
 import {
   type Controls,
   describeHost,
@@ -84,6 +84,8 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
           version: packageVersion(),
           reports: flags.report,
           member: server.keys,
+          isRenderOnly: !servesKeys(flags),
+          storeFlags: servesKeys(flags) ? clientPortFlags(flags) : storeFlags(flags),
         },
         readStatus,
       ),

@@ -799,6 +799,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"is_only","jsonName":"isOnly","number":2,"type":"bool"},
     {"name":"reports","number":3,"type":"bool"},
     {"name":"records","number":4,"type":"message","typeName":"confetdpb.HostRecord","repeated":true},
+    {"name":"is_render_only","jsonName":"isRenderOnly","number":10,"type":"bool"},
+    {"name":"store_flags","jsonName":"storeFlags","number":11,"type":"string","repeated":true},
   ],
   "confetdpb.HostRecord": [
     {"name":"key","number":1,"type":"string"},

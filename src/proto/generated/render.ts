@@ -564,12 +564,16 @@ export interface RenderHostRequest {
 export interface RenderHostResponse {
   /** The host's name in the fleet. */
   name: string;
-  /** The daemon is a single member, and its store lists no other host. */
+  /** The daemon is a single member, and its store lists no other host. Or the daemon has no store. */
   isOnly: boolean;
   /** False with --report=false: the host answers no requests through the store. */
   reports: boolean;
   /** The report of the only host, as the keys and values that it would store if there were others. */
   records: HostRecord[];
+  /** The daemon is neither a member nor a proxy, so its port serves no keys. */
+  isRenderOnly: boolean;
+  /** The flags with which confetctl, on the daemon's host, reaches the store that lists the hosts. */
+  storeFlags: string[];
 }
 
 export interface HostRecord {
@@ -4247,7 +4251,7 @@ export const RenderHostRequest: MessageFns<RenderHostRequest> = {
 };
 
 function createBaseRenderHostResponse(): RenderHostResponse {
-  return { name: "", isOnly: false, reports: false, records: [] };
+  return { name: "", isOnly: false, reports: false, records: [], isRenderOnly: false, storeFlags: [] };
 }
 
 export const RenderHostResponse: MessageFns<RenderHostResponse> = {
@@ -4263,6 +4267,12 @@ export const RenderHostResponse: MessageFns<RenderHostResponse> = {
     }
     for (const v of message.records) {
       HostRecord.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.isRenderOnly !== false) {
+      writer.uint32(80).bool(message.isRenderOnly);
+    }
+    for (const v of message.storeFlags) {
+      writer.uint32(90).string(v!);
     }
     return writer;
   },
@@ -4304,6 +4314,18 @@ export const RenderHostResponse: MessageFns<RenderHostResponse> = {
             message.records.push(HostRecord.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 80) throw wrongWireType(tag);
+
+            message.isRenderOnly = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) throw wrongWireType(tag);
+
+            message.storeFlags.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -4323,6 +4345,8 @@ export const RenderHostResponse: MessageFns<RenderHostResponse> = {
     message.isOnly = object.isOnly ?? false;
     message.reports = object.reports ?? false;
     message.records = object.records?.map((e) => HostRecord.fromPartial(e)) || [];
+    message.isRenderOnly = object.isRenderOnly ?? false;
+    message.storeFlags = object.storeFlags?.map((e) => e) || [];
     return message;
   },
 };

@@ -14,7 +14,7 @@ import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { commandAuthor } from '../author.js';
-import type { Invocation } from '../command.js';
+import { badArguments, type Invocation } from '../command.js';
 import { askEndpoints } from '../files/endpoints.js';
 import { printIgnored, reader } from './reports.js';
 import { NO_ANSWER_TEXT, prepareRequest, sendRequest } from './request.js';
@@ -41,9 +41,14 @@ interface Outcome {
  * Has every endpoint carry out a control, or else the `hosts`, and prints the answer of each. Fails if a host wasn't
  * reached or has failed, or if the control applies to none.
  */
-export async function sendControl(invocation: Invocation, control: Control, hosts: string): Promise<void> {
+export async function sendControl(
+  invocation: Invocation,
+  control: Control,
+  { local, hosts }: { readonly local: boolean; readonly hosts: string },
+): Promise<void> {
+  if (local && hosts !== '') throw badArguments('--local and --hosts contradict each other: choose one');
   const { answers, others } = await (hosts === ''
-    ? throughEndpoints(invocation, control)
+    ? throughEndpoints(invocation, control, local)
     : throughStore(invocation, control, hosts));
   const width = maxDisplayWidth(answers.map(({ name }) => name));
   const lines = (some: readonly HostAnswer[]) =>
@@ -61,7 +66,7 @@ export async function sendControl(invocation: Invocation, control: Control, host
   throw failure(`${control.action} hasn't succeeded on ${where}:\n${lines(failures).trimEnd()}`);
 }
 
-async function throughEndpoints(invocation: Invocation, control: Control): Promise<Outcome> {
+async function throughEndpoints(invocation: Invocation, control: Control, local: boolean): Promise<Outcome> {
   let fleetClient: Client | undefined;
   const results = await askEndpoints(invocation, (client, status) => {
     if (status.reportedAs !== '') fleetClient ??= client;
@@ -71,7 +76,7 @@ async function throughEndpoints(invocation: Invocation, control: Control): Promi
     name: result.host || result.endpoint,
     ...(result.is === 'done' ? result.value : { state: result.is, text: messageOf(result.error) }),
   }));
-  if (fleetClient === undefined) return { answers, others: [] };
+  if (local || fleetClient === undefined) return { answers, others: [] };
   const fleet = await readFleet(reader(fleetClient.withTimeout(LIST_TIMEOUT_MS))).catch(() => undefined);
   const asked = new Set(answers.map(({ name }) => name));
   return { answers, others: fleet?.hosts.flatMap(({ name }) => (asked.has(name) ? [] : name)) };

@@ -71,8 +71,10 @@ test.each([
     ['--endpoint', 'a:1', 'get', 'k'],
     'unknown flag: --endpoint: did you mean --endpoints?\nUsage: confetctl get [flags] <key> [range_end]\nTry confetctl get --help.',
   ],
-  [['render', '--diff'], 'unknown flag: --diff\nTo preview files, run confetd render.'],
-  [['why', 'a'], 'unknown command "why a" for "confetctl": did you mean one of why, why --local?'],
+  [['render', '--diff'], 'unknown command "render" for "confetctl": did you mean confetd render?'],
+  [['render', 'status'], 'unknown command "render status" for "confetctl": did you mean confetctl status?'],
+  [['fleet', 'wait'], 'unknown command "fleet wait" for "confetctl": did you mean confetctl wait?'],
+  [['passwd', 'a'], 'unknown command "passwd a" for "confetctl": did you mean one of user passwd?'],
 ])('%j', async (argv, message) => {
   expect(await confetctl(argv)).toEqual({ exitCode: 1, stdout: '', stderr: `Error: ${message}\n` });
 });

@@ -12,7 +12,7 @@ const RESOURCES = [
   { dest: '/etc/b', name: 'sites[/sites/b]' },
 ];
 
-/** Runs `confetctl render`, and returns the files that the daemon was asked to act on. It knows no pause of `notPaused`. */
+/** Runs confetctl, and returns the files that the daemon was asked to act on. It knows no pause of `notPaused`. */
 async function render(args: readonly string[], { hidden = 0, notPaused = '' } = {}) {
   const dests: string[] = [];
   const act = ({ request }: { request: { dest: string } }, done: sendUnaryData<unknown>): void => {
@@ -36,7 +36,7 @@ async function render(args: readonly string[], { hidden = 0, notPaused = '' } = 
 }
 
 test.each(['accept', 'retry', 'pause', 'resume'])(
-  'render %s takes a path, a relative path or the name of a resource',
+  '%s takes a path, a relative path or the name of a resource',
   async (verb) => {
     for (const name of [LOCAL, 'out/lb.cfg', 'haproxy'])
       expect(await render([verb, name])).toMatchObject({ exitCode: 0, dests: [LOCAL] });
@@ -53,6 +53,10 @@ test.each(['accept', 'retry', 'pause', 'resume'])(
 
 test('a path that the status may hide from this user is left to the daemon', async () => {
   expect(await render(['retry', '/etc/db'], { hidden: 1 })).toMatchObject({ dests: ['/etc/db'] });
+});
+
+test('--local contradicts --hosts', async () => {
+  expect(await render(['pause', '--local', '--hosts=*'])).toMatchObject({ exitCode: 128, dests: [] });
 });
 
 test('resume fails only if none of the named files was paused', async () => {
