@@ -19,7 +19,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.dest }} on {{ $labels.instance }} is not up to date'
-          description: 'The file has failed, or is blocked, paused or still pending. `confetctl why {{ $labels.dest }}` on this host says why.'
+          description: 'The file has failed, or is blocked, paused or still pending. `confetctl why --local {{ $labels.dest }}` on this host says why.'
 
       - alert: ConfetdChangeRejected
         expr: confetd_render_resource_state{reason="ServiceRejected"} == 1
@@ -28,7 +28,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The service on {{ $labels.instance }} has rejected the latest {{ $labels.dest }}'
-          description: 'It runs with the previous file. `confetctl why {{ $labels.dest }}` on this host shows what the service said and which key was changed.'
+          description: 'It runs with the previous file. `confetctl why --local {{ $labels.dest }}` on this host shows what the service said and which key was changed.'
 
       - alert: ConfetdReloadFailed
         expr: confetd_render_resource_last_reload_ok == 0
@@ -37,7 +37,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Reloading the service of {{ $labels.dest }} on {{ $labels.instance }} fails'
-          description: 'The file is new, but the service may still use the old one. `confetctl why {{ $labels.dest }}` on this host shows the output of the reload command.'
+          description: 'The file is new, but the service may still use the old one. `confetctl why --local {{ $labels.dest }}` on this host shows the output of the reload command.'
 
       - alert: ConfetdFileUnverified
         expr: confetd_render_resource_unverified == 1
@@ -46,7 +46,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Nothing shows that the service on {{ $labels.instance }} has loaded {{ $labels.dest }}'
-          description: 'The file is up to date, but the service may use the old one, or be unhealthy. `confetctl why {{ $labels.dest }}` on this host says which proof is missing.'
+          description: 'The file is up to date, but the service may use the old one, or be unhealthy. `confetctl why --local {{ $labels.dest }}` on this host says which proof is missing.'
 
       - alert: ConfetdKeysRetained
         expr: confetd_render_resource_retained_keys > 0
@@ -74,7 +74,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The hook {{ $labels.hook }} on {{ $labels.instance }} fails'
-          description: 'Its changes are kept, and it is retried. `confetctl status` on this host shows the output of its command, and how to skip the changes that it fails on.'
+          description: 'Its changes are kept, and it is retried. `confetctl status --local` on this host shows the output of its command, and how to skip the changes that it fails on.'
 
       - alert: ConfetdConfigError
         expr: confetd_render_config_errors > 0
@@ -83,7 +83,7 @@ groups:
           severity: warning
         annotations:
           summary: 'conf.d or a template on {{ $labels.instance }} has an error'
-          description: 'The last valid version stays in use. `confetctl status` on this host names the file and the line.'
+          description: 'The last valid version stays in use. `confetctl status --local` on this host names the file and the line.'
 
       - alert: ConfetdSourceLost
         expr: confetd_render_source_connected == 0
@@ -92,7 +92,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The files on {{ $labels.instance }} do not follow their keys'
-          description: 'The renderer has no connection to its source. `confetctl status` on this host says why.'
+          description: 'The renderer has no connection to its source. `confetctl status --local` on this host says why.'
 
       - alert: ConfetdNoLeader
         expr: etcd_server_has_leader == 0

@@ -23,7 +23,7 @@ confetd uses its built-in support for both services. confd checks the new file w
 The first half of a cell says whether clients were harmed. After the slip, we send real requests, which must all get the right answer. Among them are an upload of 2 MB and a page that takes 200 ms. Where “the API moves”, we store its new address and stop the old server. The starting program must get the intended settings; it refuses an empty value or a malformed number by itself. A program that doesn’t start counts as harm.
 
 The second half says whether the operator was told:
-- For confetd, only the command counts: \`confetctl put --wait\` or \`del --wait\`, or \`confetctl wait\` after an edit. *Error* means an exit code other than 0, and *warning* a printed warning with exit code 0.
+- For confetd, only the command counts: \`confetctl put --wait\` or \`del --wait\`, or \`confetctl wait --local\` after an edit. *Error* means an exit code other than 0, and *warning* a printed warning with exit code 0.
 - confd has no command that waits, so we count every error or warning that it logs at its default level, as if the operator read the log after each change. We restart confd after each edit.
 - For the starting program, the exit code and the output of the whole entrypoint count.
 
@@ -96,11 +96,11 @@ For the second row, 20 clients put 500 values, and we measure until the last val
   },
   fleet: {
     title: 'A thousand hosts',
-    about: `How much load does a large fleet put on its store? We connect hosts to an etcd on the same machine, and count requests and bytes rather than time. On a busy machine some counts are higher, because hosts report changes that stay pending.
+    about: `How much load do many hosts put on their store? We connect hosts to an etcd on the same machine, and count requests and bytes rather than time. On a busy machine some counts are higher, because hosts report changes that stay pending.
 
 The rows about *growth* show how much a put adds to the used pages of etcd’s database, without compaction, as the mean of several puts. For these rows, each host is a process of confetd, with one file for each site.
 
-For the other rows, 500 hosts share one process. Each host has its own connection, and runs confetd’s real code for rendering, hooks, reports, waits and rollouts. Its disk, its service and the commands that it runs are simulated. A host reports 2,000 files, but renders only two. We control the fleet with the real confetctl, and the rollout has \`parallel = 1\`.
+For the other rows, 500 hosts share one process. Each host has its own connection, and runs confetd’s real code for rendering, hooks, reports, waits and rollouts. Its disk, its service and the commands that it runs are simulated. A host reports 2,000 files, but renders only two. We control the hosts with the real confetctl, and the rollout has \`parallel = 1\`.
 
 *Requests* are the gRPC messages that etcd has received, including the reports that a change causes. *Events* are the changes that etcd has sent to watchers. *Heartbeats* are the messages with which a host renews its leases and checks its records and watches, whether or not anything changes. The benchmark counts heartbeats separately, and doesn’t send them to etcd.
 
@@ -108,7 +108,7 @@ Hosts that share a process delay each other, so they get more time than real one
 
 The measurement fails if the connection of a host breaks. It ends with a change that the service rejects: \`put --wait\` must fail, only one host may try the change, and every host must keep its good file, on disk and in its service.
 
-The last column is calculated, not measured: it scales each figure in proportion to the number of hosts. The table leaves out etcd's processor time, a part of which grows with the square of that number: to find a host's predecessor in a queue, etcd counts the entries ahead of it, which is 50 million steps through its index when 10,000 hosts join. A rollout of one host at a time also takes ten times as long, so such a fleet needs a higher \`parallel\`.`,
+The last column is calculated, not measured: it scales each figure in proportion to the number of hosts. The table leaves out etcd's processor time, a part of which grows with the square of that number: to find a host's predecessor in a queue, etcd counts the entries ahead of it, which is 50 million steps through its index when 10,000 hosts join. A rollout of one host at a time also takes ten times as long, so that many hosts need a higher \`parallel\`.`,
   },
   kv: {
     title: 'Puts, ranges and transactions',

@@ -229,7 +229,7 @@ function ignoredFlagWarnings(
     warnings.push(`--feature-gates=${gate}=${value} has no effect: ${FEATURE_GATES[gate]}`);
   if (flags.proxy !== 'off' && !servesKeys(flags))
     warnings.push(
-      `--proxy has no effect with --backend ${backendNames(flags)}: it forwards only to etcd or confetd, and \`confetctl render\` works without it`,
+      `--proxy has no effect with --backend ${backendNames(flags)}: it forwards only to etcd or confetd, and \`confetctl status\` works without it`,
     );
   if (!cached)
     warnings.push(`--template-cache=false has no effect: ${CONFD_IGNORED_REASONS['no-template-cache']}`);

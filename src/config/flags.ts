@@ -102,7 +102,7 @@ export const DAEMON_FLAGS = {
     ),
     'no-render': flag.boolean('only run the store, without rendering'),
     'watch-files': flag.boolean('reload conf.d and templates when they change', { default: true }),
-    report: flag.boolean('report this host’s render status to the cluster, for `confetctl fleet`', {
+    report: flag.boolean('report this host’s render status to the cluster, for `confetctl status`', {
       default: true,
     }),
     'report-ttl': flag.seconds(

@@ -10,7 +10,7 @@
  * disconnected. An unexpected error is logged, and its details are not sent to the client.
  *
  * Start with `client-api.ts`, which assembles a member's client port. `peer-api.ts` does that for the peer port, and
- * `render-api.ts` for a daemon without a member. `local-api.ts` serves the Unix socket of `confetctl render`.
+ * `render-api.ts` for a daemon without a member. `local-api.ts` serves the Unix socket of `confetctl status`.
  */
 
 export { AdminGroup } from './authorization/admin-group.js';

@@ -72,7 +72,7 @@ export class LocalApi {
       if (!SERVED_METHODS.test(stream.headers.path))
         throw new ConfetdError(
           'unimplemented',
-          "confetd: this socket only serves `confetctl render` for its own host: for keys and other hosts, use the store's endpoints",
+          "confetd: this socket only serves the files and hooks of its own host: for keys and other hosts, use the store's endpoints",
         );
       this.#options.serve(stream);
     } catch (error) {

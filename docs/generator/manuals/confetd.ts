@@ -120,7 +120,7 @@ const ENVIRONMENT = section(
     ],
     [
       'CONFETD_RUNTIME_DIR',
-      'an existing directory for the socket of `confetctl render`, instead of /run, /tmp or /dev/shm; confetctl needs the same value',
+      'an existing directory for the socket of `confetctl status`, instead of /run, /tmp or /dev/shm; confetctl needs the same value',
     ],
     [
       'CONFETD_DEFAULT_X',

@@ -54,7 +54,7 @@ export function storeConnection({ globals, deps }: Pick<Invocation, 'globals' | 
   return { flags: connectionFlags(globals, deps.env), servesKeys: true };
 }
 
-/** The connection to one endpoint of a `render` command. A daemon's own socket never serves keys. */
+/** The connection to one endpoint that is asked for its own files. A daemon's own socket never serves keys. */
 export function daemonConnection(
   { globals, deps, endpointsGiven }: Invocation,
   endpoint: string,

@@ -43,7 +43,7 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     if (commandLine.commandFlags.output === 'json')
       printDocument({ ok: false, files: [], errors: [withoutPosition(message)] });
     else {
-      const advice = (await import('../help.js')).referToConfetctl(`${name} ${commandLine.args[0] ?? ''}`);
+      const advice = (await import('../help.js')).referToConfetctl(commandLine.args[0] ?? '');
       writeStderr(`confetd: ${message}\n${advice ?? ''}`);
     }
     return 1;

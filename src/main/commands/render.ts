@@ -56,7 +56,7 @@ Usage:
   confetd render env --template -     render standard input with environment variables
   confetd render --template … -- CMD  render, and then run CMD in place of confetd
 
-DEST is the path of a rendered file, or a resource in conf.d; without it, all files are shown. Revisions need the etcdv3 or embedded backend. To control a running daemon, use confetctl render.
+DEST is the path of a rendered file, or a resource in conf.d; without it, all files are shown. Revisions need the etcdv3 or embedded backend. To ask a running daemon, use confetctl status.
 The exit code is 1 if a file fails or is blocked. With --exit-code, it is 2 if a file would change.
 `;
 

@@ -18,7 +18,7 @@ import type { LoadGrpcHandler } from './server.js';
 
 const MAX_CONNECTIONS = 1_024;
 
-/** The Unix socket on which the daemon answers `confetctl render`. The protocols are loaded for its first client. */
+/** The Unix socket on which the daemon answers confetctl. The protocols are loaded for its first client. */
 export class LocalSocketServer {
   readonly #context: DaemonContext;
   readonly #adminGroup: AdminGroup | undefined;
@@ -41,13 +41,13 @@ export class LocalSocketServer {
     const { flags, log } = this.#context;
     try {
       const path = await listenLocally(this.#server, socketLabel(flags), process.env);
-      log.debug({ path }, 'listening for confetctl render');
+      log.debug({ path }, 'listening for confetctl');
       // The start doesn't wait for the name service.
       if (this.#adminGroup !== undefined) void this.#admitGroup(path);
     } catch (error) {
       log.warn(
         {},
-        `can't create the socket for \`confetctl render\` (${messageOf(error)}): set CONFETD_RUNTIME_DIR to a writable directory, for both confetd and confetctl`,
+        `can't create the socket for confetctl (${messageOf(error)}): set CONFETD_RUNTIME_DIR to a writable directory, for both confetd and confetctl`,
       );
     }
   }

@@ -6,7 +6,7 @@ import type { Step } from '../../proto/index.js';
 import { countDests } from './problems.js';
 import { capitalize, formatList, shortPath } from './text.js';
 
-/** `confetctl render ACTION DEST --hosts HOSTS`. `dest` is '' for all files and hooks. */
+/** `confetctl ACTION DEST --hosts HOSTS`. `dest` is '' for all files and hooks. */
 export interface HostControl {
   readonly action: (typeof CONTROL_ACTIONS)[number];
   readonly dest: string;

@@ -47,7 +47,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('a reboot of %s', (suite) => {
   beforeAll(async () => {
     host = await BootedHost.boot({ suite, preinstalled: true });
     for (const [name, text] of Object.entries(FILES)) await host.write(`/etc/confetd/${name}`, text);
-    await host.sh('confetctl put /haproxy/text one; systemctl restart confetd; confetctl wait');
+    await host.sh('confetctl put /haproxy/text one; systemctl restart confetd; confetctl wait --local');
   }, FIRST_BOOT_TIMEOUT_MS);
   afterAll(() => host?.stop());
 
@@ -60,10 +60,10 @@ describe.skipIf(!canBootHosts()).each(SUITES)('a reboot of %s', (suite) => {
     await host.run('systemctl is-system-running --wait');
     // A service that had failed at the boot would have been started again by now, so only the journal shows that.
     expect(await host.sh('journalctl -b -u nginx -u haproxy')).not.toContain('Failed to start');
-    expect((await host.run('confetctl status')).code).toBe(1);
+    expect((await host.run('confetctl status --local')).code).toBe(1);
     // Once the service runs, it rejects the file again, unless that has failed the probe.
     await eventually(async () => {
-      const { resources } = JSON.parse((await host.run('confetctl status -w json')).stdout);
+      const { resources } = JSON.parse((await host.run('confetctl status --local -w json')).stdout);
       const status = JSON.stringify(resources.find((file: { dest: string }) => file.dest === dest));
       const rejected = rejectedBy('');
       const outcomes = [rejected, { ...rejected, mayHeal: true }, { ...rejected, staysOut: true }];

@@ -102,7 +102,7 @@ describe.skipIf(!canBootHosts())('on a booted host', () => {
     host = await BootedHost.boot({ preinstalled: true });
     for (const [path, text] of Object.entries(FILES)) await host.write(path, text);
     await host.sh(`systemctl daemon-reload; systemctl start web.socket lb.socket
-      systemctl restart slow stuck copy restartable nginx web lb; systemctl restart confetd; confetctl wait`);
+      systemctl restart slow stuck copy restartable nginx web lb; systemctl restart confetd; confetctl wait --local`);
   }, FIRST_BOOT_TIMEOUT_MS);
   afterAll(() => host?.stop());
 
@@ -121,7 +121,7 @@ describe.skipIf(!canBootHosts())('on a booted host', () => {
   }
 
   async function state(dest: string): Promise<string> {
-    const { resources } = JSON.parse((await host.run('confetctl status -w json')).stdout);
+    const { resources } = JSON.parse((await host.run('confetctl status --local -w json')).stdout);
     return resources.find((file: { dest: string }) => file.dest === dest).state;
   }
   const upToDate = (dest: string) => eventually(async () => expect(await state(dest)).toBe('up_to_date'));

@@ -56,7 +56,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
       await host.sh('cat /etc/haproxy/haproxy.cfg'),
     );
     await declare('nginx', '/etc/nginx/conf.d/a.conf', '"nginx"', '');
-    await host.sh('systemctl restart confetd; confetctl wait');
+    await host.sh('systemctl restart confetd; confetctl wait --local');
   }, FIRST_BOOT_TIMEOUT_MS);
   afterAll(() => host?.stop());
 
@@ -87,7 +87,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
         server a 127.0.0.1:81
         server b {{getv "/haproxy/b" "127.2"}}:82`,
     );
-    await host.sh('systemctl daemon-reload; systemctl restart confetd; confetctl wait; : > /srv/ran');
+    await host.sh('systemctl daemon-reload; systemctl restart confetd; confetctl wait --local; : > /srv/ran');
     await host.sh(ask('set server web/a state maint'));
     await host.sh(
       'confetctl put --wait --strict /haproxy/b 127.3 && confetctl put --wait --strict /nginx unit',
@@ -124,7 +124,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
       'systemctl start own; until test -s /srv/own/nginx.pid; do sleep 0.05; done; confetctl put /own first',
     );
     await declare('own', '/srv/own/nginx.conf', '"nginx"', main);
-    await host.sh('systemctl restart confetd; confetctl wait');
+    await host.sh('systemctl restart confetd; confetctl wait --local');
     await crash('own');
     await put('/own', 'second');
     expect(await host.sh('cat /proc/$(cat /srv/own/nginx.pid)/cgroup')).toContain('/own.service');
@@ -134,7 +134,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     await host.write('/etc/systemd/system/slow.service', SLOW_UNIT);
     await host.sh('touch /etc/slow.conf; systemctl start slow; confetctl put /slow first');
     await declare('slow', '/etc/slow.conf', '"slow.service"', '');
-    await host.sh('systemctl restart confetd; confetctl wait');
+    await host.sh('systemctl restart confetd; confetctl wait --local');
     await put('/slow', 'bad');
     const isLooping = 'systemctl -q is-active slow && [ $(systemctl show -P NRestarts slow) != 0 ]';
     await host.sh(`systemctl restart slow; until ${isLooping}; do sleep 0.05; done`);

@@ -13,7 +13,7 @@ export function wholeFiles(host: () => BootedHost) {
     );
     await host().sh(`confetctl put /${name} "$(cat)"`, text);
     await host().sh(
-      `systemctl reload confetd; until confetctl status | grep -qF ${dest}; do sleep 0.1; done`,
+      `systemctl reload confetd; until confetctl status --local | grep -qF ${dest}; do sleep 0.1; done`,
     );
     expect(await put(name, `${text}\n# declared`)).toBe('');
   };

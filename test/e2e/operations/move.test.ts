@@ -112,7 +112,7 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await eventually(check, { ...PATIENTLY, what: () => checked });
       // A host whose hook fails is FAILED before it has seen the new store, and would then have nothing to accept.
       for (const host of hosts)
-        await lan.expectOutput(host, 'confetctl status || true', /^BLOCKED +\/etc\/servers\.conf/m);
+        await lan.expectOutput(host, 'confetctl status --local || true', /^BLOCKED +\/etc\/servers\.conf/m);
     }
 
     test('under traffic, every server stays in every file, and every change reaches the hooks', async () => {
@@ -127,7 +127,7 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await register(PROXY, 'n');
       await startWith(hosts, 'a b c d m n');
       for (const host of hosts)
-        await lan.expectOutput(host, 'confetctl status', /(up to date.*servers#\d.*){2}/s);
+        await lan.expectOutput(host, 'confetctl status --local', /(up to date.*servers#\d.*){2}/s);
 
       await lan.write('b', '/home/writer', WRITER);
       const writer = lan.run('b', 'bash writer', LAN_TEST_TIMEOUT_MS);

@@ -22,7 +22,7 @@ test.skipIf(!canEnterMachine() || !peers('nginx'))(
 
     await lan.followUntilShown('a', page, 'status', { code: 1 });
     await lan.followUntilShown('a', page, 'why');
-    await lan.followUntilShown('a', page, 'fleet', { code: 1 });
+    await lan.followUntilShown('a', page, 'all hosts', { code: 1 });
     await lan.run('c', 'systemctl start confetd');
     await lan.expectOutput('a', '! confetctl status', '3 hosts: 3 failed');
     await lan.follow('a', page, 'repair');

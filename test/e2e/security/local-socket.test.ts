@@ -50,7 +50,7 @@ const shows = (text: string) => ({ code: 0, stdout: expect.stringContaining(text
 const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
 const QUICK_STATUS = 'status --local --dial-timeout 100ms';
 
-describe.skipIf(!CAN_ISOLATE)('the socket of confetctl render', () => {
+describe.skipIf(!CAN_ISOLATE)('the local socket', () => {
   beforeAll(async () => {
     host = await IsolatedHost.start(ACCOUNTS);
   });
@@ -82,6 +82,19 @@ describe.skipIf(!CAN_ISOLATE)('the socket of confetctl render', () => {
     expect(await ctl(ROOT, 'status --local')).toMatchObject(shows(real));
     expect(await ctl(STRANGER, 'status --local')).toMatchObject(shows(foreign));
     expect(readdirSync(squatted)).toEqual([]);
+  });
+
+  test('of a member leads to its store, and a stranger’s default port fails --strict', async () => {
+    const { start, ctl } = runtimeRoot(LIKE_TMP);
+    const dataDir = scratch();
+    chownSync(dataDir, STRANGER, STRANGER);
+    await start(STRANGER, `--data-dir ${dataDir}`);
+    const foreign = 'belongs to user eve';
+    expect(await ctl(ROOT, 'wait')).toMatchObject({ code: 0, stderr: expect.stringContaining(foreign) });
+    expect(await ctl(ADMIN, 'wait --strict')).toMatchObject(failsWith(foreign));
+    expect(await ctl(STRANGER, 'put /a 1 --wait --strict')).toMatchObject({ code: 0, stderr: '' });
+    // The only host drains through its store too.
+    expect((await ctl(STRANGER, 'wait --drain=127.0.0.1:1')).stderr).not.toContain('this socket');
   });
 
   test('is no way around client certificates, which can still name a user', async () => {

@@ -62,7 +62,7 @@ test.each([
 
 test('a command of confetctl refers to confetctl', () => {
   expect(referToConfetctl('put')).toBe('Did you mean confetctl put?\n');
-  expect(referToConfetctl('status --local')).toBe('Did you mean confetctl status?\n');
+  expect(referToConfetctl('status')).toBe('Did you mean confetctl status?\n');
   for (const words of ['', '--nope', 'render ', 'render a.conf'])
     expect(referToConfetctl(words)).toBeUndefined();
 });

@@ -65,9 +65,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
     );
     await host.sh('systemctl start confetd; confetctl put /bind 127.0.0.1:8100');
     await declareHaproxy();
-    await host.sh(`systemctl restart confetd; confetctl wait\n${page.block('polkit')}`);
+    await host.sh(`systemctl restart confetd; confetctl wait --local\n${page.block('polkit')}`);
     expect(await host.sh('ps -o user= -C confetd')).toBe('confetd\n');
-    await host.sh('confetctl wait --endpoints unix://$(ls /run/confetd/*.sock)');
+    await host.sh('confetctl wait --local --endpoints unix://$(ls /run/confetd/*.sock)');
     await expectVerified(8101);
     await host.sh(`mkdir /run/systemd/system/haproxy.service.d; cd $_; printf '[Service]\\nRestart=no\\n' >a.conf
         systemctl daemon-reload; systemctl kill -s KILL haproxy; until systemctl -q is-failed haproxy; do sleep 0.05; done`);

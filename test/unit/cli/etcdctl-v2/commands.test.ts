@@ -88,7 +88,7 @@ test('ETCDCTL_API=2 selects the commands that both APIs have', async () => {
   // Commands of only one API need no variable, and work in spite of it.
   expect((await confetctl(['--endpoint', server.url, 'update', 'k', 'v'])).stdout).toBe('two\n');
   expect((await confetctl(['put', '--help'], '', API_2)).stdout).toContain('--prev-kv');
-  expect((await confetctl(['render'], '', API_2)).stdout).toContain('status --local');
+  expect((await confetctl(['rollout'], '', API_2)).stdout).toContain('rollout status');
   expect((await confetctl([], '', API_2)).stdout).toContain('\n  updatedir ');
   expect((await confetctl(['--version'], '', { ...API_2, ETCDCTL_VERSION: 'v3.4.0' })).stdout).toMatch(
     /^confetctl version: \d.*\nAPI version: 2\n$/,
