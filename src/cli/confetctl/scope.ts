@@ -22,12 +22,19 @@ export interface Scope {
 /** Needs no quorum. With `local`, sends no request, so the caller's first one fails if there is no daemon. */
 export async function findScope(
   invocation: Invocation,
-  { local }: { readonly local: boolean; readonly strict?: boolean },
+  { local }: { readonly local: boolean },
 ): Promise<Scope> {
   if (local) return { daemon: invocation, store: undefined };
   const host = await firstHost(invocation);
   if (host === undefined) return { daemon: undefined, store: invocation };
   return { daemon: invocation, store: host.isOnly ? undefined : storeOf(invocation, host) };
+}
+
+/** Leads to the store even if a scope has none, for what only the store can do, such as a drain. */
+export async function findStore(invocation: Invocation): Promise<Invocation> {
+  const host = await firstHost(invocation);
+  const lacksStore = host?.isOnly === true && host.isRenderOnly;
+  return host === undefined || lacksStore ? invocation : storeOf(invocation, host);
 }
 
 /** Asks all endpoints at once, because some may be down or render no files. */

@@ -142,7 +142,8 @@ export class Responder {
           answeredAs = host;
       } catch (error) {
         // The renderer and the reporter already say it when the store or the renderer is unavailable.
-        if (!isUnreachable(error)) log.warn({}, `a request through the store is unanswered: ${messageOf(error)}`);
+        if (!isUnreachable(error))
+          log.warn({}, `a request through the store is unanswered: ${messageOf(error)}`);
       }
       await sleep(clock, backoffMs(attempt, RETRY_BACKOFF, random), signal);
     }

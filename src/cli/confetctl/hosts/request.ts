@@ -51,16 +51,20 @@ export async function selectHosts(invocation: Invocation, { hosts, local }: Host
   return local ? patternFor([(await endpointHost(invocation)).name]) : hosts;
 }
 
-/** Fails, without writing anything, if a request couldn't reach the hosts that `pattern` selects. */
+/**
+ * Fails, without writing anything, if a request couldn't reach the hosts that `pattern` selects. The host of `daemon`
+ * counts even if it has never reported.
+ */
 export async function prepareRequest(
   invocation: Invocation,
   kind: RequestKind,
   pattern: string,
+  daemon = invocation,
 ): Promise<KnownFleet> {
   if (!isHostPattern(pattern))
     throw badArguments(`--hosts ${JSON.stringify(pattern)}: expected globs such as 'web-*,!web-3'`);
   const client = await invocation.client();
-  const own = await hostAt(client);
+  const own = await hostAt(await daemon.client());
   const isSelected = hostMatcher(pattern);
   if (own?.isOnly === true && !isSelected(own.name))
     throw failure(`--hosts selects no host: the only one is ${printableLine(own.name)}`);
@@ -95,11 +99,12 @@ export async function prepareWaitRequest(
   invocation: Invocation,
   kind: 'wait' | 'drain',
   selection: string,
+  daemon = invocation,
 ): Promise<KnownFleet> {
   const { clock } = invocation.deps;
   const deadlineMs = clock.monotonicMs() + GRACE_MS;
   for (;;) {
-    const fleet = await prepareRequest(invocation, kind, selection);
+    const fleet = await prepareRequest(invocation, kind, selection, daemon);
     const problem = whyUnmatched(fleet);
     if (problem === undefined) return fleet;
     if (clock.monotonicMs() >= deadlineMs) throw failure(problem);

@@ -10,7 +10,7 @@ import { prepareWaitRequest, selectHosts } from '../hosts/request.js';
 import { awaitHosts } from '../hosts/wait.js';
 import { DRAIN_TIMEOUT_MS, HOST_FLAGS, validateHostFlags } from '../keys/wait-flags.js';
 import { withReport } from '../report.js';
-import { findScope } from '../scope.js';
+import { findScope, findStore } from '../scope.js';
 import { awaitRevision, judgeDaemon } from './daemon.js';
 
 export const waitForHosts = command({
@@ -48,15 +48,15 @@ export const waitForHosts = command({
     const target = { ...(revision !== undefined && { revision }), ...(digest && { digest }) };
     const timeoutMs = addresses && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : timeout;
     const strictness = { strict };
-    const { daemon, store } = await findScope(invocation, { local, strict });
+    const { daemon, store } = await findScope(invocation, { local });
     // Only the store can drain, select hosts by name, or answer for several endpoints.
     const needsStore = addresses !== undefined || hosts !== '' || daemon?.globals.endpoints.length !== 1;
     await withReport(invocation, async (report) => {
       if (daemon !== undefined && store === undefined && !needsStore)
         return await judgeDaemon(daemon, report, await awaitRevision(daemon, target, timeoutMs), strictness);
-      const asked = store ?? invocation;
+      const asked = store ?? (await findStore(invocation));
       const pattern = await selectHosts(daemon ?? asked, { hosts, local });
-      const fleet = await prepareWaitRequest(asked, addresses ? 'drain' : 'wait', pattern);
+      const fleet = await prepareWaitRequest(asked, addresses ? 'drain' : 'wait', pattern, daemon);
       const request = { ...target, hosts: pattern, ...(strict && { strict }) };
       const wait = { fleet, request, confdir, timeoutMs, strictness };
       if (addresses === undefined) await awaitHosts(asked, report, wait);
