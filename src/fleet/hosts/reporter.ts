@@ -184,7 +184,7 @@ export class HostReporter {
       permission_denied: `; ${PERMISSION_HINT}`,
       resource_exhausted: '; if the store is full, see `confetctl status`',
     };
-    this.#warning = `the store rejects this host's reports, so \`confetctl fleet\` can't show its state or wait for it: ${messageOf(error)}${hints[codeOf(error) ?? ''] ?? ''}`;
+    this.#warning = `the store rejects this host's reports, so other hosts can't show its state or wait for it: ${messageOf(error)}${hints[codeOf(error) ?? ''] ?? ''}`;
     this.#deps.log.warn({ host: this.name }, this.#warning);
   }
 }
