@@ -16,6 +16,8 @@ const POLL_MS = 100;
 const MAX_POLL_MS = 1_000;
 /** The minimum time between two pending answers. */
 const PROGRESS_MS = 1_000;
+/** How long a drain that isn't strict waits for first health checks. By default, HAProxy makes them within 2 s. */
+const FIRST_CHECKS_MS = 2_500;
 const MAX_NAMED_BACKENDS = 3;
 
 /** Waits until the host's files have a change, and then until its load balancers are done with the servers. */
@@ -37,6 +39,7 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
 
     const addresses = request.addresses.flatMap((text) => parseServerAddress(text) ?? []);
     let query: DrainQuery = { addresses, keys: request.change?.keys ?? [], since: request.change?.since };
+    const checksDueMs = clock.monotonicMs() + FIRST_CHECKS_MS;
     let told = { reason: '', down: '', atMs: Number.NEGATIVE_INFINITY };
     while (!signal.aborted) {
       const startMs = clock.monotonicMs();
@@ -68,6 +71,15 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
             applied;
         const awaited = whyServersPending(applied) ?? whyUnchecked(uncheckedBackends);
         answer = { ...answer, applied, ...(awaited && { state: 'pending', reason: awaited }) };
+      }
+      if (
+        answer.state === 'drained' &&
+        down === '' &&
+        uncheckedBackends.length > 0 &&
+        startMs < checksDueMs
+      ) {
+        await sleep(clock, POLL_MS, signal);
+        continue;
       }
       if (answer.state === 'drained') return failure ?? { ...answer, unlisted, unconfirmed };
       if (answer.state !== 'pending') failure ??= answer;

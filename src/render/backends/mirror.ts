@@ -28,6 +28,8 @@ export class Mirror {
    */
   #aliases = bulkLoad<string, readonly Pair[]>([], [], NODE_SIZE, compare);
   #directories = new DirectoryCache();
+  /** For the pairs that were put with the value that they already had, the revision that first stored it. */
+  #valueRevisions = new WeakMap<Pair, number>();
   #origin = '';
   #revision = 0;
   #restoredAt: number | undefined;
@@ -115,6 +117,12 @@ export class Mirror {
 
   get(name: string): Pair | undefined {
     return this.#pairs.get(name);
+  }
+
+  /** The revision since which a key has had its value, as far as this mirror has seen. */
+  valueRevision(name: string): number | undefined {
+    const pair = this.get(name);
+    return pair && (this.#valueRevisions.get(pair) ?? pair.modRevision);
   }
 
   /** Whether any name begins with `prefix`. */
@@ -210,6 +218,7 @@ export class Mirror {
     copy.#pairs = this.#pairs.clone();
     copy.#aliases = this.#aliases.clone();
     copy.#directories = this.#directories.clone();
+    copy.#valueRevisions = this.#valueRevisions;
     copy.#origin = this.#origin;
     copy.#restoredAt = this.#restoredAt;
     copy.#revision = this.#revision;
@@ -258,6 +267,7 @@ export class Mirror {
     if (isHiddenKey(name)) return undefined;
     if (name !== key || this.#aliases.has(name)) return this.#setAlias(name, key, pair);
     if (pair === undefined) return this.#pairs.delete(name) ? name : undefined;
+    if (this.get(name)?.value === pair.value) this.#valueRevisions.set(pair, this.valueRevision(name) ?? 0);
     this.#pairs.set(name, pair);
     return name;
   }

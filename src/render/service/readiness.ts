@@ -14,6 +14,8 @@ export interface ReadinessRequest {
   readonly keys: readonly {
     readonly name: string;
     readonly digest: string;
+    /** The revision since which the key has had its value; undefined if it is deleted. */
+    readonly valueRevision: number | undefined;
     readonly addresses: readonly string[];
   }[];
 }
@@ -37,6 +39,8 @@ export interface ReadinessQuery extends Omit<ReadinessRequest, 'hasWritten'> {
   readonly main: ProcessInfo | undefined;
   /** Undefined if the change has written no file, or is no longer remembered. */
   readonly versions: FileVersions | undefined;
+  /** If all keys already had their values, the change that has stored the newest of them, as long as it is remembered. */
+  readonly origin: { readonly revision: number; readonly versions: FileVersions } | undefined;
   /** The Clock.monotonicMs() at which the service's last change has ended. */
   readonly changedAtMs: number;
 }

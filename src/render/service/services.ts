@@ -219,11 +219,19 @@ class ManagedService implements Service {
   async readiness({ hasWritten, ...request }: ReadinessRequest): Promise<Readiness> {
     const driver = this.#driver;
     if (driver.readiness === undefined) return { state: 'ready' };
-    const versions = hasWritten ? this.#drains.changes.around(request.since, request.revision) : undefined;
+    const { changes } = this.#drains;
+    const { since, revision, keys } = request;
+    const versions = hasWritten ? changes.around(since, revision) : undefined;
+    const newest = keys.reduce((last, { valueRevision = since }) => Math.max(last, valueRevision), 0);
+    const earlier = newest < since ? changes.causedBy(newest) : undefined;
+    const origin = earlier && { revision: newest, versions: earlier };
     const observe = async (signal: AbortSignal) => {
       const spec = await this.#locate();
       const main = await this.#findMain(spec, signal);
-      return driver.readiness?.({ ...request, spec, main, versions, changedAtMs: this.#changedAtMs }, signal);
+      return driver.readiness?.(
+        { ...request, spec, main, versions, origin, changedAtMs: this.#changedAtMs },
+        signal,
+      );
     };
     const found = await this.#drainMutex.run(() => this.#inspect(observe));
     return found ?? { state: 'pending', detail: "its servers can't be examined just now" };

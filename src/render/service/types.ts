@@ -266,6 +266,8 @@ export interface ServiceChange {
   readonly healthyForMs?: number;
   /** The revision of the keys that the newest file was rendered from, for `CONFETD_REVISION`. */
   readonly revision?: number;
+  /** The first revision that the replaced files lacked. By default, `revision`. */
+  readonly since?: number;
   /** How long the check of the files took. Larger configurations need more time for the reload as well. */
   readonly checkMs: number;
   /**

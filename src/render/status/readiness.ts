@@ -16,7 +16,7 @@ const KEYS_PER_SLICE = 200;
 export interface ReadinessDeps {
   readonly files: FileSet;
   readonly services: Services;
-  readonly mirror: Pick<Mirror, 'get'>;
+  readonly mirror: Pick<Mirror, 'get' | 'valueRevision'>;
   readonly clock: Clock;
   readonly stopping: AbortSignal;
 }
@@ -82,6 +82,7 @@ function* describeKeys(
     described.push({
       name,
       digest: createHash('sha256').update(value).digest('base64'),
+      valueRevision: mirror.valueRevision(name),
       addresses: addressesInValue(value),
     });
     if (budget.consume(1, value.length)) yield;

@@ -182,6 +182,11 @@ export class Activator {
       probes: request.probes,
       requiresProbe: request.requiresProbe,
       revision: max(files.map(({ revision }) => revision)),
+      since: files.reduce(
+        (first, { file, revision }) =>
+          Math.min(first, file.matchedRevision > 0 ? file.matchedRevision + 1 : revision),
+        Number.POSITIVE_INFINITY,
+      ),
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
       checkMs: max(records.flatMap(({ check, verify }) => [check?.durationMs, verify?.durationMs])),
       isRestarting: managed.some(({ outdated }) => outdated?.isRestarting),

@@ -10,6 +10,7 @@ const MAX_BYTES = 4 << 20;
 const MIN_CHANGES = 4;
 
 interface Entry {
+  readonly since: number;
   readonly revision: number;
   readonly files: readonly FileChange[];
   readonly bytes: number;
@@ -23,7 +24,7 @@ export class RecentChanges {
 
   /** `resolved` is `Analysis.resolvedServers`. */
   add(
-    { files, revision = 0, purpose }: ServiceChange,
+    { files, revision = 0, since = revision, purpose }: ServiceChange,
     resolved: readonly ListedServer[] = [],
     isReload = false,
   ): void {
@@ -39,7 +40,7 @@ export class RecentChanges {
       }));
     const bytes = replaced.reduce((sum, { before }) => sum + (before?.length ?? 0), 0);
     const entries = this.#entries;
-    entries.push({ revision, files: replaced, bytes, resolved, isReload });
+    entries.push({ since, revision, files: replaced, bytes, resolved, isReload });
     const isTooLarge = (): boolean => entries.reduce((sum, entry) => sum + entry.bytes, 0) > MAX_BYTES;
     while (entries.length > MAX_CHANGES || (entries.length > MIN_CHANGES && isTooLarge())) entries.shift();
   }
@@ -51,6 +52,12 @@ export class RecentChanges {
     if (final === undefined) return undefined;
     const isReload = entries.findLast(({ revision }) => revision === final.revision)?.isReload === true;
     return { before: this.before(since).files, after: this.before(final.revision + 1).files, isReload };
+  }
+
+  /** Like `around`, but undefined for a revision that has left the files as they were. */
+  causedBy(cause: number): FileVersions | undefined {
+    const isCause = this.#entries.some(({ since, revision }) => since <= cause && cause <= revision);
+    return isCause ? this.around(cause, cause) : undefined;
   }
 
   /** The files as they were before a revision, and how host names were resolved from then on. Nothing without a revision. */

@@ -51,11 +51,12 @@ test.each([
 );
 
 test.each([
-  [false, 'drained', 1],
-  [true, 'outage', 3],
+  [false, 3, 'drained', 'backend web'],
+  [false, 100, 'drained', undefined],
+  [true, 100, 'outage', 'backend web'],
 ])(
-  'strict: %s, a drain that leaves only an unchecked, dead server ends as %s',
-  async (strict, state, expected) => {
+  'strict: %s, a drain that leaves only a server that is found dead at observation %d ends as %s',
+  async (strict, checkedAt, state, expected) => {
     const { clock } = await fleetStore();
     let observations = 0;
     const renderer: DrainedRenderer = {
@@ -64,11 +65,12 @@ test.each([
       wait: async () => RenderWaitResponse.fromPartial({}),
       drainState: async () => ({
         state: 'drained',
-        [++observations < 3 ? 'uncheckedBackends' : 'downBackends']: ['web'],
+        [++observations < checkedAt ? 'uncheckedBackends' : 'downBackends']: ['web'],
       }),
     };
     const request = { hosts: '', addresses: ['a:1'], strict };
     const answer = drainHandler(renderer, clock)(request, 1, new AbortController().signal, async () => {});
-    expect([(await clock.until(answer))?.state, observations]).toEqual([state, expected]);
+    const result = await clock.until(answer);
+    expect([result?.state, result?.downBackends]).toEqual([state, expected]);
   },
 );

@@ -20,6 +20,15 @@ const batch = (revision: number, ...changes: KeyUpdate[]) => ({
 });
 
 describe('Mirror', () => {
+  it('knows since when a key has had its value', () => {
+    const mirror = mirrorOf('/a');
+    const revisions = ['x', 'x', 'x', 'y'].map((value, index) => {
+      mirror.apply(batch(index + 2, put('/a', value, index + 2)));
+      return mirror.valueRevision('/a');
+    });
+    expect([...revisions, mirror.valueRevision('/b')]).toEqual([2, 2, 2, 5, undefined]);
+  });
+
   it('has the origin and revision of its snapshot, and is replaced by the next one', () => {
     const mirror = new Mirror();
     expect([mirror.origin, mirror.revision, mirror.withPrefix('').length]).toEqual(['', 0, 0]);

@@ -104,20 +104,23 @@ export class ServerReadiness {
 
   /** Chooses the servers of a wait: those that have entered service, and those of the keys that already had their values. */
   async #begin(
-    { keys, versions, changedAtMs }: Omit<ReadinessQuery, 'spec'>,
+    { keys, versions, origin, changedAtMs }: Omit<ReadinessQuery, 'spec'>,
     invocation: Invocation,
     checked: readonly ConfiguredServer[],
   ): Promise<Wait> {
-    const entered = versions === undefined ? [] : await this.#findEntered(versions, invocation);
+    const written = new Set(keys.flatMap(({ addresses }) => addresses));
+    const entered = versions === undefined ? [] : await this.#findEntered(versions, written, invocation);
+    const originIds =
+      origin && new Set((await this.#findEntered(origin.versions, written, invocation)).map(({ id }) => id));
     const ids = new Set(entered.map(({ id }) => id));
-    const addressText = ({ line }: ConfiguredServer): string => formatServerAddress(addressOf(line));
     const listed = new Set(checked.map(addressText));
     const named = new Set<string>();
     const earlier = new Set<ReadonlySet<string>>();
     const enteredIds = new Set(ids);
-    for (const { name, digest, addresses } of keys) {
+    for (const { name, digest, valueRevision, addresses } of keys) {
       const last = this.#judged.get(name);
-      const repeated = last?.digest === digest ? last.ids : undefined;
+      const judged = last?.digest === digest ? last.ids : undefined;
+      const repeated = origin !== undefined && valueRevision === origin.revision ? originIds : judged;
       remember(
         this.#judged,
         name,
@@ -134,8 +137,11 @@ export class ServerReadiness {
     return { ids, unproven, changedAtMs };
   }
 
-  /** The servers that are new, enabled, given weight or no longer a backup, and those whose backend has come into use. */
-  async #findEntered(versions: FileVersions, invocation: Invocation) {
+  /**
+   * The servers that are new, enabled, given weight or no longer a backup, and those whose backend has come into use. Since
+   * templates may number their servers, a new name counts only for the `written` addresses, which the change's values have.
+   */
+  async #findEntered(versions: FileVersions, written: ReadonlySet<string>, invocation: Invocation) {
     const before = await this.#readVersion(versions.before, invocation);
     const after = await this.#readVersion(versions.after, invocation);
     const previous = new Map(before.servers.filter((one) => one.isInService).map((one) => [one.id, one]));
@@ -144,8 +150,10 @@ export class ServerReadiness {
       !previous.has(id) ||
       (previous.get(id)?.isBackup === true && !isBackup) ||
       (after.backends.isInUse(backend) && !before.backends.isInUse(backend));
+    const isRenamed = (server: ConfiguredServer): boolean =>
+      !enabledNames.has(server.name) && written.has(addressText(server));
     return after.servers
-      .filter((server) => server.isInService && hasEntered(server))
+      .filter((server) => server.isInService && (hasEntered(server) || isRenamed(server)))
       .map(({ id, name, startsUnproven }) => ({
         id,
         isUnproven: startsUnproven && (versions.isReload || !enabledNames.has(name)),
@@ -183,6 +191,10 @@ export class ServerReadiness {
       return { result: own && check && { ...check, status: own.status }, checkedName };
     };
   }
+}
+
+function addressText({ line }: ConfiguredServer): string {
+  return formatServerAddress(addressOf(line));
 }
 
 /** Whether the server can be fully up, with a passed check, only after a check that has yet to begin. */

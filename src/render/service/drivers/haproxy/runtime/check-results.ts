@@ -27,8 +27,13 @@ export async function readCheckResults(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, CheckResult>> {
+  // Given a name, `show stat` would select a frontend of the same name.
+  const states = await socket.run([`show servers state ${backend}`], signal);
+  if (states === '') throw new Error('no response from HAProxy');
+  const [, backendId] = /^(\d+) /m.exec(states) ?? [];
+  if (backendId === undefined) return new Map();
   // The type 4 selects servers, and the ID -1 all of them.
-  return runInSlices(parseStatistics(await socket.run([`show stat ${backend} 4 -1`], signal)), () =>
+  return runInSlices(parseStatistics(await socket.run([`show stat ${backendId} 4 -1`], signal)), () =>
     clock.yield(),
   );
 }

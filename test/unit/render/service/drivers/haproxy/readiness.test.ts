@@ -14,7 +14,12 @@ function changed(before: string, after: string, isReload = false) {
   const textOf = (lines: string) => `listen web\n${lines}\n`;
   host.texts.set('/haproxy.cfg', textOf(after));
   let response = '';
-  const socket = new CommandSocket('', 'worker', { request: async () => response }, host.clock);
+  // Given a name, `show stat` may select a frontend, which has no servers.
+  const request = async (_path: string, command: string): Promise<string> => {
+    if (command.startsWith('show servers state')) return '1\n# be_id srv_name\n7 a';
+    return command.startsWith('show stat 7 ') ? response : '# pxname,';
+  };
+  const socket = new CommandSocket('', 'worker', { request }, host.clock);
   const readiness = new ServerReadiness(host, {
     connectToWorker: async () => ({ socket, master: undefined, recipient: undefined }),
   });
@@ -28,13 +33,14 @@ function changed(before: string, after: string, isReload = false) {
   const service = { main: host.start('haproxy'), changedAtMs: host.clock.monotonicMs() };
   const stateWith = async (rows: string, revision = 1, name = '/key', addresses: string[] = []) => {
     response = `# last_chk,pxname,svname,status,check_status,tracked,\n${rows.replace(/.+/g, '"a, b",$&,')}`;
-    const versions = revision === 1 ? { before: [file], after: [], isReload } : undefined;
+    const versions = { before: [file], after: [], isReload };
     const query = {
       ...service,
       since: revision,
       revision,
-      versions,
-      keys: [{ name, digest: '', addresses }],
+      versions: revision === 1 ? versions : undefined,
+      origin: name === '/weight' ? { revision: 1, versions } : undefined,
+      keys: [{ name, digest: '', valueRevision: 1, addresses }],
     };
     return (await host.finish(readiness.observe(query, invocation, new AbortController().signal))).state;
   };
@@ -89,4 +95,14 @@ test('a command that changes no file judges the servers of its last wait, or tho
   for (const revision of [1, 2, 3]) expect(await stateWith(FAILED, revision)).toBe('pending');
   expect(await stateWith(FAILED, 4, '/other')).toBe('ready');
   expect(await stateWith(FAILED, 5, '/web/a', ['10.0.0.1:80'])).toBe('pending');
+});
+
+test('a command that repeats one without a strict wait judges the servers of that change', async () => {
+  expect(await changed(`${A} weight 0`, A).stateWith(FAILED, 2, '/weight')).toBe('pending');
+});
+
+test('a server with a new name is judged if the change has written its address', async () => {
+  const stateAfter = (before: string) => changed(before, A).stateWith(FAILED, 1, '/web/a', ['10.0.0.1:80']);
+  expect(await stateAfter('server b 10.0.0.1:80 check')).toBe('pending');
+  expect(await stateAfter(`${A} weight 5`)).toBe('ready');
 });
