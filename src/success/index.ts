@@ -10,6 +10,7 @@ export {
   FINDINGS,
   type Finding,
   isFailure,
+  type PreviousFile,
   type Strictness,
 } from './findings.js';
 export { findingOfProposal } from './proposal.js';

@@ -39,6 +39,11 @@ export function outcomeOfRevision(
       lacksRevision(file, revision) || (awaited.has(file.dest) && stateName(file.status) !== 'up_to_date'),
   );
   const listed = new Set([...resources.map(({ dest }) => dest), ...hooks.map(({ name }) => name)]);
+  const previousFiles = new Map(
+    [...response.notices, ...response.problems]
+      .filter((one) => !isWarning(one))
+      .map((one) => [one.dest, one.previousFile]),
+  );
   const problems = [
     // The status omits what is hidden from the caller. The response has its problems, but not their codes.
     ...response.problems.filter(({ dest, reason }) => !listed.has(dest) && reason?.code === ''),
@@ -48,6 +53,7 @@ export function outcomeOfRevision(
           dest,
           state: status?.state ?? Status_State.FAILED,
           reason: status?.reason,
+          previousFile: previousFiles.get(dest),
         },
     ),
     // Without an answer from DNS, a file isn't known to be current.

@@ -84,7 +84,6 @@ export const UPDATE_TIMED_OUT = "changing the running process didn't finish with
 
 // confetctl
 export const NOTHING_CHANGED = 'no file changed: all match the keys of revision';
-export const REVISION_NOT_REACHED = 'could not be brought to revision';
 export const RENDERER_AT_REVISION = 'the renderer has the keys of revision';
 export const STORE_AT_REVISION = 'the store is only at revision';
 export const NO_RENDERER = 'this server renders no files';

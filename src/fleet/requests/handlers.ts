@@ -138,7 +138,10 @@ async function awaitAllFiles(
   return toAnswer({ ...outcome, warnings: [...outcome.warnings, ...notices] }, response);
 }
 
-function toAnswer(outcome: WaitOutcome, { files, moreNotices }: RenderWaitResponse): FleetAnswer<'wait'> {
+function toAnswer(
+  outcome: WaitOutcome,
+  { files, latencyMs, moreNotices }: RenderWaitResponse,
+): FleetAnswer<'wait'> {
   const { findings, warnings } = outcome;
   const { problems, ...summary } = summarizeWait(outcome, files);
   const more =
@@ -147,6 +150,7 @@ function toAnswer(outcome: WaitOutcome, { files, moreNotices }: RenderWaitRespon
   const ownFirst = warnings.toSorted((a, b) => Number(isWarning(b)) - Number(isWarning(a)));
   return {
     ...summary,
+    ...(latencyMs > 0 && { latencyMs }),
     ...(files.length > 0 && { files: files.slice(0, MAX_CHANGED) }),
     ...(findings.length > 0 && { findings: [...findings] }),
     ...(problems.length > 0 && { problems: problems.slice(0, MAX_MESSAGES).map(toMessage) }),
@@ -161,6 +165,7 @@ function toMessage(problem: RenderProblem): AnswerMessage {
     dest: truncated(problem.dest, MAX_SUBJECT_LENGTH),
     state: state === 'up_to_date' ? 'failed' : state,
     reason: reportedReason(problem.reason),
+    ...(problem.previousFile && { previousFile: problem.previousFile }),
   };
 }
 

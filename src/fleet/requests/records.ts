@@ -45,6 +45,8 @@ const MessageSchema = v.object({
   dest: v.string(),
   state: v.picklist(['failed', 'blocked', 'paused', 'pending', 'warning']),
   reason: ReportedReasonSchema,
+  /** As in `RenderProblem`. */
+  previousFile: v.optional(v.string()),
 });
 
 const WaitAnswerSchema = v.object({
@@ -68,6 +70,8 @@ const WaitAnswerSchema = v.object({
     ),
   ),
   hooks: v.optional(v.array(v.string())),
+  /** As in `RenderWaitResponse`. */
+  latencyMs: v.optional(v.number()),
   /** That of the change's files (see `RenderedFile`); `reloaded` if they differ. */
   activation: v.optional(v.picklist(['updated', 'reloaded'])),
   /** `true` if nothing on the host reads any key of the change. Otherwise, the keys that are unread as a `KeyBitmap`. */

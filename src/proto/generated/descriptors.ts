@@ -923,6 +923,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"dest","number":1,"type":"string"},
     {"name":"state","number":2,"type":"enum","typeName":"confetdpb.Status.State"},
     {"name":"reason","number":3,"type":"message","typeName":"confetdpb.Reason"},
+    {"name":"previous_file","jsonName":"previousFile","number":4,"type":"string","oneof":"_previous_file"},
   ],
   "confetdpb.RenderedFile": [
     {"name":"dest","number":1,"type":"string"},

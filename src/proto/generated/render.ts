@@ -825,7 +825,11 @@ export interface RenderProblem {
   dest: string;
   /** UNSPECIFIED if the reason is a warning. */
   state: Status_State;
-  reason: Reason | undefined;
+  reason:
+    | Reason
+    | undefined;
+  /** What is known of the file's version from before the problem: "serving", "in_place", "missing" or "unconfirmed". */
+  previousFile?: string | undefined;
 }
 
 export interface RenderedFile {
@@ -5921,7 +5925,7 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
 };
 
 function createBaseRenderProblem(): RenderProblem {
-  return { dest: "", state: 0, reason: undefined };
+  return { dest: "", state: 0, reason: undefined, previousFile: undefined };
 }
 
 export const RenderProblem: MessageFns<RenderProblem> = {
@@ -5934,6 +5938,9 @@ export const RenderProblem: MessageFns<RenderProblem> = {
     }
     if (message.reason !== undefined) {
       Reason.encode(message.reason, writer.uint32(26).fork()).join();
+    }
+    if (message.previousFile !== undefined) {
+      writer.uint32(34).string(message.previousFile);
     }
     return writer;
   },
@@ -5969,6 +5976,12 @@ export const RenderProblem: MessageFns<RenderProblem> = {
             message.reason = Reason.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.previousFile = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -5989,6 +6002,7 @@ export const RenderProblem: MessageFns<RenderProblem> = {
     message.reason = (object.reason !== undefined && object.reason !== null)
       ? Reason.fromPartial(object.reason)
       : undefined;
+    message.previousFile = object.previousFile ?? undefined;
     return message;
   },
 };

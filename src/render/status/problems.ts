@@ -13,7 +13,7 @@ const MAX_NOTICES = 100;
 export function encodeProblems(
   problems: readonly Notice[],
   notices: readonly Notice[],
-  situationOf: (dest: string) => Situation,
+  encode: (notice: Notice) => RenderProblem,
 ): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
   const reported = new Set(problems.map((problem) => JSON.stringify(problem)));
   const others = notices.filter((notice) => !reported.has(JSON.stringify(notice)));
@@ -23,8 +23,8 @@ export function encodeProblems(
       ? others
       : others.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_NOTICES);
   return {
-    problems: problems.map((one) => encodeProblem(one, situationOf(one.dest))),
-    notices: listed.map((one) => encodeProblem(one, situationOf(one.dest))),
+    problems: problems.map(encode),
+    notices: listed.map(encode),
     moreNotices: others.length - listed.length,
   };
 }

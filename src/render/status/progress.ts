@@ -34,7 +34,8 @@ import { changeWarnings } from './change-warnings.js';
 import { type ConfigFailure, configFailureOfFile, isLoadError, toldBy } from './config-failure.js';
 import { statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
-import { encodeProblems, type Notice } from './problems.js';
+import { previousFileOf } from './previous-file.js';
+import { encodeProblem, encodeProblems, type Notice } from './problems.js';
 import type { Reporter } from './reporter.js';
 import { type RevisionReport, type WaitedFiles, type WaitRequest, Waits } from './waits.js';
 
@@ -262,7 +263,17 @@ export class Progress {
       ...progress,
       ...unread,
       hooks: [],
-      ...encodeProblems(failures, notices, (dest) => this.#situationOf(dest)),
+      ...encodeProblems(failures, notices, (notice) => this.#encode(notice)),
+    };
+  }
+
+  #encode(notice: Notice): RenderWaitResponse['problems'][number] {
+    const { controller } = this.#deps;
+    const file = 'reason' in notice ? controller.files.get(notice.dest) : undefined;
+    const previousFile = file && previousFileOf(file, controller.scheduleOf(file));
+    return {
+      ...encodeProblem(notice, this.#situationOf(notice.dest)),
+      ...(previousFile && { previousFile }),
     };
   }
 

@@ -105,9 +105,10 @@ export class Redactor {
     const hookNamed = (dest: string) => hooks.find(({ name }) => name === dest);
     const isShown = ({ dest }: RenderProblem): boolean =>
       this.#shows(hookNamed(dest) ?? this.#originOf(dest));
-    const redact = ({ dest, state, reason }: RenderProblem): RenderProblem => ({
+    const redact = ({ dest, state, reason, previousFile }: RenderProblem): RenderProblem => ({
       dest,
       state,
+      previousFile,
       reason: dest === '' || hookNamed(dest) ? reason : reason && this.#reason(reason, dest),
     });
     // A wait for all files also judges their status, which the caller doesn't get for the hidden ones.

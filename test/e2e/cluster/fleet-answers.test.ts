@@ -82,6 +82,11 @@ test.each<[string, Answer, number, number]>([
   expect([(await put()).code, (await put('--strict')).code]).toEqual([byDefault, ifStrict]);
 });
 
+test('a host on which nothing reads the change is unaffected', async () => {
+  await startHosts({ a: DONE, b: { ...DONE, unread: true } });
+  expect((await put()).stdout).toBe('OK\na  up to date\nb  unaffected: no file or hook reads the change\n');
+});
+
 test('a problem of many lines, with control characters, takes one line of the list', async () => {
   const problems = [found('failed', '', 'a.toml:1:1: \u001b[2Jbad\n1 | bad')];
   await startHosts({ m1: DONE, m2: { state: 'failed', findings: ['failed'], problems } });

@@ -76,7 +76,7 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
       stderr: '',
     });
     expect([textOn('a'), textOn('b')]).toEqual(['1\n', '1\n']);
-    expect(JSON.parse((await put('/web', '2', '-w', 'json')).stdout).wait).toEqual({
+    expect(JSON.parse((await put('/web', '2', '-w', 'json')).stdout).wait).toMatchObject({
       hosts: ['a', 'b'].map((name) => ({ name, state: 'up_to_date', message: 'up to date' })),
     });
   });

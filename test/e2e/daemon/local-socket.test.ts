@@ -104,7 +104,7 @@ test('clients of another store answer, and the endpoint of that store leads to t
   for (const host of [watching, polling, proxy]) {
     const { exitCode, stdout, stderr } = await host.ctl('wait --local -w json');
     expect(exitCode, stderr).toBe(0);
-    expect([JSON.parse(stdout).revision, host.content()]).toEqual([4, 'two']);
+    expect([JSON.parse(stdout).wait.revision, host.content()]).toEqual([4, 'two']);
   }
   for (const ETCDCTL_ENDPOINTS of [store.url, `${store.url},${store.endpoint}`]) {
     const { exitCode, stderr } = await watching.ctl(`status --local ${watching.dest}`, { ETCDCTL_ENDPOINTS });

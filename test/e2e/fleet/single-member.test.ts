@@ -33,10 +33,10 @@ test('the commands of the fleet show it and wait for it, although it stores no r
   for (const hosts of ['', ' --hosts solo', ' --local']) {
     expect(await ctl(`wait --confdir ${directory}${hosts}`)).toEqual({
       exitCode: 0,
-      stdout: 'solo  up to date\n',
+      stdout: expect.stringMatching(hosts.includes('solo') ? /^solo {2}up to date\n$/ : /^host solo\n/),
       stderr: '',
     });
-    expect(await ctl(`wait --confdir ${other} --timeout 100ms${hosts}`)).toMatchObject({
+    expect(await ctl(`wait --confdir ${other} --timeout 100ms -w json${hosts}`)).toMatchObject({
       exitCode: 1,
       stdout: expect.stringContaining('has the configuration'),
     });
@@ -46,8 +46,16 @@ test('the commands of the fleet show it and wait for it, although it stores no r
   );
 
   expect(await ctl('put --wait --hosts solo /web/a bad')).toMatchObject(fails(/revision \d+ is stored, but/));
-  for (const line of ['status', 'wait', 'wait --local'])
+  for (const line of ['status', 'wait --hosts solo'])
     expect(await ctl(line)).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('web.conf') });
+  // --hosts sends the request through the store, as with several hosts.
+  for (const line of ['wait', 'put --wait /web/a bad']) {
+    const hostsOf = async (flags: string) =>
+      JSON.parse((await ctl(`${line} -w json${flags}`)).stdout).wait.hosts;
+    const [direct] = await hostsOf('');
+    expect(direct).toMatchObject({ name: 'solo', state: 'failed', errors: [{ previous_file: 'in_place' }] });
+    expect(await hostsOf(' --hosts solo')).toEqual([{ ...direct, latency_ms: expect.any(Number) }]);
+  }
   expect((await ctl('why')).stdout).toMatch(/solo.*exit 1/s);
   expect((await ctl('get --prefix /_confetd/')).stdout).toBe('');
 });
@@ -78,12 +86,13 @@ test('a restricted user waits without further permission, and is never told that
   };
   expect((await post('render/host', { records: true }, token)).status).toBe(403);
   expect(await asCi('status')).toMatchObject(fails(/permission to read/));
-  expect((await asCi('wait --local')).stdout).toMatch(/^solo {2}failed/);
-  expect(await asCi('wait --local')).toMatchObject(fails(/web.conf: .*may not see/));
+  for (const line of ['wait', 'wait --local'])
+    expect(await asCi(line)).toMatchObject(fails(/web.conf: .*may not see/));
   expect(JSON.parse((await asCi('status --local -w json')).stdout)).toMatchObject({ hidden_files: 1 });
-  const grants = (await asCi('wait')).stderr.match(/role grant-permission ROLE \S+ \S+ --prefix/g) ?? [];
+  const grants =
+    (await asCi('wait --hosts solo')).stderr.match(/role grant-permission ROLE \S+ \S+ --prefix/g) ?? [];
   for (const grant of grants) await ctl(`${grant.replace('ROLE', 'ci')} --user root:secret`);
-  expect((await asCi('wait')).stdout).toMatch(/^solo {2}failed/);
+  expect((await asCi('wait --hosts solo')).stdout).toMatch(/^solo {2}failed/);
   expect((await asCi('status')).stdout).toMatch(/^FAILED +solo/m);
 });
 

@@ -61,7 +61,7 @@ sleep 0.1; echo "$input" >> log
     expect((await ctl('put', '--wait', '/elsewhere', 'v')).code).toBe(0);
     expect(await ctl('wait', '--local')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('1 hook failed'),
+      stderr: expect.stringContaining('notify#1: hook failed'),
     });
     expect(await ctl('status', '--local')).toMatchObject({
       code: 1,
@@ -91,7 +91,7 @@ sleep 0.1; echo "$input" >> log
       }),
     );
     expect((await ctl('why')).stdout).toContain('hook notify#1 failed on ');
-    expect(await ctl('wait')).toMatchObject({
+    expect(await ctl('wait', '--hosts=*')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('failed: notify#1'),
     });

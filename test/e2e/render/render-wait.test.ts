@@ -10,12 +10,7 @@ import {
   spawnConfetd,
   writeFiles,
 } from '../../support/daemon.js';
-import {
-  NO_RENDERER,
-  NOTHING_CHANGED,
-  RENDERER_AT_REVISION,
-  REVISION_NOT_REACHED,
-} from '../../support/messages.js';
+import { NO_RENDERER, NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 
 /** Creates two resources: one for /wait/a, whose check waits for the file `go`, and one for /wait/b. */
@@ -63,7 +58,7 @@ test('wait covers the latest and earlier revisions, failures and timeouts', asyn
   writeFileSync(join(directory, 'go'), '');
   const { stdout, code } = await waiting;
   expect(code).toBe(0);
-  expect(JSON.parse(stdout)).toMatchObject({ revision: 4, timed_out: false, errors: [], pending: [] });
+  expect(JSON.parse(stdout).wait).toMatchObject({ revision: 4, timed_out: false, hosts: [{ errors: [] }] });
   expect(readFileSync(dest, 'utf8')).toBe('1\n');
   // Waiting for a past revision still lists its file.
   expect((await daemon.confetctl('wait', '--local', '3')).stdout).toMatch(/a\.out +rev [34] +[\d.]+ ms\n/);
@@ -73,7 +68,7 @@ test('wait covers the latest and earlier revisions, failures and timeouts', asyn
   const failed = await daemon.confetctl('wait', '--local');
   expect(failed.code).toBe(1);
   expect(failed.stderr).toContain(`${dest}: ${checkFailed('exit 1')}`);
-  expect(failed.stderr).toContain(`1 file ${REVISION_NOT_REACHED} 6`);
+  expect(failed.stderr).toContain('The previous file is still in place.');
   expect((await daemon.confetctl('wait', '--local', '7', '--timeout', '50ms')).stderr).toContain(
     `${RENDERER_AT_REVISION} 6`,
   );

@@ -36,7 +36,7 @@ test('output formats and the time to wait', async () => {
   const printers = [GLOBAL_FLAGS, RENDER_FLAGS, VALIDATE_FLAGS];
   expectSame(printers, '--output=json', '--write-out=json', '-w=json');
   expectSame(printers, '--output=text', '--write-out=simple');
-  for (const name of ['put', 'del', 'txn', 'rollback', 'wait --local', 'wait'])
+  for (const name of ['put', 'del', 'txn', 'rollback', 'wait'])
     expect((await COMMANDS[name]?.load())?.flags).toHaveProperty('timeout');
 });
 

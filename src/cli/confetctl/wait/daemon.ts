@@ -117,14 +117,18 @@ export async function awaitRevision(
   return { revision, hosts, text: heading + text, daemon };
 }
 
-function answerOf({ files, hooks, moreNotices }: RenderWaitResponse, outcome: WaitOutcome): Answer {
+function answerOf(
+  { files, hooks, latencyMs, moreNotices }: RenderWaitResponse,
+  outcome: WaitOutcome,
+): Answer {
   const { problems, ...summary } = summarizeWait(outcome, files);
   return {
     ...summary,
     files,
     hooks,
+    latencyMs,
     findings: [...outcome.findings],
-    problems: problems.map((one) => occurrenceOf(one.dest, one)),
+    problems: problems.map((one) => ({ ...occurrenceOf(one.dest, one), previousFile: one.previousFile })),
     warnings: outcome.warnings.map((one) => occurrenceOf(one.dest, one)),
     more: moreNotices,
   };

@@ -1,11 +1,18 @@
 // The report of every wait and drain. `daemon.ts` gets the result from one daemon's API, and `hosts/wait.ts` from any
 // number of hosts through the store. A plain `put --wait` loads this file, so it imports nothing that sends requests.
 
-import { type FleetAnswer, groupByCause, type Occurrence, type Replies } from '../../../fleet/index.js';
+import {
+  type Cause,
+  type FleetAnswer,
+  groupByCause,
+  type Occurrence,
+  type Replies,
+} from '../../../fleet/index.js';
 import { type GoJsonObject, printable, truncatedList } from '../../../lib/text/index.js';
 import { warningLabel } from '../../../proto/index.js';
-import type { Finding, Strictness } from '../../../success/index.js';
+import type { Finding, PreviousFile, Strictness } from '../../../success/index.js';
 import { omitEmpty } from '../../output/json-line.js';
+import { INDENT, wrap } from '../../output/layout.js';
 import { abbreviateList } from '../../progress.js';
 import { enforceContract } from '../change.js';
 import type { Invocation } from '../command.js';
@@ -18,7 +25,14 @@ import { type Connection, causeLines, stepLines, storeConnection, suggest } from
 const MAX_CAUSES = 10;
 const MAX_NAMED_FILES = 10;
 
-type Message = Pick<Occurrence, 'dest' | 'state' | 'reason'>;
+type Message = Pick<Occurrence, 'dest' | 'state' | 'reason'> & { readonly previousFile?: string | undefined };
+
+const PREVIOUS_FILE_TEXT: Readonly<Record<PreviousFile, string>> = {
+  serving: 'The previous file still serves',
+  in_place: 'The previous file is still in place',
+  missing: 'There is no previous file',
+  unconfirmed: "It isn't confirmed that the previous file still serves",
+};
 
 /** What one host has found. The messages of a daemon that is asked directly have no limit in number or length. */
 export type Answer = Omit<FleetAnswer<'wait'>, 'problems' | 'warnings'> & {
@@ -109,7 +123,9 @@ function linesByCause(hosts: readonly HostResult[], connection: Connection): str
   const unlisted = hosts.reduce((most, { answer }) => Math.max(most, answer?.more ?? 0), 0);
   const more = unlisted + Math.max(0, causes.length - MAX_CAUSES);
   return [
-    ...causes.slice(0, MAX_CAUSES).flatMap((cause) => causeLines(cause, connection)),
+    ...causes
+      .slice(0, MAX_CAUSES)
+      .flatMap((cause) => [...causeLines(cause, connection), ...previousFileLines(cause)]),
     ...(more > 0 ? [`warning: and at least ${more} more: see ${suggest(connection, 'why')}`] : []),
   ];
 }
@@ -121,6 +137,7 @@ function linesByFile({ problems = [], warnings = [], more = 0 }: Answer, connect
       messageLine(cause.occurrences),
       ...stepLines(cause.steps, connection),
       ...cause.consequences.map(({ occurrences }) => messageLine(occurrences)),
+      ...previousFileLines(cause),
     ]),
     ...warnings.flatMap((warning) => [
       `${warningLabel(warning.reason)}: ${messageLine([warning])}`,
@@ -129,6 +146,18 @@ function linesByFile({ problems = [], warnings = [], more = 0 }: Answer, connect
     ]),
     ...(more > 0 ? [`warning: and ${more} more: see ${suggest(connection, 'status')}`] : []),
   ];
+}
+
+/** Names the files only if the same can't be said of all that the cause holds back. */
+function previousFileLines(cause: Cause<Occurrence & Message>): string[] {
+  const files = [cause, ...cause.consequences].flatMap(({ occurrences }) => occurrences);
+  return Object.entries(PREVIOUS_FILE_TEXT).flatMap(([value, text]) => {
+    const names = files
+      .filter(({ previousFile }) => previousFile === value)
+      .map(({ dest, host }) => (host === '' ? dest : `${dest} on ${host}`));
+    if (names.length === 0) return [];
+    return wrap(names.length === files.length ? `${text}.` : `${text}: ${abbreviateList(names)}`, INDENT);
+  });
 }
 
 function messageLine(alike: readonly [Message, ...Message[]]): string {
@@ -153,6 +182,7 @@ function hostJson({ name, state, message, answer, connections }: HostResult): Go
     state,
     message,
     activation,
+    latency_ms: answer?.latencyMs ?? 0,
     files: files.map(({ dest, revision, latencyMs = null, activation = null }) => ({
       dest,
       revision,
@@ -164,6 +194,7 @@ function hostJson({ name, state, message, answer, connections }: HostResult): Go
     errors: problems.map((one) => ({
       ...messageJson(one),
       state: one.state === 'warning' ? null : one.state,
+      previous_file: one.previousFile ?? null,
     })),
     warnings: warnings.map(messageJson),
     connections,

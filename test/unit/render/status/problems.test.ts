@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { encodeProblems, type Notice } from '../../../../src/render/status/problems.js';
+import { encodeProblem, encodeProblems, type Notice } from '../../../../src/render/status/problems.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 const failed = (dest: string, detail: string): Notice => ({
@@ -25,7 +25,9 @@ it('an error in a template that was never valid is reported once, and keys are n
 it('the failures of many other files don’t displace the warning that a change is unverified', () => {
   const others = Array.from({ length: 150 }, (_, at) => failed(`/${at}`, 'no such key'));
   const unverified: Notice = { dest: '/web', warning: { code: 'Unverified', service: 'web', detail: '' } };
-  const { notices, moreNotices } = encodeProblems([], [...others, unverified], (dest) => ({ dest }));
+  const { notices, moreNotices } = encodeProblems([], [...others, unverified], (one) =>
+    encodeProblem(one, { dest: one.dest }),
+  );
   expect([notices.length, moreNotices]).toEqual([100, 51]);
   expect(notices[0]).toMatchObject({ dest: '/web', reason: { code: 'Unverified' } });
 });

@@ -61,6 +61,23 @@ it('a wait fails if the service was stopped at the change, and has crashed since
   expect(notices).not.toContainEqual(expect.objectContaining({ dest: '/out/x' }));
 });
 
+it.each([
+  ['running', 'serving'],
+  ['stopped', 'in_place'],
+  ['unknown', 'in_place'],
+  ['crashed', 'unconfirmed'],
+] as const)(
+  'if the service is %s, a failed wait reports the previous file as %s',
+  async (status, previousFile) => {
+    const rig = await started();
+    await rig.renderer.pause('/out/x', 0);
+    const revision = await rig.put({ '/a': '2' });
+    rig.service.reportedHealth = { status, reason: '' };
+    const { problems } = await rig.renderer.wait(revision, 1);
+    expect(problems).toMatchObject([{ dest: '/out/x', previousFile }]);
+  },
+);
+
 it('a crash is reported once within seconds, without anybody asking', async () => {
   const rig = await started();
   rig.service.reportedHealth = { status: 'crashed', reason: 'it has exited' };

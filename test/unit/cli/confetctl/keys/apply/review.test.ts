@@ -181,7 +181,7 @@ test('--wait says how to undo a change that fails, and -w json is one document e
   expect(JSON.parse(stdout)).toMatchObject({
     check: { host: 'web1' },
     revisions: [8],
-    wait: { errors: [{ dest: '/etc/a' }] },
+    wait: { hosts: [{ errors: [{ dest: '/etc/a' }] }] },
   });
 });
 

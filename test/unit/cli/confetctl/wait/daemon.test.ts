@@ -134,9 +134,9 @@ describe('a daemon that renders', () => {
     });
     const { stdout: json } = await run('put', '--wait', '--timeout=2s', 'k', 'v', '-w', 'json');
     const { header, wait } = JSON.parse(json);
-    expect([header.revision, wait.files[0]]).toEqual([
+    expect([header.revision, wait.hosts[0].files[0]]).toEqual([
       7,
-      { dest: 'out/nginx.conf', revision: 7, latency_ms: 1.7 },
+      { dest: 'out/nginx.conf', revision: 7, latency_ms: 1.7, activation: null },
     ]);
     expect(lastRequest?.timeoutMs).toBe(2_000);
   });
@@ -177,6 +177,19 @@ describe('a daemon that renders', () => {
         `^warning: /a: ${UNVERIFIED.message}\nwarning: and 2 more: see confetctl status --endpoints=\\S+\n$`,
       ),
     });
+  });
+
+  test('files with the same problem are named if their previous versions have fared differently', async () => {
+    const problem = { state: Status_State.FAILED, reason: { message: 'exit 1' } };
+    response = RenderWaitResponse.fromPartial({
+      problems: [
+        { ...problem, dest: '/a', previousFile: 'serving' },
+        { ...problem, dest: '/b', previousFile: 'missing' },
+      ],
+    });
+    expect((await run('put', '--wait', 'k', 'v')).stderr).toContain(
+      '/a, /b: exit 1\n    The previous file still serves: /a\n    There is no previous file: /b\n',
+    );
   });
 
   test('a failed resource or a timeout exits with 1', async () => {

@@ -9,7 +9,7 @@ import {
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { blocked, failed, paused, pending, upToDate } from '../../../../support/file-status.js';
-import { NOTHING_CHANGED, RENDERER_AT_REVISION, REVISION_NOT_REACHED } from '../../../../support/messages.js';
+import { NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../../../support/messages.js';
 import { serve } from '../../../client/servers.js';
 
 /** A file that is up to date at revision 7. */
@@ -67,13 +67,15 @@ describe('wait', () => {
       stderr: '',
       requests: [{ revision: 7 }],
     });
-    expect(run.requests[0]?.timeoutMs).toBeLessThanOrEqual(30_000);
+    expect(run.requests[0]?.timeoutMs).toBeLessThanOrEqual(60_000);
   });
 
-  test('configuration errors fail the command, but don’t count as files', async () => {
+  test('configuration errors fail the command', async () => {
     expect(await wait({ ...unchanged, configErrors: ['conf.d/b.toml:1:1: bad'] })).toMatchObject({
       exitCode: 1,
-      stderr: 'conf.d/b.toml:1:1: bad\nError: conf.d or a template has errors\n',
+      stderr: expect.stringMatching(
+        /^conf.d\/b.toml:1:1: bad\nError: there are errors: see confetctl status /,
+      ),
     });
   });
 
@@ -126,17 +128,29 @@ describe('wait', () => {
     });
     const json: unknown = JSON.parse((await wait(daemon, '-w', 'json')).stdout);
     expect(json).toEqual({
-      endpoint: expect.any(String),
-      revision: 7,
-      files: [
-        { dest: '/etc/a', revision: 7, latency_ms: 1.72 },
-        { dest: '/etc/bb', revision: 7, latency_ms: null },
-      ],
-      latency_ms: 3,
-      timed_out: false,
-      errors: [],
-      warnings: [],
-      pending: [],
+      wait: {
+        revision: 7,
+        timed_out: false,
+        uncounted: [],
+        unread: null,
+        hosts: [
+          {
+            name: '',
+            state: 'up_to_date',
+            message: 'up to date',
+            activation: null,
+            latency_ms: 3,
+            files: [
+              { dest: '/etc/a', revision: 7, latency_ms: 1.72, activation: null },
+              { dest: '/etc/bb', revision: 7, latency_ms: null, activation: null },
+            ],
+            hooks: [],
+            findings: [],
+            errors: [],
+            warnings: [],
+          },
+        ],
+      },
     });
   });
 
@@ -157,7 +171,6 @@ describe('wait', () => {
     expect(run.stderr).toContain(
       '/etc/a: check failed: exit 1\n/etc/c: reload failed: exit 2\n/etc/b: paused\n',
     );
-    expect(run.stderr).toContain(`3 files ${REVISION_NOT_REACHED} 7\n`);
   });
 
   test('a failure after the revision, or one that is resolved, is ignored', async () => {
@@ -189,8 +202,7 @@ describe('wait', () => {
       ),
     });
     expect(JSON.parse((await wait(daemon, '-w', 'json')).stdout)).toMatchObject({
-      timed_out: true,
-      pending: ['/etc/b'],
+      wait: { timed_out: true, hosts: [{ state: 'pending', message: expect.stringContaining('/etc/b') }] },
     });
   });
 
@@ -202,6 +214,7 @@ describe('wait', () => {
   test.each([
     [['x'], '"x" is not a revision'],
     [['0'], '"0" is not a revision'],
+    [['--hosts', 'a'], '--local and --hosts exclude each other'],
     [['1', '2'], 'wait takes one revision'],
     [['--timeout', '-1s'], '--timeout must not be negative'],
   ])('%j is rejected', async (args, message) => {

@@ -1,0 +1,19 @@
+import type { PreviousFile } from '../../success/index.js';
+import type { ManagedFile } from '../desired/index.js';
+import { serviceWarning } from '../model/index.js';
+import type { Schedule } from '../reconcile/index.js';
+
+/** What is known of the version that a file had before its problem began. Undefined if nothing holds the file back. */
+export function previousFileOf(file: ManagedFile, { health, dueReload }: Schedule): PreviousFile | undefined {
+  if ((file.reloadFailure ?? dueReload) !== undefined || health?.status === 'crashed') return 'unconfirmed';
+  if (file.reason === undefined) return undefined;
+  const { disk, isOverdue } = file.destination;
+  const { applied, service: activation } = file.record.value;
+  if (disk === undefined || isOverdue) return 'unconfirmed';
+  if (disk.sha256 === '') return 'missing';
+  if (disk.sha256 !== applied?.sha256) return 'unconfirmed';
+  const { service } = file.resource;
+  if (service === undefined || health?.status !== 'running') return 'in_place';
+  const isInDoubt = file.isUnused || serviceWarning(service.name, activation, health) !== undefined;
+  return isInDoubt ? 'in_place' : 'serving';
+}
