@@ -10,6 +10,7 @@ import { accountName, importInitProcess } from '../lib/linux/index.js';
 import { nodeDns } from '../lib/net/index.js';
 import { NodeClock, NodeRandom } from '../lib/node/index.js';
 import { importLinuxOs } from '../render/service/index.js';
+import { interruptible } from './adapters/interruptible.js';
 import { statusStream } from './adapters/status-stream.js';
 import { dropForeignVariables } from './own-environment.js';
 
@@ -52,6 +53,7 @@ const deps: CliDeps = {
   services: async () => (await import('./adapters/service-deps.js')).loadServiceDeps(),
   execute,
   interruptSignal,
+  interruptible: interruptible(clock),
 };
 
 // With `confetctl get … | head -1` the reader closes the pipe early, which is not an error.

@@ -151,6 +151,7 @@ export class RunningCommand {
       execute: (command, variables) => captured(command, variables, onOutput),
       account: async () => 'tester',
       interruptSignal: () => this.#abort.signal,
+      interruptible: (task) => task(this.#abort.signal),
     };
   }
 

@@ -110,4 +110,9 @@ export interface CliDeps {
   ): Promise<CommandExit>;
   /** Returns a signal that aborts on SIGINT or SIGTERM. After this call, they no longer terminate the process. */
   interruptSignal(): AbortSignal;
+  /**
+   * Runs a task that has to clean up. If SIGINT or SIGTERM would terminate the process meanwhile, `signal` aborts first,
+   * and the process terminates when the task has ended, or after a second.
+   */
+  interruptible<T>(task: (signal: AbortSignal) => Promise<T>): Promise<T>;
 }

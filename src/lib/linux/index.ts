@@ -13,7 +13,7 @@ export { exec } from './exec.js';
 export { importInitProcess, importSocketOwner, importTcpSockets } from './lazy.js';
 export { checked, libc, prctl } from './libc.js';
 export { type Account, accountName, findAccount, findGroup, findUser } from './name-service.js';
-export { raise, raiseUnlessHandled } from './raise.js';
+export { isHandled, raise, raiseUnlessHandled } from './raise.js';
 export { SdNotify } from './sd-notify.js';
 export type { ConnectionOwner } from './socket-owner.js';
 export { switchAccount } from './switch-account.js';

@@ -14,8 +14,9 @@ export function raiseUnlessHandled(signal: NodeJS.Signals): void {
   if (!isHandled(signal)) raise(signal);
 }
 
-function isHandled(signal: NodeJS.Signals): boolean {
-  return process.listeners(signal).some((listener) => listener !== raiseUnlessHandled);
+/** Whether a listener other than `own` replaces the default action of a signal. */
+export function isHandled(signal: NodeJS.Signals, own?: NodeJS.SignalsListener): boolean {
+  return process.listeners(signal).some((listener) => listener !== raiseUnlessHandled && listener !== own);
 }
 
 /** Like a signal, and unlike `process.exit()`, _exit(2) doesn't wait for a thread that is blocked in a system call. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
-import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { eventually, scratch, spawnConfetctl, spawnConfetd, writeFiles } from '../../support/daemon.js';
 import { NOTHING_TO_ACCEPT, UNKNOWN_TARGET } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 import { eachStore, type Store } from '../../support/stores.js';
@@ -79,6 +79,16 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     expect(JSON.parse((await put('/web', '2', '-w', 'json')).stdout).wait).toMatchObject({
       hosts: ['a', 'b'].map((name) => ({ name, state: 'up_to_date', message: 'up to date' })),
     });
+  });
+
+  test('withdraws its request at Ctrl-C, and then ends by that signal', async () => {
+    const requests = async () => (await ctl('get', '--prefix', '/_confetd/requests/')).stdout;
+    const undeployed = scratch();
+    writeFiles(undeployed, { ...FILES, 'templates/web.tmpl': 'other' });
+    const wait = spawnConfetctl(['--endpoints', store.endpoint, 'wait', '--confdir', undeployed]);
+    await eventually(async () => expect(await requests()).not.toBe(''));
+    expect(await wait.end('SIGINT')).toEqual({ code: null, signal: 'SIGINT' });
+    expect([await requests(), wait.output]).toEqual(['', '']);
   });
 
   test('fails for a new item that is rejected, whose file then fails no other change', async () => {

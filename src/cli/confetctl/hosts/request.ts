@@ -169,13 +169,14 @@ export async function ask<Kind extends RequestKind>(
 ): Promise<Replies<Kind>> {
   const { clock, random } = invocation.deps;
   const deps = { api: clientApi(await invocation.client()), clock, random };
-  return await askHosts(kind, { ...request, hosts: pattern }, { ...options, ...known }, deps).catch(
-    (error: unknown) => {
-      throw failure(
-        `${printableLine(abbreviateList(hosts)) || 'the hosts'} can't be asked: ${messageOf(error)}`,
-      );
-    },
-  );
+  // A request that isn't withdrawn at Ctrl-C keeps the hosts busy until it expires.
+  const send = (signal: AbortSignal) =>
+    askHosts(kind, { ...request, hosts: pattern }, { signal, ...options, ...known }, deps);
+  return await invocation.deps.interruptible(send).catch((error: unknown) => {
+    throw failure(
+      `${printableLine(abbreviateList(hosts)) || 'the hosts'} can't be asked: ${messageOf(error)}`,
+    );
+  });
 }
 
 /** Sends a request, and shows for which hosts it waits. */
