@@ -1,13 +1,12 @@
 // The interface of the npm package, as `import { render, validate } from 'confetd'` sees it. The build copies this file,
 // so it must not import anything.
 
-/** Keys by their full names, such as `{ '/app/port': 80 }`, or nested as in a YAML file: `{ app: { port: 80 } }`. */
-export interface Keys {
-  readonly [name: string]: KeyValue;
-}
-
-/** A map or a list stands for the keys below its name. For a key whose value is JSON, use `JSON.stringify`. */
-export type KeyValue = string | number | boolean | null | Keys | readonly KeyValue[];
+/**
+ * Keys by their full names, such as `{ '/app/port': 80 }`, or nested as in a YAML file: `{ app: { port: 80 } }`. A map or
+ * a list stands for the keys below its name. For a key whose value is JSON, use `JSON.stringify`.
+ */
+// An index signature would reject every value whose type is an interface.
+export type Keys = object;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -27,6 +26,7 @@ export interface TemplateFile {
 }
 
 export interface RenderInput {
+  /** Default: the variables in the option `env`, as for `confetd render env`. */
   readonly keys?: Keys;
   /** The variables for `getenv`. Default: `process.env`. */
   readonly env?: Environment;
@@ -49,8 +49,12 @@ export interface Position {
   readonly column: number;
 }
 
-export interface TemplateError extends Error, Position {
+export class TemplateError extends Error implements Position {
+  private constructor();
   readonly name: 'TemplateError';
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
 }
 
 export interface Problem extends Position {

@@ -5,7 +5,7 @@ import { basename, dirname, extname, posix, resolve } from 'node:path';
 import { codeOf, messageOf, positionOf } from '../../lib/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { NodeClock } from '../../lib/node/index.js';
-import { flatten, LocalRevisions, Mirror } from '../../render/backends/index.js';
+import { EnvSource, flatten, LocalRevisions, Mirror } from '../../render/backends/index.js';
 import { areDelimiters, BUILT_IN_DEFAULTS } from '../../render/confdir/index.js';
 import {
   compileWith,
@@ -39,7 +39,7 @@ const VALIDATE_OPTIONS: OptionTypes<api.ValidateOptions> = { env: 'object' };
 export const render: typeof api.render = async (options) => {
   const { path, directory, disk } = locateTemplate(options);
   checkOptions(options, options.file === undefined ? TEXT_OPTIONS : FILE_OPTIONS);
-  const keys = new MirrorView(mirrorOf(options.keys ?? {}), { prefix: '', subtrees: [''] });
+  const keys = new MirrorView(await mirrorOf(options), { prefix: '', subtrees: [''] });
   const item =
     options.item === undefined
       ? undefined
@@ -113,7 +113,7 @@ async function readHelpers(directory: string, deps: RenderDeps): Promise<Helpers
   return helpers;
 }
 
-class TemplateError extends Error implements api.TemplateError {
+export class TemplateError extends Error implements api.TemplateError {
   override readonly name = 'TemplateError';
   readonly file: string;
   readonly line: number;
@@ -162,7 +162,8 @@ function locateTemplate(options: api.RenderOptions): {
   return { path, directory: '.', disk: new TextDisk(new Map([[path, text]])) };
 }
 
-function mirrorOf(keys: api.Keys): Mirror {
+async function mirrorOf({ keys, env }: api.RenderInput): Promise<Mirror> {
+  if (keys === undefined && env !== undefined) return new Mirror(await new EnvSource(env).load(['']));
   const values = new Map<string, string>();
   try {
     flatten(keys, values);

@@ -25,6 +25,7 @@ export {
   variableFor,
   variableOfKey,
 } from './env/names.js';
+export { EnvSource } from './env/source.js';
 export type { ClusterClient } from './etcdv3/client.js';
 export { RelayedClient, type RelayMethods, RelayServer, type WatchNotice } from './etcdv3/relay.js';
 export { formatKeysFile } from './file/format.js';

@@ -6,6 +6,7 @@ import { programOf } from './command/program.js';
 import type { CommandBackendSpec } from './command/store.js';
 import type { ConsulSpec } from './consul/store.js';
 import type { DirectorySpec } from './directory/store.js';
+import { EnvSource } from './env/source.js';
 import type { EtcdSpec } from './etcd/source.js';
 import type { ClusterClient } from './etcdv3/client.js';
 import type { FileSpec, WatchPaths } from './file/source.js';
@@ -83,7 +84,7 @@ export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<So
   return withRetries(source, timing, deps);
 }
 
-/** Has one case for each backend. Each is imported on demand, so that a run loads only the backend that it uses. */
+/** Has one case for each backend. All but the smallest are imported on demand, so that a run loads only what it uses. */
 async function openBackend(
   spec: BackendSpec,
   deps: SourceDeps,
@@ -94,10 +95,8 @@ async function openBackend(
   switch (spec.type) {
     case 'embedded':
       return deps.embedded();
-    case 'env': {
-      const { EnvSource } = await import('./env/source.js');
+    case 'env':
       return new EnvSource(deps.env);
-    }
     case 'file': {
       const { FileSource, pollPaths } = await import('./file/source.js');
       const watch = pollMs === undefined ? deps.watch : pollPaths(clock, pollMs);

@@ -73,14 +73,14 @@ describe('the npm package built from a clean checkout', () => {
   }
 
   test('the library has types, for ES modules and for CommonJS', async () => {
-    const source = `import { type Problem, render, type TemplateError, validate } from 'confetd';
+    const source = `import { type Problem, render, TemplateError, validate } from 'confetd';
       export const text: Promise<string> = render({ text: '', keys: { a: [1, { b: true }] } });
       export const problems: Promise<Problem[]> = validate('.');
-      export const line = (error: TemplateError): number => error.line;
+      export const line = (error: unknown): number => (error instanceof TemplateError ? error.line : 0);
       // @ts-expect-error: either a text or a file
       render({ text: '', file: '' });
-      // @ts-expect-error: only a type
-      export const value = TemplateError;`;
+      interface App { port: number; name?: string }
+      export const typed = (app: App) => [render({ text: '', keys: app }), render({ text: '', keys: { app } })];`;
     const cwd = project({ 'a.mts': source, 'b.cts': source });
     const flags = ['--noEmit', '--strict', '--module', 'nodenext', '--lib', 'es2023', 'a.mts', 'b.cts'];
     expect(await run(join(ROOT, 'node_modules/.bin/tsc'), flags, { cwd })).toMatchObject({
@@ -110,7 +110,7 @@ describe('the npm package built from a clean checkout', () => {
     const { code, stdout, stderr } = await run(node, ['main.mjs'], { cwd });
     expect([code, stderr]).toEqual([0, '']);
     const { results, before, after } = JSON.parse(stdout);
-    expect(results).toEqual([['render', 'validate'], '1 127.0.0.1', '2', [1]]);
+    expect(results).toEqual([['TemplateError', 'render', 'validate'], '1 127.0.0.1', '2', [1]]);
     expect(after).toEqual(before);
   });
 

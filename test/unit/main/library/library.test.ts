@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { render, validate } from '../../../../src/main/library/library.js';
+import { render, TemplateError, validate } from '../../../../src/main/library/library.js';
 import { directoryWith, scratch } from '../../../support/daemon.js';
 
 describe('render', () => {
@@ -12,6 +12,12 @@ describe('render', () => {
       expect(await render({ text, language, keys, env: { E: 'é' } })).toBe('0 true é');
     },
   );
+
+  test('without keys, the given variables are the keys', async () => {
+    const options = { text: '{{db.host}} {{DB_HOST}}', env: { DB_HOST: 'a' } };
+    expect(await render(options)).toBe('a a');
+    await expect(render({ ...options, keys: {} })).rejects.toBeInstanceOf(TemplateError);
+  });
 
   test('finds partials next to the file, or in the given directory', async () => {
     const directory = directoryWith({ 'part.hbs': 'top', 'web/part.hbs': 'web', 'web/a.hbs': '{{> part}}' });
