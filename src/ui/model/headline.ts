@@ -16,8 +16,7 @@ export function headline(
   const unlisted = namesOf(running.filter(hasUnlistedProblems));
   const affected = [...problems.flatMap(allOccurrences).map(({ host }) => host), ...offline, ...unlisted];
   if (unlisted.length > 0) return `Problems on ${describeHosts(affected)}`;
-  // All offline hosts share one card.
-  const count = problems.length + Math.min(offline.length, 1);
+  const count = problemCount(views, problems);
   if (count > 1) return `${count} problems on ${describeHosts(affected)}`;
   if (problems[0] !== undefined) {
     const { subject, predicate } = countingTitle(problems[0]);
@@ -29,6 +28,11 @@ export function headline(
   return running.length === 0 && views.length > 0
     ? 'All hosts are stopped'
     : describeHealthy(running, isRollingOut);
+}
+
+/** All offline hosts share one card, and so count as one problem. */
+export function problemCount(views: readonly HostView[], problems: readonly Cause[]): number {
+  return problems.length + (views.some(({ host }) => host.presence === 'offline') ? 1 : 0);
 }
 
 /** A host lists only its first problems, and the page reads only the details of the first hosts. */

@@ -4,6 +4,7 @@ import { stateText } from '../../proto/index.js';
 import { signOut } from '../api/session.js';
 import { reconnect } from '../live.js';
 import type { Badge } from '../model/badges.js';
+import { problemCount } from '../model/headline.js';
 import { clockTime } from '../model/time.js';
 import { route } from '../route.js';
 import { cluster, connection, hosts, problems, session } from '../state.js';
@@ -15,17 +16,18 @@ import { ReadOnlyButton } from './read-only.js';
 /** The navigation, the current user and the help button. */
 export function Header() {
   const { view } = route.value;
-  const { length: failed } = problems.value.filter(({ occurrences }) => occurrences[0].state === 'failed');
+  const count = problemCount(hosts.value, problems.value);
+  const states = problems.value.map(({ occurrences }) => occurrences[0].state);
   return (
     <header>
       <b>confetd</b>
       <nav aria-label="Pages">
         <a href="#hosts" aria-current={view === 'keys' || view === 'cluster' ? undefined : 'page'}>
           Hosts
-          {failed > 0 && (
-            <StatusBadge badge="failed">
-              {failed}
-              <span class="sr-only">failed</span>
+          {count > 0 && (
+            <StatusBadge badge={states.includes('failed') ? 'failed' : (states[0] ?? 'offline')}>
+              {count}
+              <span class="sr-only">{count === 1 ? 'problem' : 'problems'}</span>
             </StatusBadge>
           )}
         </a>

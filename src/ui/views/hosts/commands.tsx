@@ -6,9 +6,12 @@ const MAX_COMMANDS = 5;
 
 /** Commands to paste into a shell. Their arguments must already be quoted. */
 export function Commands({ lines }: { readonly lines: readonly string[] }) {
+  const parts = displayOutput(lines.slice(0, MAX_COMMANDS).join('\n')).split(/(\s+)/);
   return (
     <>
-      <pre class="output commands">{displayOutput(lines.slice(0, MAX_COMMANDS).join('\n'))}</pre>
+      <pre class="output commands">
+        {parts.map((part, index) => (part.includes('-') ? <span key={index}>{part}</span> : part))}
+      </pre>
       {lines.length > MAX_COMMANDS && <small>and {lines.length - MAX_COMMANDS} more of the same kind</small>}
     </>
   );
