@@ -17,6 +17,9 @@ import { Outbox } from './outbox.js';
 import type { PeerStats, PeerTraffic } from './peer-traffic.js';
 import type { Peer, PeerHandler } from './types.js';
 
+/** For this long after a connection is lost, the peer may merely be restarting, which is no reason for a warning. */
+const RESTART_MS = 10_000;
+
 /** Dependencies shared by all links of a member. */
 export interface LinkDeps extends DialDeps {
   readonly log: Log;
@@ -52,6 +55,7 @@ export class Link {
   #needsDrain = false;
   #isDropping = false;
   #failures = 0;
+  #lostAtMs = Number.NEGATIVE_INFINITY;
   #lastLogged: string | undefined;
   #lastRejection: HandshakeResult | undefined;
   #closed = false;
@@ -218,7 +222,7 @@ export class Link {
   }
 
   #onDisconnected(url: string | undefined, failure: Error | undefined, wasActive: boolean): void {
-    const { log, handler } = this.#deps;
+    const { clock, log, handler } = this.#deps;
     const peer = handler.memberName(this.id);
     if (!this.#outbox.isEmpty || wasActive) handler.unreachable(this.id);
     this.#outbox.clear();
@@ -230,9 +234,11 @@ export class Link {
       this.#lastRejection = failure.reason;
     }
     const reason = failure === undefined ? 'the member closed the connection' : messageOf(failure);
-    // Log each reason once, not every attempt.
-    const summary = `${url ?? ''} ${reason}`;
-    const severity = wasActive || (summary !== this.#lastLogged && !isStarting(failure)) ? 'warn' : 'debug';
+    if (wasActive) this.#lostAtMs = clock.monotonicMs();
+    const level = clock.monotonicMs() - this.#lostAtMs < RESTART_MS ? 'info' : 'warn';
+    // Log each reason once for each level, not every attempt.
+    const summary = `${level} ${url ?? ''} ${reason}`;
+    const severity = wasActive || (summary !== this.#lastLogged && !isStarting(failure)) ? level : 'debug';
     if (wasActive) log[severity]({ peer, url }, `lost connection to a member: ${reason}`);
     else log[severity]({ peer, url }, `can't connect to a member: ${reason}`);
     this.#lastLogged = summary;

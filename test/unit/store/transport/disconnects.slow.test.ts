@@ -1,9 +1,12 @@
 import fc from 'fast-check';
-import { assert, expect, it } from 'vitest';
+import { assert, expect, it, vi } from 'vitest';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { isUrgent } from '../../../../src/store/transport/outbox.js';
 import { eventually } from '../../../support/daemon.js';
 import { append, message, PeerNode } from './harness.js';
+import { start } from './nodes.js';
 
 type Step =
   | { kind: 'send'; count: number; bytes: number }
@@ -68,3 +71,17 @@ it('under any disconnects, urgent and bulk messages each arrive as an ordered su
     await two.close();
   }
 }, 60_000);
+
+it('warns of a lost member only when it stays away for longer than a restart', async () => {
+  const log = { ...silentLog, info: vi.fn(), warn: vi.fn() };
+  const [one, two] = [await start(1n, { log }), await start(2n)];
+  one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
+  await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
+  await two.port.close();
+  const failure = [expect.anything(), expect.stringContaining("can't connect to a member")];
+  await eventually(() => expect(log.info).toHaveBeenCalledWith(...failure));
+  expect(log.warn).not.toHaveBeenCalled();
+  const laterMs = one.clock.monotonicMs() + 60_000;
+  using _clock = vi.spyOn(NodeClock.prototype, 'monotonicMs').mockReturnValue(laterMs);
+  await eventually(() => expect(log.warn).toHaveBeenCalledExactlyOnceWith(...failure));
+});
