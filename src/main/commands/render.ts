@@ -127,9 +127,12 @@ export async function runRender(
     if (!needsResources || args.length > 0) return configuration;
     const alternative =
       '; to render standard input with environment variables, run: confetd render env --template -';
-    // A pipe proves nothing, because most programs start their children with one.
-    if (backendNames(flags) === 'env' && fstatSync(0).isFile())
+    const input = backendNames(flags) === 'env' ? fstatSync(0) : undefined;
+    if (input?.isFile())
       throw new ConfetdError('usage', `standard input is a file, which would be ignored${alternative}`);
+    // A pipe is no error, and isn't read, because it may be inherited from a script or from ssh.
+    if (input?.isFIFO() && configuration.resources.length > 0)
+      log.warn({}, `warning: standard input is ignored, and conf.d is rendered${alternative}`);
     return { ...configuration, problems: requireDefinitions(flags.confdir, configuration, alternative) };
   };
   const isFromArguments = commandFlags.template.length > 0;

@@ -97,3 +97,10 @@ test('init suggests a kind', async () => {
     stderr: expect.stringContaining('did you mean nginx?'),
   });
 });
+
+test("init refuses the system's directory, and names the guide", async () => {
+  expect(await runConfetd(['init', 'haproxy', 'confetd/'], { cwd: '/etc' })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('docs/how-to/load-balancer.md'),
+  });
+});

@@ -212,6 +212,10 @@ test('a template on standard input is neither ignored nor copied with the placeh
     'in.conf': 'listen $PORT;',
   });
   expect(await sh('render env --confdir . < b.tmpl')).toMatchObject({ code: 1, stdout: '' });
+  expect(await sh('cat b.tmpl | render env --confdir .')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('standard input is ignored'),
+  });
   expect(await sh('render env --template - < in.conf')).toMatchObject({ code: 1, stdout: '' });
 });
 

@@ -10,11 +10,19 @@ import {
   readPackageFile,
 } from '../../../lib/index.js';
 import { didYouMean, shellOperand } from '../../../lib/text/index.js';
+import { CONFD_DIRECTORY, CONFETD_DIRECTORY } from '../../../render/confdir/index.js';
 import { SCHEMA_FILE, schemaText } from '../schema.js';
 import { simpleCommand } from '../simple-command.js';
 import { executableCommand, ownCommand, serviceCommand } from './programs.js';
 
-const KINDS = ['nginx', 'haproxy', 'env', 'hook'];
+/** For each kind, the guide in docs/how-to/ that leads to a real installation. */
+const GUIDES: Readonly<Record<string, string>> = {
+  nginx: 'nginx-site.md',
+  haproxy: 'load-balancer.md',
+  env: 'entrypoint.md',
+  hook: 'hook.md',
+};
+const KINDS = Object.keys(GUIDES);
 
 const USAGE = `confetd init writes a small working configuration, and says what to type next.
 
@@ -42,6 +50,7 @@ export const initSubcommand = simpleCommand({
       throw new ConfetdError('usage', `expected one of ${KINDS.join(', ')}${given}`);
     }
     if (extra !== undefined) throw new ConfetdError('usage', `unexpected argument ${JSON.stringify(extra)}`);
+    rejectSystemDirectory(kind, directory);
     const own = readStarter(kind);
     rejectConflicts(directory, own);
     const schema = await schemaText(directory);
@@ -49,6 +58,20 @@ export const initSubcommand = simpleCommand({
     return `${writeMissing(directory, files)}\n${nextSteps(kind, directory, env.PATH)}`;
   },
 });
+
+/** The system's daemon would load the starter at once, and resolve its relative paths from the root directory. */
+function rejectSystemDirectory(kind: string, directory: string): void {
+  const path = resolve(directory);
+  if (path !== CONFETD_DIRECTORY && path !== CONFD_DIRECTORY) return;
+  throw new ConfetdError(
+    'config',
+    [
+      `init writes a demo with relative paths, which doesn't work in ${path}, so nothing was written`,
+      `To try the demo, run: confetd init ${kind} ~/confetd-demo`,
+      `To set up this host with your own files, follow docs/how-to/${GUIDES[kind]}`,
+    ].join('\n'),
+  );
+}
 
 function readStarter(kind: string): Files {
   const names = listPackageFiles(`src/assets/starters/${kind}`);

@@ -118,7 +118,11 @@ export const FAILED = {
     // confd's wording.
     message: (check) =>
       lines(`Config check failed: ${check.isLocated ? check.output : commandText(check)}`, check.hint),
-    steps: rejectionSteps,
+    steps(check, situation) {
+      // If a line is rejected after a change of keys, the host is an unlikely cause.
+      const undos = check.isLocated ? undoSteps(situation) : [];
+      return undos.length > 0 ? undos : rejectionSteps(check, situation);
+    },
   }),
 
   VerifyFailed: entry<CommandResult & FailedInPlace>({

@@ -151,8 +151,8 @@ export const WARNINGS = {
     summary: 'every account can read its secrets',
     quotes: 'names',
     caveat: 'warned',
-    message: (_, dest) =>
-      `${dest} is sensitive, but has no mode, so every account can read it: write mode = "0600" in its resource, or "0644" if it has no secrets`,
+    message: () =>
+      'the file is sensitive, but has no mode, so every account can read it: write mode = "0600" in its resource, or "0644" if it has no secrets',
   }),
 
   /** The template has got a name's last answer, or else an empty list. */
