@@ -54,6 +54,8 @@ export { type ReportedReason, reportedReason } from './hosts/reason.js';
 export { buildReport } from './hosts/report.js';
 export {
   ALL_RESOURCES,
+  type DifferentTemplate,
+  differentTemplates,
   type HostResources,
   type HostWithResources,
   mayReadElsewhere,

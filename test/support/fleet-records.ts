@@ -15,6 +15,8 @@ export interface FakeHost {
   readonly files?: readonly string[];
   /** The keys that each of them may read. */
   readonly subtrees?: readonly string[];
+  /** The digests of their templates, by path. */
+  readonly templates?: Readonly<Record<string, string>>;
   readonly sensitive?: readonly string[];
   readonly revision?: number;
   /** Its files that aren't up to date. */
@@ -49,7 +51,7 @@ export function fakeRecords(fake: FakeHost): { host: Host; details: HostDetails;
     ...fake.details,
   };
   const resources = {
-    files: files.map((dest) => ({ dest, subtrees })),
+    files: files.map((dest) => ({ dest, subtrees, template: fake.templates?.[dest] })),
     hooks: [],
     truncated: false,
     sensitive,

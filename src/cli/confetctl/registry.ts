@@ -24,8 +24,8 @@ const member = () => import('./cluster/member.js');
 const moveLeader = () => import('./cluster/move-leader.js');
 const put = () => import('./keys/put.js');
 const register = () => import('./service/register.js');
-const renderStatus = () => import('./files/status.js');
-const renderWhy = () => import('./files/why.js');
+const status = () => import('./status.js');
+const why = () => import('./why.js');
 const role = () => import('./access/role.js');
 const rollback = () => import('./keys/rollback.js');
 const rollout = () => import('./hosts/rollout.js');
@@ -46,9 +46,9 @@ export const DAEMON_COMMANDS: Commands = {
   pause: lazyCommand(controls, 'pause', 'pauses a file or a hook, or all of them'),
   resume: lazyCommand(controls, 'resume', 'resumes paused files and hooks'),
   retry: lazyCommand(controls, 'retry', 'retries files that have failed'),
-  status: lazyCommand(renderStatus, 'renderStatus', 'shows this host’s files, and the problems of all hosts'),
+  status: lazyCommand(status, 'status', 'shows this host’s files, and the problems of all hosts'),
   wait: lazyCommand(wait, 'waitForHosts', 'waits until the files and hooks of all hosts are up to date'),
-  why: lazyCommand(renderWhy, 'renderWhy', 'explains why a file has changed, or hasn’t'),
+  why: lazyCommand(why, 'why', 'explains why a file has changed, or hasn’t'),
 };
 
 /** All commands, under their headings in --help-all and the manual. Their modules are loaded when they run. */

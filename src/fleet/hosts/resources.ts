@@ -1,12 +1,22 @@
 import * as v from 'valibot';
 import { inSubtrees } from '../../render/backends/index.js';
 import { limitJsonLength, listOf, StringsSchema, widenSubtrees } from './bounds.js';
+import { groupBy } from './causes.js';
 import type { Host } from './list.js';
 import type { ReportedStatus } from './status.js';
 
 export const HostResourcesSchema = v.object({
   /** Sorted by path. That of a `for_each` has its placeholders, so that new items don't change the record. */
-  files: listOf(v.object({ dest: v.string(), subtrees: StringsSchema, forEach: v.optional(v.boolean()) })),
+  files: listOf(
+    v.object({
+      dest: v.string(),
+      subtrees: StringsSchema,
+      forEach: v.optional(v.boolean()),
+      /** The name of the resource, and a short digest of its template. */
+      name: v.optional(v.string()),
+      template: v.optional(v.string()),
+    }),
+  ),
   hooks: listOf(v.object({ name: v.string(), subtrees: StringsSchema })),
   /** Some files or hooks aren't listed, so the host may read any key. */
   truncated: v.boolean(),
@@ -27,14 +37,20 @@ export const ALL_RESOURCES = { records: 1_000, bytes: 5_000_000 };
 
 const EVERY_KEY = [''];
 
-/** In characters of JSON. The files are about 500 typical ones. */
+/** In characters of JSON. The files are about 350 typical ones. */
 const MAX_FILES_LENGTH = 35_000;
 const MAX_HOOKS_LENGTH = 5_000;
 const MAX_SENSITIVE_LENGTH = 5_000;
 
 export function buildResources({ declared, hooks, sensitiveSubtrees }: ReportedStatus): HostResources {
   const allFiles = declared
-    .map(({ dest, subtrees, forEach }) => ({ dest, subtrees, ...(forEach && { forEach }) }))
+    .map(({ dest, subtrees, forEach, name, template }) => ({
+      dest,
+      subtrees,
+      name,
+      template,
+      ...(forEach && { forEach }),
+    }))
     .sort((a, b) => (a.dest < b.dest ? -1 : 1));
   const files = limitJsonLength(MAX_FILES_LENGTH, allFiles);
   const listedHooks = limitJsonLength(
@@ -75,4 +91,33 @@ export function sensitiveSubtrees(hosts: readonly HostWithResources[]): readonly
     ({ host, resources }) => resources?.sensitive ?? (host.summary?.resources ? EVERY_KEY : []),
   );
   return [...new Set([...new Set(lists)].flat())];
+}
+
+/** A file that hosts render from different templates. */
+export interface DifferentTemplate {
+  readonly dest: string;
+  readonly name: string | undefined;
+  /** The hosts that have each version, the most common one first. */
+  readonly variants: readonly (readonly string[])[];
+}
+
+/** Compares the hosts that aren't stopped. Files are the same if they have the same path, or else the same resource name. */
+export function differentTemplates(hosts: readonly HostWithResources[]): readonly DifferentTemplate[] {
+  const active = hosts.filter(({ host }) => host.presence !== 'stopped');
+  // Equal records are one object, so the work doesn't grow with the number of hosts that have them.
+  const files = groupBy(active, ({ resources }) => resources).flatMap((same) => {
+    const names = same.map(({ host }) => host.name);
+    return (same[0].resources?.files ?? []).flatMap((file) => (file.template ? { ...file, names } : []));
+  });
+  const byPath = groupBy(files, ({ dest }) => dest);
+  const byName = groupBy(
+    byPath.filter(({ length }) => length === 1).flat(),
+    ({ name, dest }) => name ?? dest,
+  );
+  return [...byPath, ...byName].flatMap((same) => {
+    const versions = groupBy(same, ({ template }) => template);
+    if (versions.length === 1) return [];
+    const variants = versions.map((version) => version.flatMap(({ names }) => names));
+    return { dest: same[0].dest, name: same[0].name, variants: variants.sort((a, b) => b.length - a.length) };
+  });
 }

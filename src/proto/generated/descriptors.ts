@@ -810,6 +810,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"dest","number":1,"type":"string"},
     {"name":"subtrees","number":2,"type":"string","repeated":true},
     {"name":"for_each","jsonName":"forEach","number":3,"type":"bool"},
+    {"name":"name","number":4,"type":"string"},
+    {"name":"template","number":5,"type":"string"},
   ],
   "confetdpb.HookStatus": [
     {"name":"name","number":1,"type":"string"},

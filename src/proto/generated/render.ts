@@ -587,6 +587,9 @@ export interface DeclaredResource {
   /** What its files may see, and where a for_each finds its items; '' is every key. */
   subtrees: string[];
   forEach: boolean;
+  name: string;
+  /** A short digest of its template, for comparing hosts; '' if it has no file. */
+  template: string;
 }
 
 export interface HookStatus {
@@ -4417,7 +4420,7 @@ export const HostRecord: MessageFns<HostRecord> = {
 };
 
 function createBaseDeclaredResource(): DeclaredResource {
-  return { dest: "", subtrees: [], forEach: false };
+  return { dest: "", subtrees: [], forEach: false, name: "", template: "" };
 }
 
 export const DeclaredResource: MessageFns<DeclaredResource> = {
@@ -4430,6 +4433,12 @@ export const DeclaredResource: MessageFns<DeclaredResource> = {
     }
     if (message.forEach !== false) {
       writer.uint32(24).bool(message.forEach);
+    }
+    if (message.name !== "") {
+      writer.uint32(34).string(message.name);
+    }
+    if (message.template !== "") {
+      writer.uint32(42).string(message.template);
     }
     return writer;
   },
@@ -4465,6 +4474,18 @@ export const DeclaredResource: MessageFns<DeclaredResource> = {
             message.forEach = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.name = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) throw wrongWireType(tag);
+
+            message.template = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -4483,6 +4504,8 @@ export const DeclaredResource: MessageFns<DeclaredResource> = {
     message.dest = object.dest ?? "";
     message.subtrees = object.subtrees?.map((e) => e) || [];
     message.forEach = object.forEach ?? false;
+    message.name = object.name ?? "";
+    message.template = object.template ?? "";
     return message;
   },
 };

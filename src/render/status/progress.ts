@@ -39,6 +39,9 @@ import { encodeProblem, encodeProblems, type Notice } from './problems.js';
 import type { Reporter } from './reporter.js';
 import { type RevisionReport, type WaitedFiles, type WaitRequest, Waits } from './waits.js';
 
+/** Enough to tell the versions of one template apart. */
+const TEMPLATE_DIGEST_LENGTH = 8;
+
 export interface ProgressDeps {
   readonly clock: Clock;
   readonly mirror: Pick<Mirror, 'revision' | 'get'>;
@@ -116,6 +119,21 @@ export class Progress {
     if (this.#areFilesKnown) this.#milestones.update(controller.files, mirror.revision);
   }
 
+  /** All files of a `for_each` have the same template, so one entry stands for any number of them. */
+  #declared(): RenderStatusResponse['declared'] {
+    const { controller, loader } = this.#deps;
+    const templates = new Map<string, string>();
+    for (const { definition } of controller.files)
+      templates.set(definition.resource.srcPath, definition.templateDigest);
+    return (loader.configuration?.resources ?? []).map(({ name, dest, srcPath, subtrees, forEach }) => ({
+      name,
+      dest,
+      subtrees: [...subtrees],
+      forEach: forEach !== undefined,
+      template: templates.get(srcPath)?.slice(0, TEMPLATE_DIGEST_LENGTH) ?? '',
+    }));
+  }
+
   status(): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
     const { controller, feed, loader, reporter } = this.#deps;
     const { errors, warnings } = loader;
@@ -127,11 +145,7 @@ export class Progress {
       configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
       configErrorCount: errors.length,
       staleLists: [],
-      declared: (loader.configuration?.resources ?? []).map(({ dest, subtrees, forEach }) => ({
-        dest,
-        subtrees: [...subtrees],
-        forEach: forEach !== undefined,
-      })),
+      declared: this.#declared(),
       skippedKeys: this.#skippedKeys(),
       changedRevision: Math.max(0, Math.min(this.#changedRevision, this.#expandedRevision())),
       filesKnown: this.#areFilesKnown,

@@ -31,11 +31,15 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
   return {
     changedRevision: toNumber(status.changed_revision),
     filesKnown: status.files_known === true,
-    declared: (status.declared ?? []).map(({ dest = '', subtrees = [], for_each: forEach = false }) => ({
-      dest,
-      subtrees: [...subtrees],
-      forEach,
-    })),
+    declared: (status.declared ?? []).map(
+      ({ dest = '', subtrees = [], for_each: forEach = false, name = '', template = '' }) => ({
+        name,
+        template,
+        dest,
+        subtrees: [...subtrees],
+        forEach,
+      }),
+    ),
     reportedAs: status.reported_as ?? '',
     swaps: new Map(status.resources?.map(({ dest = '', swaps }) => [dest, toNumber(swaps)])),
     sourceError: status.source_error ?? '',

@@ -64,6 +64,8 @@ export async function askEndpoints<Value>(
 
 /** What a command shows for one host. */
 export interface Section {
+  /** Text that precedes the name of the host. */
+  readonly preface?: string;
   /** An object with `-w json`, and otherwise text. */
   readonly output: string | GoJsonObject;
   /** Called after the output is printed. Throws if the command fails because of this host. */
@@ -72,14 +74,20 @@ export interface Section {
 
 /** Prints a section for each endpoint, under the name of its host. With several endpoints, the JSON is an array. */
 export async function showEndpoints(invocation: Invocation, task: Task<Section>): Promise<void> {
-  const results = await askEndpoints(invocation, task);
+  await printSections(invocation, await askEndpoints(invocation, task));
+}
+
+export async function printSections(
+  invocation: Invocation,
+  results: readonly EndpointResult<Section>[],
+): Promise<void> {
   const format = invocation.globals['write-out'];
   const isSeveral = results.length > 1;
   if (format === 'json' && isSeveral) await invocation.print(jsonLine(results.map(resultJson)));
   let hasFailed = results.some(({ is }) => is === 'failed') || results.every(({ is }) => is === 'absent');
   for (const [index, result] of results.entries()) {
     if (format !== 'json')
-      await invocation.print((index > 0 ? '\n' : '') + resultText(result, format, isSeveral));
+      await invocation.print((index > 0 ? '\n' : '') + resultText(result, invocation, isSeveral));
     else if (!isSeveral && result.is === 'done') await invocation.print(jsonLine(resultJson(result)));
     try {
       if (result.is === 'done') await result.value.check?.();
@@ -94,15 +102,23 @@ export async function showEndpoints(invocation: Invocation, task: Task<Section>)
   if (hasFailed) throw failure();
 }
 
-function resultText(result: EndpointResult<Section>, format: string, isSeveral: boolean): string {
+function resultText(
+  result: EndpointResult<Section>,
+  { globals, endpointsGiven }: Invocation,
+  isSeveral: boolean,
+): string {
   const { host, endpoint } = result;
-  const title = [host && `host ${host}`, isSeveral ? endpoint : '']
+  const format = globals['write-out'];
+  // The endpoint goes without saying if it is the only one given, or the socket of this host's daemon.
+  const isObvious = endpointsGiven ? globals.endpoints.length === 1 : endpoint.startsWith('unix://');
+  const title = [host && `host ${host}`, isSeveral || (host !== '' && !isObvious) ? endpoint : '']
     .filter((part) => part !== '')
     .join(' at ');
   const heading =
     format === 'fields' ? fieldLine('Host', goQuote(host || endpoint)) : title && `${printableLine(title)}\n`;
   if (result.is !== 'done') return isSeveral ? `${heading}${messageOf(result.error)}\n` : heading;
-  return heading + (typeof result.value.output === 'string' ? result.value.output : '');
+  const { preface = '', output } = result.value;
+  return preface + heading + (typeof output === 'string' ? output : '');
 }
 
 function resultJson(result: EndpointResult<Section>): GoJsonObject {

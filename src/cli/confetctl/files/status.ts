@@ -1,85 +1,23 @@
+// The status of one daemon as a table, as JSON and as fields.
+
 import { type GoJsonObject, oneLine, printableLine } from '../../../lib/text/index.js';
-import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../../proto/generated/render.js';
+import {
+  type CommandStatus,
+  RenderStatusResponse,
+  type ResourceStatus,
+} from '../../../proto/generated/render.js';
 import { stateName, stateText } from '../../../proto/index.js';
-import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Columns } from '../../output/columns.js';
 import { fieldLine } from '../../output/fields.js';
 import { snakeCase } from '../../output/json-line.js';
-import { chooseIndicators, type Indicators } from '../../output/layout.js';
 import { listTable } from '../../output/table.js';
 import { goQuote } from '../../output/text.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
-import { command, type Invocation } from '../command.js';
-import { LOCAL_FLAG } from '../scope.js';
 import type { Connection } from '../suggestions.js';
-import { type Section, showEndpoints } from './endpoints.js';
 import { hookJson, hookSummary } from './hooks.js';
 import { commandJson, serviceJson, statusJson, timeJson } from './json.js';
-import { FILE_HELP, requireFiles } from './selection.js';
 import { staleListLines, staleListsJson } from './stale-lists.js';
-import { describeNextStep, sourceLine, statusText, unlistedFilesNote } from './status-text.js';
-
-export const renderStatus = command({
-  synopsis: '[FILE…]',
-  description:
-    'Each file and hook is up to date, pending, blocked, paused or failed. A problem is shown with its reason and with what to do. The exit code is 1 if a file or hook has failed or is blocked, or if a follower’s list is stale.\n\n' +
-    'The command asks the daemon of this host, or each daemon in --endpoints. To see all hosts, use `status`.\n\n' +
-    `${FILE_HELP}`,
-  examples: [['confetctl status -w table', 'show all files, with more columns']],
-  flags: { local: LOCAL_FLAG },
-  async run(invocation) {
-    const { clock } = invocation.deps;
-    const indicators = chooseIndicators(invocation.deps);
-    const format = selectFormat(invocation.globals['write-out'], indicators);
-    await showEndpoints(invocation, async (_client, status, connection) => {
-      const response = selectFiles(invocation, status);
-      return {
-        output: format(response, clock.wallMs(), connection),
-        check() {
-          if (needsAttention(response, invocation)) throw failure();
-        },
-      };
-    });
-  },
-});
-
-/**
- * Whether something has failed or is blocked. A pause doesn't count, because an operator has asked for it. If the
- * arguments name files, only what concerns these counts.
- */
-function needsAttention(response: RenderStatusResponse, { args }: Invocation): boolean {
-  const { resources, sourceState, configErrors, staleLists } = response;
-  const states = [...resources, ...response.hooks].map(({ status }) => stateName(status));
-  if (states.includes('failed') || states.includes('blocked') || sourceState === 'lost') return true;
-  return args.length === 0 && configErrors.length + staleLists.length > 0;
-}
-
-/** Keeps only the files and hooks that the arguments name; without arguments, keeps all. */
-function selectFiles({ args }: Invocation, response: RenderStatusResponse): RenderStatusResponse {
-  if (args.length === 0) return response;
-  const hooks = response.hooks.filter(({ name }) => args.includes(name));
-  const named = args
-    .filter((argument) => !hooks.some(({ name }) => name === argument))
-    .map((argument) => requireFiles(response.resources, argument));
-  return { ...response, hooks, resources: [...new Set(named.flat())] };
-}
-
-type Format = (response: RenderStatusResponse, nowMs: number, connection: Connection) => Section['output'];
-
-function selectFormat(name: string, indicators: Indicators): Format {
-  switch (name) {
-    case 'simple':
-      return (response, nowMs, connection) => statusText(response, nowMs, indicators, connection);
-    case 'table':
-      return formatTable;
-    case 'json':
-      return responseJson;
-    case 'fields':
-      return formatFields;
-    default:
-      throw new ExitError(EXIT.badFeature, 'unsupported output format');
-  }
-}
+import { describeNextStep, sourceLine, unlistedFilesNote } from './status-text.js';
 
 const columns = (nowMs: number): Columns<ResourceStatus> => ({
   resource: ({ name }) => name,
@@ -93,7 +31,7 @@ const columns = (nowMs: number): Columns<ResourceStatus> => ({
   next: (resource) => describeNextStep(resource, nowMs),
 });
 
-const formatTable: Format = (response, nowMs, connection) => {
+export function formatTable(response: RenderStatusResponse, nowMs: number, connection: Connection): string {
   const { resources, configErrors, warnings } = response;
   const note = unlistedFilesNote(response);
   return [
@@ -110,9 +48,10 @@ const formatTable: Format = (response, nowMs, connection) => {
     ...staleListLines(response, connection).map((line) => `${printableLine(line)}\n`),
     ...warnings.map((warning) => `warning: ${warning}\n`),
   ].join('');
-};
+}
 
-export function responseJson(response: RenderStatusResponse): GoJsonObject {
+/** Without a daemon's status, the fields are empty. */
+export function responseJson(response = RenderStatusResponse.fromPartial({})): GoJsonObject {
   return {
     ...snakeCase(response, 'source', 'sourceRevision'),
     source_seen: timeJson(response.sourceRevisionAt),
@@ -140,7 +79,7 @@ export function responseJson(response: RenderStatusResponse): GoJsonObject {
   };
 }
 
-const formatFields: Format = (response, nowMs) => {
+export function formatFields(response: RenderStatusResponse, nowMs: number): string {
   const resources = response.resources.map(({ status, ...resource }) =>
     [
       fieldLine('Resource', goQuote(resource.name)),
@@ -178,7 +117,7 @@ const formatFields: Format = (response, nowMs) => {
     '\n',
     ...resources,
   ].join('');
-};
+}
 
 /** Describes the last run, such as `exit 0, 12s ago`; `-` if the command has never run. */
 function describeLastRun(status: CommandStatus | undefined, nowMs: number): string {

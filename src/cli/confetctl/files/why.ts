@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { groupByCause } from '../../../fleet/index.js';
-import { flag } from '../../../lib/flags/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import { type GoJson, type GoJsonObject, oneLine, plural, printableLine } from '../../../lib/text/index.js';
 import {
   type CommandStatus,
@@ -20,62 +20,35 @@ import {
 } from '../../../proto/generated/render.js';
 import { describeTrigger, stateName, stateText, warningLabel } from '../../../proto/index.js';
 import { snakeCase } from '../../output/json-line.js';
-import { chooseIndicators } from '../../output/layout.js';
-import { textOrJson } from '../../output/printer.js';
 import { formatAge, formatTimestamp, formatTook } from '../../output/time.js';
-import { badArguments, command } from '../command.js';
-import { LOCAL_FLAG } from '../scope.js';
+import type { AskedDaemon } from '../hosts/overview.js';
 import { type Connection, stepLines } from '../suggestions.js';
-import { showEndpoints } from './endpoints.js';
 import { hookJson } from './hooks.js';
 import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from './json.js';
 import { occurrenceOf } from './problems.js';
-import { responseJson } from './status.js';
-import { describeAuthor, describeNextStep, sourceLine, statusText } from './status-text.js';
+import { describeAuthor, describeNextStep, sourceLine } from './status-text.js';
 
-export const renderWhy = command({
-  synopsis: '[flags] [FILE | HOOK]',
-  description:
-    'FILE is the path of a file, or the name of its resource. The output shows which keys the file reads, which change caused its last render, and what happened in the latest attempts to update it.\n\n' +
-    'For a HOOK, such as notify#1, the output shows its state, its keys, which changes it has processed, and what its last run printed. Without an argument, the command explains the most severe problem.',
-  examples: [['confetctl why /etc/app.conf', 'find out why the file has changed, or hasn’t']],
-  flags: {
-    local: LOCAL_FLAG,
-    limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
-    reveal: flag.boolean(
-      'show the last diff, and what is redacted because it is sensitive; for root on the host of the file',
-    ),
-  },
-  async run(invocation, { limit, reveal }) {
-    const [argument, ...more] = invocation.args;
-    if (argument === '') throw badArguments('why needs the path of a file');
-    if (more.length > 0) throw badArguments('why takes one file');
-    const isJson = textOrJson(invocation.globals['write-out'], false, true);
-    const { clock } = invocation.deps;
-    await showEndpoints(invocation, async (client, status, connection) => {
-      const name = argument ?? mostSevere(status);
-      if (name === undefined) {
-        const text = statusText(status, clock.wallMs(), chooseIndicators(invocation.deps), connection);
-        return { output: isJson ? responseJson(status) : text };
-      }
-      const withSource = (output: string | GoJsonObject) => ({
-        output: withLostSource(output, status, clock.wallMs()),
-      });
-      const explain = (dest: string) =>
-        client.call(RenderService.why, { dest, resource: name, limit, reveal, texts: false }, 'read');
-      const found = status.hooks.find((hook) => hook.name === name);
-      if (found !== undefined) {
-        const hook = reveal ? { ...found, lastOutput: (await explain('')).hookOutput } : found;
-        return withSource(isJson ? hookWhyJson(hook) : hookText(hook, clock.wallMs(), connection));
-      }
-      const response = { ...(await explain(resolve(name))), ...(!reveal && { diff: '' }) };
-      return withSource(isJson ? whyJson(response) : whyText(response, clock.wallMs(), connection));
-    });
-  },
-});
+/** Explains one file or hook of a daemon. */
+export async function explain(
+  { client, status, connection }: AskedDaemon,
+  name: string,
+  { limit, reveal, isJson }: { readonly limit: number; readonly reveal: boolean; readonly isJson: boolean },
+  clock: Clock,
+): Promise<string | GoJsonObject> {
+  const withSource = (output: string | GoJsonObject) => withLostSource(output, status, clock.wallMs());
+  const ask = (dest: string) =>
+    client.call(RenderService.why, { dest, resource: name, limit, reveal, texts: false }, 'read');
+  const found = status.hooks.find((hook) => hook.name === name);
+  if (found !== undefined) {
+    const hook = reveal ? { ...found, lastOutput: (await ask('')).hookOutput } : found;
+    return withSource(isJson ? hookWhyJson(hook) : hookText(hook, clock.wallMs(), connection));
+  }
+  const response = { ...(await ask(resolve(name))), ...(!reveal && { diff: '' }) };
+  return withSource(isJson ? whyJson(response) : whyText(response, clock.wallMs(), connection));
+}
 
 /** The file or hook to begin with. Undefined if none has a problem or a warning, or if a lost source overshadows them. */
-function mostSevere({ resources, hooks, sourceState }: RenderStatusResponse): string | undefined {
+export function mostSevere({ resources, hooks, sourceState }: RenderStatusResponse): string | undefined {
   const occurrences = [...resources, ...hooks.map(({ name, status }) => ({ dest: name, status }))]
     .filter(({ status }) => (status?.reason ?? status?.warnings[0]) !== undefined)
     .map(({ dest, status }) => occurrenceOf(dest, status));

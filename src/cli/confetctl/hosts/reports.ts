@@ -26,13 +26,17 @@ export function reader(client: Client): Pick<FleetApi, 'txn'> {
 export async function readHosts(client: Client): Promise<Fleet> {
   const fleet = await readStoredHosts(client).catch((error: unknown) => {
     if (codeOf(error) !== 'permission_denied') throw error;
-    throw failure(`this user may not see other hosts: that takes permission to read ${RESERVED_DIRECTORY}`);
+    throw reportsDenied();
   });
   if (fleet.hosts.length > 1 || (await hostAt(client))?.isOnly !== true) return fleet;
   const { isOnly, records } = await client.renderHost(true);
   return isOnly
     ? { ...fleetOfOne(records, fleet.revision), ignored: fleet.ignored }
     : await readStoredHosts(client);
+}
+
+export function reportsDenied(): Error {
+  return failure(`this user may not see other hosts: that takes permission to read ${RESERVED_DIRECTORY}`);
 }
 
 export function readStoredHosts(client: Client): Promise<Fleet> {

@@ -1,34 +1,20 @@
 import {
   describeTotals,
-  groupByCause,
   HOST_STATES,
-  type Host,
-  type HostDetails,
-  type HostState,
   occurrencesOf,
   type Variant,
   variantsOf,
 } from '../../../fleet/index.js';
 import { plural, printableLine } from '../../../lib/text/index.js';
+import { stateText } from '../../../proto/index.js';
+import { fieldLine } from '../../output/fields.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
+import { listTable } from '../../output/table.js';
+import { goQuote } from '../../output/text.js';
 import { abbreviateList } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
-import { type Connection, causeLines, suggest } from '../suggestions.js';
-import { STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
-
-export interface HostStatus {
-  readonly host: Host;
-  readonly state: HostState;
-  /** Undefined if they weren't read. */
-  readonly details: HostDetails | undefined;
-  /** The revision of a change that the host hasn't reported yet; undefined if none is known. */
-  readonly wantedRevision: number | undefined;
-}
-
-export interface FleetStatus {
-  readonly hosts: readonly HostStatus[];
-  readonly store: StoreSpace;
-}
+import type { HostStatus } from './overview.js';
+import { type Problems, textOf } from './problems.js';
 
 /** Of more hosts, those with the same state and details share a line. */
 const MAX_HOST_LINES = 20;
@@ -38,44 +24,57 @@ const MAX_VARIANTS = 10;
 
 type Group = [HostStatus, ...HostStatus[]];
 
-export function formatStatus(
-  { hosts, store }: FleetStatus,
+/** The totals, and a line for each host. The files of the host `shown` have been listed already. */
+export function hostsText(
+  hosts: readonly HostStatus[],
   indicators: Indicators,
   listsAll: boolean,
-  connection: Connection,
+  shown: string | undefined,
 ): string {
   const sorted = HOST_STATES.flatMap((state) => hosts.filter((host) => host.state === state));
   const isGrouped = !listsAll && hosts.length > MAX_HOST_LINES;
   const groups = isGrouped ? groupHosts(sorted) : sorted.map((host): Group => [host]);
   const width = isGrouped ? 0 : maxDisplayWidth(hosts.map(({ host }) => host.name));
-  const unread = hosts.filter(({ host, details }) => host.summary !== undefined && details === undefined);
-  const causes = groupByCause(
-    sorted
-      .flatMap(({ host, state, details }) => (state === 'stopped' ? [] : occurrencesOf(host.name, details)))
-      .filter(({ state }) => state !== 'pending'),
-  );
-  const lines = [
+  return textOf([
     ...wrap(describeTotals(hosts.map(({ state }) => state)), ''),
-    ...(store.isFull ? wrap(STORE_FULL_TEXT, '') : []),
     '',
     ...groups.flatMap((group) => {
       const names = abbreviateList(group.map(({ host }) => host.name));
       const label = `${indicators[group[0].state]} ${padToWidth(names, width)}`;
       return [
         ...labeled(label, describeGroup(group)).map((line) => line.trimEnd()),
-        ...detailLines(group[0]),
+        ...(group[0].host.name === shown ? [] : detailLines(group[0])),
       ];
     }),
-    ...causes.flatMap((cause) => ['', ...causeLines(cause, connection)]),
-    ...(unread.length === 0
-      ? []
-      : wrap(
-          `the details of ${plural(unread.length, 'host')} aren't shown: see \`${suggest(connection, 'why', 'HOST')}\``,
-          '',
-        )),
-    ...driftLines(hosts.map(({ host }) => host)),
-  ];
-  return lines.map((line) => `${printableLine(line)}\n`).join('');
+  ]);
+}
+
+export function hostsTable(hosts: readonly HostStatus[]): string {
+  return listTable<HostStatus>(
+    {
+      host: ({ host }) => printableLine(host.name),
+      state: ({ state }) => stateText(state),
+      files: describeContents,
+      revision: describeRevision,
+    },
+    hosts,
+    'left',
+  );
+}
+
+export function hostsFields(hosts: readonly HostStatus[], { templates }: Problems): string {
+  return [
+    ...hosts.flatMap(({ host, state, details }) => [
+      fieldLine('HostName', goQuote(host.name)),
+      fieldLine('HostState', goQuote(state)),
+      fieldLine('HostRevision', host.summary?.revision ?? 0),
+      ...occurrencesOf(host.name, details).map((one) =>
+        fieldLine('HostProblem', goQuote(`${one.dest || host.name}: ${one.state}: ${one.reason.message}`)),
+      ),
+      '\n',
+    ]),
+    ...templates.map(({ dest }) => fieldLine('DifferentTemplate', goQuote(dest))),
+  ].join('');
 }
 
 /** Equal details are one object. */
@@ -134,12 +133,12 @@ function detailLines({ host, state, details }: HostStatus): readonly string[] {
   ].flatMap((text) => wrap(text, INDENT));
 }
 
-function driftLines(hosts: readonly Host[]): readonly string[] {
-  const lines = [
+export function driftText(statuses: readonly HostStatus[]): string {
+  const hosts = statuses.map(({ host }) => host);
+  return textOf([
     ...variantLines(variantsOf(hosts, 'version'), 'version of confetd', 'versions of confetd'),
     ...variantLines(variantsOf(hosts, 'digest'), 'digest of the configuration', 'configurations'),
-  ];
-  return lines.length === 0 ? [] : ['', ...lines];
+  ]);
 }
 
 /** The rarest variants are the ones to look at, so those in the middle are left out. */

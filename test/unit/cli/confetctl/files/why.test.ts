@@ -224,7 +224,7 @@ describe('why', () => {
 
   test('rejects an empty path, a second one, and unsupported formats', async () => {
     expect((await why({}, '')).stderr).toContain('why needs the path of a file');
-    expect((await why({}, 'a', 'b')).stderr).toContain('why takes one file');
+    expect((await why({}, 'a', 'b')).stderr).toContain('why takes one file, hook or host');
     expect((await why({}, 'a', '-w', 'fields')).stderr).toContain('fields not supported as output format');
   });
 });

@@ -14,6 +14,13 @@ import {
   type TxnRequest,
   TxnResponse,
 } from '../../../../../src/proto/generated/etcd_rpc.js';
+import {
+  RenderHostResponse,
+  RenderService,
+  RenderStatusResponse,
+  RenderWhyResponse,
+  Status_State,
+} from '../../../../../src/proto/generated/render.js';
 import { putOp } from '../../../../../src/proto/index.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { reportedFile } from '../../../../support/file-status.js';
@@ -26,12 +33,12 @@ import { put } from '../../../store/member/single-member.js';
 const LEASE = 7n;
 const FILES = ['/a', '/b', '/c', '/d'];
 
-/** By default, hosts have four files that read /web, and are at revision 5. */
-async function fleet(hosts: readonly FakeHost[]) {
+/** By default, hosts have four files that read /web, and are at revision 5. With `own`, the server renders files too. */
+async function fleet(hosts: readonly FakeHost[], own?: RenderStatusResponse) {
   const { clock, member, api } = await fleetStore();
   const mutex = new Mutex();
   const run = <Result>(task: () => Promise<Result>) => mutex.run(() => clock.until(task()));
-  const store = { isFull: false, dbSize: 0, bytesRead: 0 };
+  const store = { isFull: false, dbSize: 0, bytesRead: 0, hangs: false };
   const set = (key: string, value: string, lease = 0n) =>
     run(async () => await member.put(put(key, value, lease)));
   await run(() => api.leaseGrant({ ID: LEASE, TTL: 3_600 }));
@@ -49,13 +56,20 @@ async function fleet(hosts: readonly FakeHost[]) {
     <Request, Response>(handle: (request: Request) => Promise<Response>) =>
     ({ request }: { readonly request: Request }, respond: sendUnaryData<Response>): void =>
       void run(() => handle(request)).then((response) => respond(null, response), respond);
+  const unlessHanging =
+    <Args extends unknown[]>(handle: (...args: Args) => void) =>
+    (...args: Args): void => {
+      if (!store.hangs) handle(...args);
+    };
   const kv: UntypedServiceImplementation = {
     range: handler((request: RangeRequest) => api.range(request)),
-    txn: handler(async (request: TxnRequest) => {
-      const response = await api.txn(request);
-      store.bytesRead += TxnResponse.encode(response).finish().length;
-      return response;
-    }),
+    txn: unlessHanging(
+      handler(async (request: TxnRequest) => {
+        const response = await api.txn(request);
+        store.bytesRead += TxnResponse.encode(response).finish().length;
+        return response;
+      }),
+    ),
   };
   const maintenance: UntypedServiceImplementation = {
     alarm: handler(async () =>
@@ -63,7 +77,18 @@ async function fleet(hosts: readonly FakeHost[]) {
     ),
     status: handler(async () => StatusResponse.fromPartial({ dbSize: store.dbSize, dbSizeQuota: 1_000_000 })),
   };
+  const render: UntypedServiceImplementation =
+    own === undefined
+      ? {}
+      : {
+          host: handler(async () =>
+            RenderHostResponse.fromPartial({ name: own.host, isOnly: hosts.length === 0 }),
+          ),
+          status: handler(async () => own),
+          why: handler(async () => RenderWhyResponse.fromPartial({ status: own.resources[0], known: true })),
+        };
   const server = await serve([
+    [RenderService, render],
     [KVService, kv],
     [MaintenanceService, maintenance],
   ]);
@@ -161,7 +186,7 @@ DIFFERENT: the hosts have 2 configurations
     expect(store.bytesRead).toBeLessThan(400_000);
     expect(stdout).toMatch(/^1000 hosts: 400 failed, 600 up to date\n\nFAILED +web1, web2, web3 and 97 more/);
     expect(stdout).toContain('up to date web401, web402, web403 and 597 more  2000 files, rev 5\n');
-    expect(stdout).toContain("the details of 281 hosts aren't shown");
+    expect(stdout).toContain("and 278 more aren't shown");
     expect((await ctl('status', '--all')).stdout.match(/^(FAILED|up to date) /gm)).toHaveLength(1_000);
     expect((await ctl('why')).stdout).toContain(
       "the problems of web200, web201, web202 and 198 more aren't shown",
@@ -194,7 +219,7 @@ DIFFERENT: the hosts have 2 configurations
     store.isFull = true;
     expect(await ctl('status')).toMatchObject({
       exitCode: 1,
-      stdout: expect.stringMatching(String.raw`^1 host: 1 up to date\n${STORE_FULL}`),
+      stdout: expect.stringMatching(`^error: ${STORE_FULL}`),
     });
   });
 });
@@ -237,8 +262,103 @@ describe('why', () => {
     const { ctl } = await fleet([{ name: 'm1', problemFiles: [file] }]);
     for (const name of [file.dest, 'lb.cfg', 'haproxy'])
       expect((await ctl('why', name)).stdout).toContain('/lb.cfg failed on m1\n');
-    expect((await ctl('why', 'nginx')).stdout).toBe('nginx: no host reports a problem with it\n');
+    expect((await ctl('why', '/a')).stdout).toBe('no host reports a problem with /a\n');
+    expect(await ctl('why', 'nginx')).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('nginx is neither a host'),
+    });
   });
+});
+
+describe('asked at a host', () => {
+  const own = (state = Status_State.UP_TO_DATE) => {
+    const reason = state === Status_State.FAILED ? { code: 'CheckFailed', message: 'bad' } : undefined;
+    const resources = [{ name: 'a#1', dest: '/a', status: { state, reason, appliedRevision: 5 } }];
+    return RenderStatusResponse.fromPartial({
+      host: 'm1',
+      source: 'embedded',
+      filesKnown: true,
+      servesKeys: true,
+      changedRevision: 5,
+      resources,
+    });
+  };
+
+  test('its files come first, and a problem that other hosts share is explained once', async () => {
+    const { ctl } = await fleet(
+      [{ name: 'm1' }, { name: 'm2', problemFiles: broken() }],
+      own(Status_State.FAILED),
+    );
+    expect((await ctl('status')).stdout).toMatch(/^host m1\nFAILED +\/a .*\n +bad\n\n2 hosts: 2 failed\n/);
+    for (const command of ['status', 'why']) {
+      const { stdout } = await ctl(command);
+      expect(stdout.match(/bad/g)).toHaveLength(1);
+      expect(stdout).toContain('\n/a failed on m2\n    for the same reason as above, on m1\n');
+      expect((await ctl(command, '--local')).stdout).not.toContain('m2');
+    }
+  });
+
+  test('arguments select files and hosts, also those that only others have', async () => {
+    const { ctl } = await fleet([{ name: 'm1' }, { name: 'm2', problemFiles: broken('/b') }], own());
+    for (const name of ['/a', '/c', 'm1', '--local'])
+      expect(await ctl('status', name)).toMatchObject({
+        exitCode: 0,
+        stdout: expect.not.stringContaining('bad'),
+      });
+    for (const name of ['/b', 'm2']) {
+      expect((await ctl('why', name)).stdout).toBe('host m1\n/b failed on m2\n    bad\n');
+      for (const format of ['simple', 'table', 'fields', 'json'])
+        expect(await ctl('status', name, '-w', format)).toMatchObject({
+          exitCode: 1,
+          stdout: expect.stringContaining('bad'),
+        });
+    }
+    expect(await ctl('status', '/typo')).toMatchObject({ exitCode: 1, stdout: '' });
+  });
+
+  test('a file isn’t called fine if it may be among the failures that a report leaves out', async () => {
+    const details = { counts: { failed: 30, blocked: 0, paused: 0, pending: 0 } };
+    const { ctl } = await fleet([{ name: 'm1' }, { name: 'm2', problemFiles: broken('/b'), details }], own());
+    expect((await ctl('status', '/a')).exitCode).toBe(1);
+    expect((await ctl('why', '/a')).stdout).toContain('not all failures of m2 are reported');
+  });
+
+  test('the JSON has the same fields for one host as for several, and a full store fails both', async () => {
+    const fields = [];
+    for (const hosts of [[], [{ name: 'm1' }, { name: 'm2' }]]) {
+      const { ctl, store } = await fleet(hosts, own());
+      store.isFull = true;
+      const { stdout, exitCode } = await ctl('status', '-w', 'json');
+      const json = JSON.parse(stdout);
+      expect([exitCode, json.troubles[0].code, json.hosts[0].name]).toEqual([1, 'StoreFull', 'm1']);
+      fields.push(Object.keys(json));
+    }
+    expect(fields[0]).toEqual(fields[1]);
+  });
+
+  test('the host is shown although the store doesn’t answer', async () => {
+    const { ctl, store } = await fleet([{ name: 'm1' }, { name: 'm2' }], own());
+    store.hangs = true;
+    expect((await ctl('status', '--local')).exitCode).toBe(0);
+    for (const run of await Promise.all(['status', 'why'].map((name) => ctl(name, '--command-timeout=1h'))))
+      expect(run).toMatchObject({
+        exitCode: 1,
+        stdout: expect.stringMatching(
+          /^error: .*only this host is shown.*\nhost m1\nup to date \/a {2}rev 5\n$/s,
+        ),
+      });
+  });
+});
+
+test('status and why name the file whose template differs between hosts', async () => {
+  const { ctl } = await fleet([
+    { name: 'm1', templates: { '/a': 'same', '/b': 'new' }, summary: { digest: 'other' } },
+    ...['m2', 'm3'].map((name) => ({ name, templates: { '/a': 'same', '/b': 'old' } })),
+  ]);
+  const text = 'the template of /b differs between hosts\n    one version on m2, m3\n    another on m1\n';
+  expect((await ctl('status')).stdout).toContain(text);
+  expect((await ctl('why')).stdout).toBe(text);
+  expect((await ctl('why', '/a')).stdout).not.toContain('differs');
 });
 
 test('forget removes several hosts and copied records, or nothing if one of them runs', async () => {
