@@ -261,8 +261,8 @@ describe.skipIf(!CAN_ISOLATE || DNSMASQ === undefined)('lookups', { timeout: 120
     expect((await put('3', '--strict')).code).toBe(0);
 
     await second.end('SIGTERM');
-    for (const scope of ['render', 'fleet'])
-      expect(await host.run(0, ...CONFETCTL, scope, 'wait')).toMatchObject({
+    for (const scope of ['--local', '--hosts=*'])
+      expect(await host.run(0, ...CONFETCTL, 'wait', scope)).toMatchObject({
         code: 1,
         stderr: expect.stringContaining(DNS_UNANSWERED),
       });

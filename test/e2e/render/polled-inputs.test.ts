@@ -54,36 +54,39 @@ test('waits, retries and SIGHUP read a command and a file again, but the wait of
   await daemon.stop();
 });
 
-test.each(['render', 'fleet'])('%s wait fails until the inputs can be read and applied', async (scope) => {
-  const { cwd, daemon, change, outputs } = await start();
-  const faults = [
-    () => rmSync(join(cwd, 'keys.json')),
-    () => rmSync(join(cwd, 'input')),
-    () => writeFiles(cwd, { input: 'bad' }),
-    () => writeFiles(cwd, { broken: '', 'keys.json': '{"/secret/app/a": "x"}' }),
-  ];
-  for (const [index, fault] of faults.entries()) {
-    fault();
-    const failed = await daemon.confetctl(scope, 'wait', '--timeout=1s', '--command-timeout=2s');
-    expect(failed, String(fault)).toMatchObject({ code: 1 });
-    const value = `good ${index}`;
-    rmSync(join(cwd, 'broken'), { force: true });
-    change(value);
-    const repaired = await daemon.confetctl(scope, 'wait');
-    expect(repaired.code, repaired.stderr).toBe(0);
-    expect(outputs()).toEqual([value, value, value]);
-  }
-  await daemon.stop();
-});
+test.each(['--local', '--hosts=*'])(
+  'wait %s fails until the inputs can be read and applied',
+  async (scope) => {
+    const { cwd, daemon, change, outputs } = await start();
+    const faults = [
+      () => rmSync(join(cwd, 'keys.json')),
+      () => rmSync(join(cwd, 'input')),
+      () => writeFiles(cwd, { input: 'bad' }),
+      () => writeFiles(cwd, { broken: '', 'keys.json': '{"/secret/app/a": "x"}' }),
+    ];
+    for (const [index, fault] of faults.entries()) {
+      fault();
+      const failed = await daemon.confetctl('wait', scope, '--timeout=1s', '--command-timeout=2s');
+      expect(failed, String(fault)).toMatchObject({ code: 1 });
+      const value = `good ${index}`;
+      rmSync(join(cwd, 'broken'), { force: true });
+      change(value);
+      const repaired = await daemon.confetctl('wait', scope);
+      expect(repaired.code, repaired.stderr).toBe(0);
+      expect(outputs()).toEqual([value, value, value]);
+    }
+    await daemon.stop();
+  },
+);
 
 test.skipIf(VAULT === undefined)('a wait reads Vault again', async () => {
   const vault = await startVault(VAULT ?? '');
   const put = (a: string) => vault.call('POST', 'secret/data/app', { data: { a } });
   await put('0');
   const { daemon, read } = await start(['--backend', `vault=${vault.url}`, '--auth-type=token']);
-  for (const scope of ['render', 'fleet']) {
+  for (const scope of ['--local', '--hosts=*']) {
     await put(scope);
-    expect(await daemon.confetctl(scope, 'wait')).toMatchObject({ code: 0 });
+    expect(await daemon.confetctl('wait', scope)).toMatchObject({ code: 0 });
     expect(read('key.out')).toBe(scope);
   }
   await vault.stop();
