@@ -64,7 +64,10 @@ export const status = command({
           check,
           output: { ...responseJson(own), ...hostsJson(hosts, overview.space), ...problemsJson(problems) },
         };
-      const hasMore = hosts.some(({ host }) => host.name !== own?.host || hidesSomething(own));
+      // The list of hosts is left out if it would only repeat the daemon's own status.
+      const hasMore = hosts.some(
+        ({ host, state }) => host.name !== own?.host || state !== host.summary?.state || hidesSomething(own),
+      );
       if (format === 'fields')
         return {
           check,

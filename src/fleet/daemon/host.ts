@@ -1,3 +1,4 @@
+import { codeOf } from '../../lib/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderHostResponse, RenderStatusResponse } from '../../proto/generated/render.js';
 import { toEntry, withPrefix } from '../api.js';
@@ -33,7 +34,11 @@ async function isOnlyHost(member: LocalMember, name: string): Promise<boolean> {
   if ((await member.memberList()).members.length > 1) return false;
   for (const prefix of [ALIVE_PREFIX, HOSTS_PREFIX]) {
     const request = { ...withPrefix(prefix), limit: MAX_RECORDS, serializable: true };
-    const { kvs, more } = await member.range(RangeRequest.fromPartial(request));
+    // A corrupt store refuses reads, so it may list other hosts. The daemon must still be able to show its status.
+    const { kvs, more } = await member.range(RangeRequest.fromPartial(request)).catch((error: unknown) => {
+      if (codeOf(error) !== 'data_loss') throw error;
+      return { kvs: [], more: true };
+    });
     if (more || listHosts(kvs.map(toEntry)).hosts.some((host) => host.name !== name)) return false;
   }
   return true;

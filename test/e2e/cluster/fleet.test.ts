@@ -59,8 +59,8 @@ test(
       ),
       stderr: expect.stringContaining("is stored, but 1 of 3 hosts hasn't applied it"),
     });
-    const why = (await ctl('why')).stdout;
-    expect(why).toMatch(/^\S+\/web\.conf failed on m3\n/);
+    const why = (await ctl('why', 'm3')).stdout;
+    expect(why).toMatch(/^host m1.*\n\S+\/web\.conf failed on m3\n/);
     expect(why).toContain(`    ${checkFailed('exit 1: odd is unknown')}\n`);
     expect(why).toMatch(/confetctl rollback \/web --revision .*confetctl retry \S+ --hosts m3 /s);
   },

@@ -27,7 +27,7 @@ test('the commands of the fleet show it and wait for it, although it stores no r
   expect((await ctl('put --wait /web/a good')).stdout).toMatch(/^OK\n\S*web.conf {2}rev 2 /);
   expect(await ctl('status')).toMatchObject({
     exitCode: 0,
-    stdout: expect.stringMatching(/^up to date solo +1 file, rev 2$/m),
+    stdout: expect.stringMatching(/^host solo\nup to date \S*web.conf\s+rev 2\n$/),
   });
   const other = directoryWith(files(''));
   for (const hosts of ['', ' --hosts solo', ' --local']) {
@@ -85,7 +85,10 @@ test('a restricted user waits without further permission, and is never told that
     token: string;
   };
   expect((await post('render/host', { records: true }, token)).status).toBe(403);
-  expect(await asCi('status')).toMatchObject(fails(/permission to read/));
+  expect(await asCi('status')).toMatchObject({
+    exitCode: 1,
+    stdout: expect.stringMatching(/^error: .*permission\s+to\s+read/s),
+  });
   for (const line of ['wait', 'wait --local'])
     expect(await asCi(line)).toMatchObject(fails(/web.conf: .*may not see/));
   expect(JSON.parse((await asCi('status --local -w json')).stdout)).toMatchObject({ hidden_files: 1 });

@@ -70,6 +70,7 @@ describe.each(eachStore({ cheap: true }))('status on $name', { timeout: TEST_TIM
   test('shows a host that has another template, until it is stopped', async () => {
     writeFiles(directories.b, { 'templates/site.tmpl': 'second\n' });
     await statusWith(/^DIFFERENT: .* 2 configurations\n +\w+ {2}a\n +\w+ {2}b\n/m);
+    await statusWith(/^the template of \S+\{\{name\}\}\.conf differs/m);
     await hosts[1]?.end('SIGTERM');
     expect((await statusWith(/^2 hosts: 1 stopped, 1 up to date\n/)).stdout).not.toContain('DIFFERENT');
   });
@@ -82,7 +83,7 @@ describe.each(eachStore({ cheap: true }))('status on $name', { timeout: TEST_TIM
         ),
       { timeoutMs: TEST_TIMEOUT_MS },
     );
-    expect(await statusWith(new RegExp(`^${STORE_FULL}`, 'm'))).toMatchObject({ exitCode: 1 });
+    expect(await statusWith(new RegExp(`^error: ${STORE_FULL}`, 'm'))).toMatchObject({ exitCode: 1 });
     writeFiles(directories.a, { 'templates/site.tmpl': 'third\n' });
     await waitForFile(join(directories.a, 'out/one.conf'), (text) => text === 'third\n');
     await eventually(

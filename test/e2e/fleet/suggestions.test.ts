@@ -139,8 +139,8 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
   test.runIf(hasStore)('why tells two bad values once, and its second rollback undoes both', async () => {
     await put('port', 'bad');
     await put('port2', 'bad');
-    const why = await host.until(size > 1 ? /on m1, m2, m3\n.*bad bad/ : /bad bad/, store, 'why');
-    expect(why.match(/check failed/g)).toHaveLength(1);
+    const why = await host.until(size > 1 ? /bad bad.*failed on m2, m3\n/s : /bad bad/, store, 'why');
+    expect(why.match(/^ +(because +)?\w+ check failed/gm)).toHaveLength(1);
     await host.type(commandsIn(why)[1]);
     await isRepaired('80 kept');
   });
@@ -177,7 +177,7 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
   test.runIf(hasStore)('a command of why reaches its host from anywhere', async () => {
     await hosts.at(-1)?.ctl('pause');
     await put('port', '83');
-    await new Host().type(commandsIn(await host.until(/^.* is paused on .*\n(?: .*\n)+$/, store, 'why'))[0]);
+    await new Host().type(commandsIn(await host.until(/confetctl resume/, store, 'why'))[0]);
     await isRepaired('83');
   });
 });
@@ -205,13 +205,13 @@ rollout = { name = "nginx", parallel = 1, healthy_for = "100ms" }`;
     }
     const store = await startMembers(hosts);
     onTestFinished(async () => void (await stopAll(hosts)));
-    await first.until(/^2 hosts/, store, 'status');
+    await first.until(/^2 hosts/m, store, 'status');
     expect(await first.ctl(store, 'put', '--wait', '/web/text', 'new')).toMatchObject({ exitCode: 0 });
     expect(await first.ctl(store, 'put', '--wait', '/web/status', '500')).toMatchObject({ exitCode: 1 });
 
-    const why = await first.until(/As a result/, store, 'why');
-    expect(why).not.toMatch(/\n\n|rollout resume/);
-    const blocked = why.includes('failed on m1') ? last : first;
+    const why = await first.until(/as a result/i, store, 'why');
+    expect(why).not.toMatch(/rollout resume/);
+    const blocked = why.includes('failed on m2') ? first : last;
     const status = await blocked.until(/the change of \/web\/status/, 'status', '--local');
     for (const text of [why, status, (await first.ctl(store, 'rollout', 'status')).stdout])
       expect(commandsIn(text)[0]).toMatch(/^confetctl rollback \/web\/status --revision /);

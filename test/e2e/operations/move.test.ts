@@ -202,7 +202,8 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await startSingleEtcd();
       await lan.configure('a', '');
       await lan.run('a', inBackground(`${page.block('start a host').trim()} --name a`, 'confetd'));
-      await lan.expectOutput('a', 'confetctl status', /^up to date +a /m);
+      await lan.expectOutput('a', 'confetctl get /_confetd/hosts/a', 'up_to_date');
+      await lan.expectOutput('a', 'confetctl status', /^host a\b/m);
       await lan.follow('a', page, 'try');
       expect(await lan.run('a', 'cat /etc/app.conf')).toBe('8080 \n');
     });

@@ -90,7 +90,7 @@ sleep 0.1; echo "$input" >> log
         stdout: expect.stringContaining('rejected poison'),
       }),
     );
-    expect((await ctl('why')).stdout).toContain('hook notify#1 failed on ');
+    expect((await ctl('why')).stdout).toContain('hook notify#1: failed');
     expect(await ctl('wait', '--hosts=*')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('failed: notify#1'),
@@ -115,7 +115,7 @@ sleep 0.1; echo "$input" >> log
     const put = await ctl('put', '--wait', '/s/a', 'hunter2');
     const fleet = await eventually(async () => {
       const result = await ctl('status');
-      expect(result.stdout).toContain('hook secret#1 failed on ');
+      expect(result.stdout).toMatch(/^FAILED +hook secret#1/m);
       return result;
     });
     const shown = JSON.stringify([put, fleet, await ctl('status', '--local'), await get('/readyz/render')]);

@@ -153,10 +153,10 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       await eventually(
         async () => {
           const why = (await ctl('why', third)).stdout;
-          expect(why).toContain(`nginx.conf failed on ${third}\n`);
+          expect(why).toContain(third === 'm1' ? 'nginx.conf: failed' : `nginx.conf failed on ${third}\n`);
           expect(why).toContain('503');
           const status = (await ctl('status')).stdout.replace(/\s+/g, ' ');
-          expect(status).toMatch(/blocked on \S+, \S+: the rollout was halted/);
+          expect(status).toMatch(/blocked on \S+, \S+(: the rollout was halted| as a result of)/);
         },
         { timeoutMs: 30_000, what: output },
       );

@@ -103,7 +103,10 @@ test('files are blocked while the CORRUPT alarm is raised, also after a restart'
   rpc.close();
   await expect.poll(readiness).toContain(`${file}\tblocked\tSourceCorrupt`);
   expect((await daemon.confetctl('status', '--local')).stdout).toContain('the CORRUPT alarm is raised');
-  expect((await daemon.confetctl('status')).stderr).toContain('the files of all members are blocked');
+  expect(await daemon.confetctl('status')).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/^error: .*all\s+members\s+are\s+blocked.*^BLOCKED/ms),
+  });
 
   await daemon.stop();
   writeFileSync(file, 'not from the keys');

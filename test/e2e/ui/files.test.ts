@@ -164,7 +164,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     await page.getByRole('heading', { name: 'Failed' }).waitFor();
     await page.getByText('<b>odd</b> is unknown').waitFor();
     expect(await page.getByRole('button', { name: 'Retry' }).count()).toBe(0);
-    const why = await command('why --local');
+    const why = await command('why');
     const retry = await command('retry');
     expect(await paste(why, `--endpoints ${otherUrl}`)).toMatchObject({
       code: 0,

@@ -57,7 +57,9 @@ function selectOne(overview: Overview, argument: string): Selection {
     throw failure(`${argument} is neither a host, nor a file or hook of a host: see confetctl status`);
   }
   // A host that has lost its source reports no revision, and none of its files is known to be current.
-  const cutOff = new Set(found.flatMap(({ host }) => (host.summary?.revision ? [] : host.name)));
+  const cutOff = new Set(
+    found.flatMap(({ host }) => (host.summary?.revision || host.name === own ? [] : host.name)),
+  );
   return {
     hosts: found,
     includes: (one) => isNamed(one) || (one.dest === '' && cutOff.has(one.host) && !isStaleList(one.reason)),
