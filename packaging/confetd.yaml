@@ -8,6 +8,7 @@
 # A single member has no peers, so it doesn't listen for them.
 listen-peer-urls: ""
 
-# Other hosts reach this one only at URLs that are listed here. Read docs/how-to/tls.md and users.md first.
+# Other hosts reach this one only at URLs that are listed here. First read tls.md and users.md in
+# /usr/share/doc/confetd/docs/how-to.
 #listen-client-urls: http://localhost:2379
 #advertise-client-urls: http://localhost:2379

@@ -56,11 +56,11 @@ export class SdNotify {
     return intervalMs > 0 ? Math.min(timeoutMs, intervalMs / KEEP_ALIVE_FRACTION) : timeoutMs;
   }
 
-  /** Sets the line that `systemctl status` shows. `isMisconfigured` also sets the unit's StatusErrno, to EINVAL. */
-  status(status: string, isMisconfigured: boolean): Promise<void> {
+  /** Sets the line that `systemctl status` shows, and sets or clears the unit's StatusErrno. */
+  status(status: string, errno?: keyof typeof constants.errno): Promise<void> {
     return this.#send(
       `STATUS=${statusLine(status)}`,
-      `ERRNO=${isMisconfigured ? constants.errno.EINVAL : 0}`,
+      `ERRNO=${errno === undefined ? 0 : constants.errno[errno]}`,
     );
   }
 

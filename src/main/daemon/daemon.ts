@@ -69,14 +69,16 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
 /** A new member's client ports stay closed until it has the cluster's keys, so that clients turn to other members. */
 async function waitUntilCaughtUp(
   server: DaemonServer,
-  { log, progress, unit, lifecycle }: DaemonContext,
+  { flags, log, progress, unit, lifecycle }: DaemonContext,
 ): Promise<void> {
   const { member } = server;
   if (member === undefined || member.caughtUp) return;
-  const status = 'this member is new: it serves clients and renders once it has caught up with its cluster';
+  const status = `this member is new: it serves clients and renders once it has caught up with its cluster. The other members must be able to reach it at ${flags['initial-advertise-peer-urls'].join()}, through any firewall`;
+  // A founding member waits for hosts that may be set up later, but a joining one should catch up now.
+  const errno = member.storedCluster().identity.joinedExistingCluster ? 'EINPROGRESS' : undefined;
   log.info({}, status);
-  unit.show(status);
-  unit.follow(() => ({ status, awaits: member.leader === 0n ? 'unreachable' : 'work' }));
+  unit.show(status, errno);
+  unit.follow(() => ({ status, errno, awaits: member.leader === 0n ? 'unreachable' : 'work' }));
   progress.catchingUp(member);
   await lifecycle.interruptibly(() => member.ready());
   unit.follow(undefined);

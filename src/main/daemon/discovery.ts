@@ -7,6 +7,7 @@ import {
   discover,
   discoverSrv,
   formatRegistration,
+  memberAddCommand,
 } from '../../store/cluster/index.js';
 import { peerListenerRequiredError } from '../../store/index.js';
 
@@ -61,7 +62,7 @@ export async function discoverMember(
 export function clusterFullError({ members }: FullCluster, flags: DaemonFlags): ConfetdError {
   const { name, 'initial-advertise-peer-urls': peerUrls } = flags;
   const listed = members.map(formatRegistration).join(', ');
-  const remedy = `to add this member, run at one of them: confetctl member add ${name} --peer-urls=${peerUrls.join()}`;
+  const remedy = `to add this member, run at one of them: ${memberAddCommand(name, peerUrls)}`;
   return new ConfetdError('usage', `discovery: cluster is full: its members are ${listed}; ${remedy}`);
 }
 

@@ -9,6 +9,7 @@ import { codeOf, messageOf } from '../../lib/index.js';
 import {
   formatId,
   hashClusterToken,
+  memberAddCommand,
   memberId,
   parseMembers,
   samePeerUrls,
@@ -17,6 +18,7 @@ import {
   archiveUnusedMember,
   type DirectoryIdentity,
   findUnusedMember,
+  type Member,
   type StoredCluster,
   type UnusedMemberDeps,
 } from '../../store/index.js';
@@ -76,7 +78,7 @@ export function settingsConflicts(
   config: Pick<Config, 'flags' | 'peerUrlsGiven'>,
   stored: StoredCluster,
 ): string[] {
-  const { flags, peerUrlsGiven } = config;
+  const { flags } = config;
   const { identity, members } = stored;
   const self = members.find(({ id }) => id === identity.memberId);
   const path = join(dataDirectory(flags), 'member');
@@ -92,8 +94,10 @@ export function settingsConflicts(
   const otherCluster = otherClusterSetting(flags, stored);
   if (otherCluster !== undefined) {
     const actual = members.map(({ id, name, peerUrls }) => `${name || formatId(id)}=${peerUrls.join()}`);
+    const { reason, missing = [['NAME', ['URL']]] } = otherCluster;
+    const commands = missing.map(([name, urls]) => `\`${memberAddCommand(name, urls)}\``);
     return [
-      `${otherCluster}. This host has the data of a cluster whose members are ${actual.join(', ')}, and continues with it. To keep these keys, add the other hosts with \`confetctl member add\`, or restore a snapshot on all of them; to give them up, ${discard}`,
+      `${reason}. This host has the data of a cluster whose members are ${actual.join(', ')}, and continues with it. To keep these keys, add the other hosts from here with ${commands.join(' and ')}; to give them up, ${discard}`,
     ];
   }
   const conflicts: string[] = [];
@@ -107,8 +111,7 @@ export function settingsConflicts(
   if (flags['initial-cluster'] !== '' && !initial.includes(flags.name))
     conflicts.push(`--name ${flags.name} is not in --initial-cluster: correct the one that is wrong`);
   const advertised = flags['initial-advertise-peer-urls'];
-  // SRV records may use a different name for this host than the flag does.
-  if (peerUrlsGiven && flags['discovery-srv'] === '' && !samePeerUrls(advertised, self.peerUrls)) {
+  if (advertisesOtherUrls(config, self.peerUrls)) {
     conflicts.push(
       `--initial-advertise-peer-urls ${advertised.join()} has no effect, because this member already has the peer URL ${self.peerUrls.join()}: correct the setting, or run \`confetctl member update ${formatId(self.id)} --peer-urls=${advertised.join()}\``,
     );
@@ -116,13 +119,42 @@ export function settingsConflicts(
   return conflicts;
 }
 
+/**
+ * Gives the only member of a cluster the peer URLs of its settings, so that other members can be added. No peer relies
+ * on the previous URLs, and unlike `member update`, this needs no password.
+ */
+export async function adoptPeerUrls(config: Config, member: Member): Promise<void> {
+  const [self, ...others] = member.storedCluster().members;
+  if (self?.id !== member.identity.memberId || others.length > 0) return;
+  if (advertisesOtherUrls(config, self.peerUrls))
+    await member.memberUpdate({ ID: self.id, peerURLs: [...config.flags['initial-advertise-peer-urls']] });
+}
+
+function advertisesOtherUrls(
+  { flags, peerUrlsGiven }: Pick<Config, 'flags' | 'peerUrlsGiven'>,
+  storedUrls: readonly string[],
+): boolean {
+  // SRV records may use a different name for this host than the flag does.
+  return (
+    peerUrlsGiven &&
+    flags['discovery-srv'] === '' &&
+    !samePeerUrls(flags['initial-advertise-peer-urls'], storedUrls)
+  );
+}
+
+interface OtherCluster {
+  readonly reason: string;
+  /** The names and peer URLs of the hosts that only the settings list. */
+  readonly missing?: readonly (readonly [string, readonly string[]])[];
+}
+
 /** Names the setting that describes a different cluster from the stored one; returns undefined if none does. */
-function otherClusterSetting(flags: DaemonFlags, stored: StoredCluster): string | undefined {
+function otherClusterSetting(flags: DaemonFlags, stored: StoredCluster): OtherCluster | undefined {
   const { identity, members, removed, isRestored } = stored;
   if (members.length === 1 && removed === 0) {
-    if (flags['discovery-srv'] !== '') return '--discovery-srv has no effect';
+    if (flags['discovery-srv'] !== '') return { reason: '--discovery-srv has no effect' };
     if (flags.discovery !== '' && !identity.clusterTokenDigest.equals(hashClusterToken(flags.discovery)))
-      return '--discovery has no effect';
+      return { reason: '--discovery has no effect' };
   }
   if (flags['initial-cluster'] === '') return undefined;
   const isMember = ([name, urls]: readonly [string, readonly string[]]): boolean => {
@@ -139,8 +171,11 @@ function otherClusterSetting(flags: DaemonFlags, stored: StoredCluster): string 
     if (members.length > 1 && knowsPeer && (isRestored || identity.joinedExistingCluster)) return undefined;
     // Only the IDs of removed members are stored, so each of them may account for one unknown name.
     if (unknown.length <= removed) return undefined;
-    return `--initial-cluster has no effect: ${unknown.map(([name]) => name).join(', ')} never joined this member`;
+    return {
+      reason: `--initial-cluster has no effect: ${unknown.map(([name]) => name).join(', ')} never joined this member`,
+      missing: unknown,
+    };
   } catch (error) {
-    return messageOf(error);
+    return { reason: messageOf(error) };
   }
 }

@@ -8,7 +8,7 @@ import {
   readRootPassword,
 } from '../../config/index.js';
 import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
-import { ConfetdError, storeOrigin, systemCode } from '../../lib/index.js';
+import { ConfetdError, messageOf, storeOrigin, systemCode } from '../../lib/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
 import {
   apiVersions,
@@ -45,7 +45,7 @@ import { BcryptClient } from '../threads/bcrypt/client.js';
 import { exportInThread } from '../threads/snapshot/client.js';
 import type { DaemonContext } from './context.js';
 import { createPageLink } from './demo.js';
-import { settingsConflicts } from './existing-member.js';
+import { adoptPeerUrls, settingsConflicts } from './existing-member.js';
 import { type AccessPolicy, createExposure, localClientUrl } from './listeners.js';
 import type { DaemonServer } from './server.js';
 import { loadClientTls, loadPeerTls } from './tls.js';
@@ -143,6 +143,9 @@ export async function startMemberServer(
     throw error;
   });
   peers.attach(member);
+  await adoptPeerUrls(context.config, member).catch((error) =>
+    log.warn({}, `could not update this member's peer URLs: ${messageOf(error)}`),
+  );
   if (rootPassword !== undefined) void setRootPassword(member, rootPassword, { clock, log });
 
   const registry = new Registry();

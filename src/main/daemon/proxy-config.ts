@@ -24,7 +24,7 @@ export function proxyConfig(
   return {
     directory,
     warnings: [
-      `this daemon continues as a proxy, because it was one before; to make it a member, stop it, remove ${join(directory, 'proxy')} and add it with \`confetctl member add\``,
+      `this daemon continues as a proxy, because it was one before; to make it a member, stop it, remove ${join(directory, 'proxy')} and add it with \`confetctl member add --auto-promote\``,
     ],
   };
 }

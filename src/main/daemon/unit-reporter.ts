@@ -17,6 +17,8 @@ export interface UnitState {
    *   waits until confetd is ready.
    */
   readonly awaits: 'work' | 'unreachable' | 'reload';
+  /** See {@link UnitReporter.show}. */
+  readonly errno?: 'EINPROGRESS' | undefined;
 }
 
 export interface UnitReporterDeps {
@@ -76,11 +78,12 @@ export class UnitReporter {
     });
   }
 
-  show(status: string): void {
+  /** `EINPROGRESS` becomes the unit's StatusErrno until the next status, and makes confetd-setup wait. */
+  show(status: string, errno?: 'EINPROGRESS'): void {
     const line = this.#line(status);
     if (line === this.#shown) return;
     this.#shown = line;
-    void this.#deps.notify.status(line, this.#conflicts().length > 0);
+    void this.#deps.notify.status(line, errno ?? (this.#conflicts().length > 0 ? 'EINVAL' : undefined));
   }
 
   ready(status: string): void {
@@ -100,13 +103,13 @@ export class UnitReporter {
     const read = this.#read;
     const state = await read?.();
     if (state === undefined || read !== this.#read || this.#phase === 'closed') return;
-    const { status, awaits } = state;
+    const { status, awaits, errno } = state;
     const isOverdue = clock.monotonicMs() - this.#startedAtMs >= MAX_UNREACHABLE_MS;
-    if (this.#phase === 'ready') this.show(status);
+    if (this.#phase === 'ready') this.show(status, errno);
     else if (awaits === 'reload') this.ready(status);
     else if (awaits === 'unreachable' && isOverdue) this.#giveUp(status);
     else {
-      this.show(status);
+      this.show(status, errno);
       // No event says that a wait has lasted too long.
       this.changed();
     }

@@ -255,11 +255,13 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   "etcdserverpb.MemberAddRequest": [
     {"name":"peerURLs","number":1,"type":"string","repeated":true},
     {"name":"isLearner","number":2,"type":"bool"},
+    {"name":"autoPromote","number":1000,"type":"bool","oneof":"_autoPromote"},
   ],
   "etcdserverpb.MemberAddResponse": [
     {"name":"header","number":1,"type":"message","typeName":"etcdserverpb.ResponseHeader"},
     {"name":"member","number":2,"type":"message","typeName":"etcdserverpb.Member"},
     {"name":"members","number":3,"type":"message","typeName":"etcdserverpb.Member","repeated":true},
+    {"name":"autoPromote","number":1000,"type":"bool","oneof":"_autoPromote"},
   ],
   "etcdserverpb.MemberRemoveRequest": [
     {"name":"ID","number":1,"type":"uint64"},

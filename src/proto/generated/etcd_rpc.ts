@@ -339,12 +339,16 @@ export interface Member {
 export interface MemberAddRequest {
   peerURLs: string[];
   isLearner: boolean;
+  /** An extension of confetd: the learner becomes a voter as soon as it has caught up. */
+  autoPromote?: boolean | undefined;
 }
 
 export interface MemberAddResponse {
   header: ResponseHeader | undefined;
   member: Member | undefined;
   members: Member[];
+  /** Confirms the field of the request, which etcd ignores. */
+  autoPromote?: boolean | undefined;
 }
 
 export interface MemberRemoveRequest {
@@ -3750,7 +3754,7 @@ export const Member: MessageFns<Member> = {
 };
 
 function createBaseMemberAddRequest(): MemberAddRequest {
-  return { peerURLs: [], isLearner: false };
+  return { peerURLs: [], isLearner: false, autoPromote: undefined };
 }
 
 export const MemberAddRequest: MessageFns<MemberAddRequest> = {
@@ -3760,6 +3764,9 @@ export const MemberAddRequest: MessageFns<MemberAddRequest> = {
     }
     if (message.isLearner !== false) {
       writer.uint32(16).bool(message.isLearner);
+    }
+    if (message.autoPromote !== undefined) {
+      writer.uint32(8000).bool(message.autoPromote);
     }
     return writer;
   },
@@ -3789,6 +3796,12 @@ export const MemberAddRequest: MessageFns<MemberAddRequest> = {
             message.isLearner = reader.bool();
             continue;
           }
+          case 1000: {
+            if (tag !== 8000) throw wrongWireType(tag);
+
+            message.autoPromote = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3806,12 +3819,13 @@ export const MemberAddRequest: MessageFns<MemberAddRequest> = {
     const message = createBaseMemberAddRequest();
     message.peerURLs = object.peerURLs?.map((e) => e) || [];
     message.isLearner = object.isLearner ?? false;
+    message.autoPromote = object.autoPromote ?? undefined;
     return message;
   },
 };
 
 function createBaseMemberAddResponse(): MemberAddResponse {
-  return { header: undefined, member: undefined, members: [] };
+  return { header: undefined, member: undefined, members: [], autoPromote: undefined };
 }
 
 export const MemberAddResponse: MessageFns<MemberAddResponse> = {
@@ -3824,6 +3838,9 @@ export const MemberAddResponse: MessageFns<MemberAddResponse> = {
     }
     for (const v of message.members) {
       Member.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.autoPromote !== undefined) {
+      writer.uint32(8000).bool(message.autoPromote);
     }
     return writer;
   },
@@ -3859,6 +3876,12 @@ export const MemberAddResponse: MessageFns<MemberAddResponse> = {
             message.members.push(Member.decode(reader, reader.uint32()));
             continue;
           }
+          case 1000: {
+            if (tag !== 8000) throw wrongWireType(tag);
+
+            message.autoPromote = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3881,6 +3904,7 @@ export const MemberAddResponse: MessageFns<MemberAddResponse> = {
       ? Member.fromPartial(object.member)
       : undefined;
     message.members = object.members?.map((e) => Member.fromPartial(e)) || [];
+    message.autoPromote = object.autoPromote ?? undefined;
     return message;
   },
 };

@@ -98,6 +98,8 @@ export interface StoredMember {
   peerUrls: string[];
   clientUrls: string[];
   isLearner: boolean;
+  /** The member was added as a learner that requests its own promotion when it has caught up. */
+  autoPromote?: boolean | undefined;
 }
 
 function createBaseStoredEvent(): StoredEvent {
@@ -544,7 +546,7 @@ export const StoredLease: MessageFns<StoredLease> = {
 };
 
 function createBaseStoredMember(): StoredMember {
-  return { id: 0n, name: "", peerUrls: [], clientUrls: [], isLearner: false };
+  return { id: 0n, name: "", peerUrls: [], clientUrls: [], isLearner: false, autoPromote: undefined };
 }
 
 export const StoredMember: MessageFns<StoredMember> = {
@@ -563,6 +565,9 @@ export const StoredMember: MessageFns<StoredMember> = {
     }
     if (message.isLearner !== false) {
       writer.uint32(40).bool(message.isLearner);
+    }
+    if (message.autoPromote !== undefined) {
+      writer.uint32(48).bool(message.autoPromote);
     }
     return writer;
   },
@@ -610,6 +615,12 @@ export const StoredMember: MessageFns<StoredMember> = {
             message.isLearner = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) throw wrongWireType(tag);
+
+            message.autoPromote = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -630,6 +641,7 @@ export const StoredMember: MessageFns<StoredMember> = {
     message.peerUrls = object.peerUrls?.map((e) => e) || [];
     message.clientUrls = object.clientUrls?.map((e) => e) || [];
     message.isLearner = object.isLearner ?? false;
+    message.autoPromote = object.autoPromote ?? undefined;
     return message;
   },
 };

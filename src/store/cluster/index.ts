@@ -39,4 +39,4 @@ export {
   RaftCluster,
   removeMember,
 } from './members.js';
-export { isPeerUrl, samePeerUrls } from './peer-urls.js';
+export { isPeerUrl, memberAddCommand, samePeerUrls } from './peer-urls.js';

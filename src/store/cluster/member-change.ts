@@ -4,6 +4,8 @@ import type { Member } from './members.js';
 
 /** etcd's limit: each learner costs the leader as much as a voter and doesn't add fault tolerance. */
 const MAX_LEARNERS = 1;
+/** Learners that promote themselves only wait for their hosts, and a mistyped one must not keep the others out. */
+const MAX_LEARNERS_WITH_AUTO_PROMOTE = 8;
 
 /** The current and the removed members of the cluster. */
 export interface MemberView {
@@ -28,7 +30,8 @@ export function memberChangeError(
     if (existing !== undefined) return etcdError('memberIdExists');
     if (hasUrlConflict(members, requested)) return etcdError('peerUrlExists');
     const learners = members.filter(({ isLearner }) => isLearner).length;
-    return requested.isLearner && learners >= MAX_LEARNERS ? etcdError('tooManyLearners') : undefined;
+    const limit = requested.autoPromote ? MAX_LEARNERS_WITH_AUTO_PROMOTE : MAX_LEARNERS;
+    return requested.isLearner && learners >= limit ? etcdError('tooManyLearners') : undefined;
   }
   if (existing === undefined) return etcdError('memberNotFound');
   switch (kind) {

@@ -12,3 +12,8 @@ export function isPeerUrl(text: string): boolean {
 export function samePeerUrls(a: readonly string[], b: readonly string[]): boolean {
   return [...a].sort().join() === [...b].sort().join();
 }
+
+/** The command that messages suggest for adding a member, because it never costs the quorum. */
+export function memberAddCommand(name: string, peerUrls: readonly string[]): string {
+  return `confetctl member add ${name} --peer-urls=${peerUrls.join()} --auto-promote`;
+}

@@ -222,7 +222,7 @@ function fatalRejectionError(handshake: HandshakeResult, id: bigint, by: bigint)
   if (handshake === HandshakeResult.DUPLICATE) {
     return new ConfetdError(
       'data_dir',
-      `another daemon has this identity (member ${self}) and is connected to member ${peer}: the data directory here is a copy of that one's, as on a cloned host. Start here with an empty --data-dir; to make this host a further member, \`confetctl member add\` it first and add --initial-cluster-state existing`,
+      `another daemon has this identity (member ${self}) and is connected to member ${peer}: the data directory here is a copy of that one's, as on a cloned host. Start here with an empty --data-dir; to make this host a further member, first run \`confetctl member add --auto-promote\`, and set --initial-cluster-state existing`,
     );
   }
   return undefined;

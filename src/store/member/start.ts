@@ -93,7 +93,7 @@ async function run(options: MemberOptions, deps: StartMemberDeps, storage: Membe
   });
   const corruptionChecker = new CorruptionChecker(components);
   const departure = new Departure({ ...components, drainClients: deps.drainClients ?? (async () => {}) });
-  const catchUp = new CatchUp(components);
+  const catchUp = new CatchUp({ ...components, membership });
   const healthNotifier = new HealthNotifier(components);
   const tasks = [...createTasks(components), departure, healthNotifier];
   const member = new Member({

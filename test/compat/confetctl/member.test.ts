@@ -199,18 +199,25 @@ describe('member commands against confetd’s API', () => {
   afterAll(() => harness?.stop());
 
   test('member add prints the environment for starting the new member', async () => {
-    const { stdout } = await run('member', 'add', 'b', '--peer-urls=http://10.0.0.2:2380', '--learner');
+    const { stdout } = await run('member', 'add', 'b', '--peer-urls=http://127.0.0.2:2380', '--learner');
     expect(stdout).toBe(
       [
         'Member 8e9e05c52164694e added as learner to cluster cdf818194e3a8c32',
         '',
         'ETCD_NAME="b"',
-        'ETCD_INITIAL_CLUSTER="default=http://localhost:2380,b=http://10.0.0.2:2380"',
-        'ETCD_INITIAL_ADVERTISE_PEER_URLS="http://10.0.0.2:2380"',
+        'ETCD_INITIAL_CLUSTER="default=http://localhost:2380,b=http://127.0.0.2:2380"',
+        'ETCD_INITIAL_ADVERTISE_PEER_URLS="http://127.0.0.2:2380"',
         'ETCD_INITIAL_CLUSTER_STATE="existing"',
         '',
       ].join('\n'),
     );
+  });
+
+  test('member add refuses another host while a member has only a loopback address', async () => {
+    const before = harness.member.members.length;
+    const { exitCode, stderr } = await run('member', 'add', 'c', '--peer-urls=http://10.0.0.3:2380');
+    expect([exitCode, harness.member.members.length]).toEqual([1, before]);
+    expect(stderr).toContain('c could not reach the member default at http://localhost:2380');
   });
 
   test('member add leaves unstarted members out of ETCD_INITIAL_CLUSTER, since they have no name', async () => {
@@ -221,8 +228,19 @@ describe('member commands against confetd’s API', () => {
       clientURLs: [],
       isLearner: false,
     });
-    const { stdout } = await run('member', 'add', 'd', '--peer-urls=http://10.0.0.4:2380');
-    expect(stdout).toContain('ETCD_INITIAL_CLUSTER="default=http://localhost:2380,d=http://10.0.0.4:2380"');
+    const { stdout } = await run('member', 'add', 'd', '--peer-urls=http://127.0.0.4:2380');
+    expect(stdout).toContain('ETCD_INITIAL_CLUSTER="default=http://localhost:2380,d=http://127.0.0.4:2380"');
+  });
+
+  test('member add --auto-promote fails if the store ignores it, as etcd does', async () => {
+    const { exitCode, stderr } = await run(
+      'member',
+      'add',
+      'e',
+      '--peer-urls=http://127.0.0.5:2380',
+      '--auto-promote',
+    );
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('confetctl member promote')]);
   });
 
   test('member promote, update and remove pad IDs like etcdctl', async () => {

@@ -93,6 +93,8 @@ describe('membership changes', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
       const child = added.start('existing');
       const { kvs } = await eventually(() => added.call(KVService.range, read), { timeoutMs: 30_000 });
       expect(kvs, child.output).toMatchObject([{ value: Buffer.from('v') }]);
+      const { members } = await first.call(ClusterService.memberList, { linearizable: true });
+      expect(members.some(({ isLearner }) => isLearner)).toBe(role === 'learner');
     },
   );
 

@@ -32,13 +32,15 @@ describe('the npm package built from a clean checkout', () => {
     expect(readdirSync(join(prefix, 'bin')).sort()).toEqual(['confetctl', 'confetd']);
   }, 600_000);
 
-  test('contains the program, but no tests, benchmarks or simulator', () => {
+  test('contains the program and its docs, but no tests, benchmarks or simulator', () => {
     const names = readdirSync(installed, { recursive: true, encoding: 'utf8' }).filter(
       (name) => !name.startsWith('node_modules'),
     );
     for (const name of ['main/confetd.cjs', 'sbom.cdx.json', 'THIRD-PARTY-NOTICES'])
       expect(names).toContain(`dist/${name}`);
     expect(names.filter((name) => /(^|\/)(\.[^/]+|test|bench|sim)(\/|$)|\.map$/.test(name))).toEqual([]);
+    expect(names).toContain('docs/how-to/tls.md');
+    expect(names).not.toContain('docs/generator');
     expect(readdirSync(join(installed, 'src'))).toEqual(['assets']);
   });
 

@@ -20,6 +20,20 @@ const backup = new Page('how-to/backup.md');
 const SNAPSHOT = '/var/backups/confetd/2026-12-17.db';
 const TIMEOUT = { timeout: 300_000 };
 
+/** Puts a key five times a second, and logs each HTTP status. */
+const WRITER = `token=$(curl -s -d '{"name":"root","password":"secret"}' localhost:2379/v3/auth/authenticate | sed 's/.*"token":"//; s/".*//')
+while sleep 0.2; do
+  curl -sm 5 -o /dev/null -w '%{http_code}\\n' -H "Authorization: $token" -d '{"key":"L2E="}' localhost:2379/v3/kv/put >>puts
+done`;
+
+const asRoot = (command: string): string => `export ETCDCTL_USER=root:secret; ${command}`;
+
+/** Returns the first command in a message that begins with these words. */
+function printed(message: string, beginning: string): string {
+  expect(message).toContain(beginning);
+  return message.slice(message.indexOf(beginning)).replace(/[`\n].*/s, '');
+}
+
 // The tests share the hosts, and each continues where the previous one left off.
 describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %s', TIMEOUT, (suite) => {
   let network: Network;
@@ -53,6 +67,8 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
       (await host.sh('confetctl member list')).match(/(?<=, started, )\w+/g)?.sort();
     await expect.poll(started, { timeout: 60_000 }).toEqual(names);
   }
+
+  const countVoters = async () => (await a.sh(asRoot('confetctl member list'))).match(/, false$/gm)?.length;
 
   beforeAll(async () => {
     network = await Network.create();
@@ -158,31 +174,60 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await expectServed(b, 'third');
   });
 
-  test('a single member with data grows into a cluster', async () => {
-    await Promise.all([a.stop(), b.stop(), c.stop()]);
-    [a, b] = await Promise.all([install('a'), install('b')]);
-    await a.sh('confetctl put /services/web/a 127.0.0.1:8001');
-    await a.sh('confetctl certs init a=10.0.0.1');
-    for (const label of ['open a to other members', 'set up a', 'certificates of b', 'add b'])
-      await a.sh(addHost.block(label));
-    await copy(a, 'certs/b', b);
-    await b.sh('confetd-setup --unprivileged ./b');
-    await expectMembers(b, ['a', 'b']);
-    await expectServed(b, 'web');
-    // This member's --initial-cluster lists only itself.
-    await a.sh('confetd-setup');
-  });
-
-  test('with authentication, the renderer of an unprivileged store logs in as the user named after its host', async () => {
-    await eventually(() => a.sh('confetctl role add root'));
-    await a.sh(`confetctl user add root:secret; confetctl user grant-role root root
+  test('a single member with keys and users grows to three by the printed commands, despite mistakes', async () => {
+    await Promise.all(booted.map(async (host) => (await host).stop()));
+    [a, b, c] = await Promise.all([install('a'), install('b'), install('c')]);
+    // With the large value, a new member receives the first peer URL of `a` well before the corrected one.
+    await a.sh(`test -f /usr/share/doc/confetd/docs/how-to/add-a-host.md
+      confetctl put /services/web/a 127.0.0.1:8001; seq 100000 | confetctl put /large
+      confetctl role add root; confetctl user add root:secret; confetctl user grant-role root root
       confetctl role add b; confetctl user add b --no-password; confetctl user grant-role b b
       confetctl role grant-permission b read /services --prefix
       confetctl role grant-permission b readwrite /_confetd/ --prefix
       confetctl auth enable`);
-    await b.sh('systemctl restart confetd-render');
-    await a.sh('confetctl --user root:secret put /services/second/a 127.0.0.1:8001');
-    await expectServed(b, 'second');
+    const created = await a.sh(clusters.block('certificates'));
+    await Promise.all([copy(a, 'certs/a', a), copy(a, 'certs/b', b), copy(a, 'certs/c', c)]);
+    const { stderr: advice } = await a.run(printed(created, 'confetd-setup ./a'));
+
+    // That was the only restart of `a`, so no put may fail from here on.
+    await a.write('/root/writer', WRITER);
+    await a.sh('systemd-run --unit writer --same-dir sh writer');
+
+    const mistyped = printed(advice, 'confetctl member add b').replace('10.0.0.2', '10.0.0.22');
+    await a.sh(asRoot(mistyped));
+    const { stderr: refusal } = await b.run(printed(created, 'confetd-setup ./b'));
+    const addedB = await a.sh(asRoot(printed(refusal, 'confetctl member add b')));
+    await a.sh(asRoot(printed(addedB, 'confetctl member remove')));
+    const addedC = await a.sh(asRoot(printed(advice, 'confetctl member add c')));
+
+    // A firewall lets `c` connect to `a`, but not `a` to `c`.
+    const rule = 'to 10.0.0.3 dport 2380 prohibit';
+    await a.sh(`ip rule add ${rule}`);
+    const settingUp = c.run(printed(addedC, 'confetd-setup'));
+    await expect
+      .poll(() => c.sh('systemctl show -P StatusText confetd'), { timeout: 60_000 })
+      .toContain('firewall');
+    expect(await countVoters()).toBe(1);
+    await a.sh(`ip rule del ${rule}`);
+    expect(await settingUp).toMatchObject({ code: 0 });
+    expect(await countVoters()).toBe(2);
+
+    await b.sh(`${printed(addedB, 'confetd-setup')} --unprivileged`);
+    expect(await countVoters()).toBe(3);
+    // The renderer of `b` logs in as the user that is named after its host.
+    for (const host of [b, c]) await expectServed(host, 'web');
+    expect(await a.sh('systemctl stop writer; sort -u puts')).toBe('200\n');
+    await a.sh(printed(created, 'confetd-setup ./a'));
+  });
+
+  test('a member with keys moves to a new address', async () => {
+    await eventually(() => a.sh(asRoot('confetctl auth disable')));
+    await a.sh(addHost.block('certificates for the new address'));
+    await copy(a, 'certs/c', c);
+    await a.sh(addHost.block('record the new address'));
+    await c.sh('ip address flush dev eth0; ip address add 10.0.0.13/24 dev eth0; confetd-setup ./c');
+    await eventually(() => c.sh('confetctl put /services/second/a 127.0.0.1:8001'));
+    for (const host of [b, c]) await expectServed(host, 'second');
   });
 
   test.skipIf(peer('etcd') === undefined)(

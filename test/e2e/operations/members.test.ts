@@ -48,8 +48,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
       /^confetd: the data directory is older than what this member .*member remove/m,
     );
     await lan.follow('a', page, 'remove c');
-    // The request is rejected until the other members have been connected for five seconds, and this cluster is new.
-    await configureC(await lan.followUntilShown('a', page, 'add c'));
+    await configureC(await lan.follow('a', page, 'add c'));
     await lan.follow('c', page, 'on c');
     await lan.followUntilShown('c', page, 'check');
     expect(

@@ -34,7 +34,7 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     await lan.runOnAll(MEMBERS, 'systemctl stop confetd');
     await lan.cluster(['a']);
     await lan.run('a', 'confetctl certs init a=10.0.0.1');
-    for (const label of ['open a to other members', 'certificates of a proxy', 'certificates of b', 'add b'])
+    for (const label of ['certificates of a proxy', 'certificates of b', 'add b'])
       await lan.follow('a', page, label);
     await lan.run('a', 'rm -r certs');
   });

@@ -39,17 +39,20 @@ export const certsInit = command({
         ...(joinsCluster
           ? [
               'A store proxy needs no `member add`: skip to confetd-setup.\n',
-              'Add each member to the cluster from here, and start it before you add the next one:\n',
+              'Add each new member to the cluster from here:\n',
               `  . ${dir}/admin/env\n`,
               ...added.map(
-                ({ name, peerUrl }) => `  ${npx}confetctl member add ${name} --peer-urls=${peerUrl}\n`,
+                ({ name, peerUrl }) =>
+                  `  ${npx}confetctl member add ${name} --peer-urls=${peerUrl} --auto-promote\n`,
               ),
               '\n',
             ]
           : []),
         'As root on each host, with the Debian package installed:\n',
         ...added.map(({ name }) => `  confetd-setup ./${name}\n`),
-        joinsCluster ? 'For a store proxy, add --proxy to this command.\n' : '',
+        joinsCluster
+          ? 'For a store proxy, add --proxy to this command.\n'
+          : 'If one of the hosts has keys already, begin with that host, and follow its message.\n',
         'Without the package, run confetd --config-file DIRECTORY/confetd.yml.\n',
         ...(joinsCluster
           ? []

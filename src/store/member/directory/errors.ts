@@ -3,14 +3,14 @@ import { formatId } from '../../cluster/index.js';
 
 /** Instructions for replacing a member whose data directory the cluster no longer accepts. */
 export function replacementAdvice(id: bigint): string {
-  return `\`confetctl member remove ${formatId(id)}\` and \`confetctl member add\` at another member, then start here with an empty --data-dir and --initial-cluster-state existing`;
+  return `\`confetctl member remove ${formatId(id)}\` and \`confetctl member add --auto-promote\` at another member, then start here with an empty --data-dir and --initial-cluster-state existing`;
 }
 
 /** The error with which a removed member stops. */
 export function removedError(id: bigint): ConfetdError {
   return new ConfetdError(
     'data_dir',
-    `this member (${formatId(id)}) was removed from the cluster, and its data directory can't join again: to bring the host back, \`confetctl member add\` it again and start with an empty --data-dir and --initial-cluster-state existing`,
+    `this member (${formatId(id)}) was removed from the cluster, and its data directory can't join again: to bring the host back, add it again with \`confetctl member add --auto-promote\` and start with an empty --data-dir and --initial-cluster-state existing`,
   );
 }
 

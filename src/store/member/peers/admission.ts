@@ -19,11 +19,11 @@ const MAX_LOGGED_URL_CHARS = 200;
 
 const REJECTION_MESSAGES: Readonly<Partial<Record<HandshakeResult, string>>> = {
   [HandshakeResult.ALONE]:
-    'rejected a peer: this member has no peers. If that host is to join it, run `confetctl member add` here first',
+    'rejected a peer: this member has no peers. If that host is to join it, run `confetctl member add --auto-promote` here first',
   [HandshakeResult.UNKNOWN_MEMBER]:
     'rejected a peer that is not in the member list. If it was just added, it is admitted as soon as this member has caught up',
   [HandshakeResult.OTHER_CLUSTER]:
-    'rejected a peer: another cluster has this host in its member list. If this host belongs there, it was started without its data directory or with the wrong --initial-cluster',
+    'rejected a peer: another cluster has this host in its member list. If this host belongs there, it was started without its data directory or with the wrong --initial-cluster. To join that cluster as a new member, stop confetd, move the directory `member` out of its data directory, and start it with --initial-cluster-state existing',
   [HandshakeResult.OLDER_VERSION]:
     'rejected a peer: it runs an older confetd that cannot apply the log of this cluster. Upgrade it',
 };

@@ -13,6 +13,7 @@ import {
   type InitialCluster,
   type InitialMember,
   type Member,
+  memberAddCommand,
   samePeerUrls,
 } from '../../cluster/index.js';
 import type { PeerNetwork } from '../../transport/index.js';
@@ -94,11 +95,16 @@ async function bootstrapNewCluster(
   const others = members.filter(({ id }) => id !== self.id);
   const identified = { ...hello, clusterId, memberId: self.id };
   const { responses, singleMembers } = await describeAll(deps, others, identified, self.id);
+  // The settings may be older than the decision to add this host to a running cluster.
+  const isAwaited = ({ isLearner, autoPromote, peerUrls }: Member) =>
+    isLearner && autoPromote && samePeerUrls(peerUrls, self.peerUrls);
+  if (responses.some(({ description }) => description.members.some(isAwaited)))
+    return await joinCluster(cluster, deps, hello);
   for (const response of responses) {
-    rejectClusterIdMismatch(response, clusterId);
+    rejectClusterIdMismatch(response, cluster);
     rejectReusedMemberId(response, self.id);
   }
-  if (singleMembers[0] !== undefined) throw singleMemberError(singleMembers[0]);
+  if (singleMembers[0] !== undefined) throw singleMemberError(singleMembers[0], self);
   return {
     memberId: self.id,
     clusterId,
@@ -109,18 +115,21 @@ async function bootstrapNewCluster(
   };
 }
 
-function rejectClusterIdMismatch({ from, description }: PeerDescription, clusterId: bigint): void {
+function rejectClusterIdMismatch(
+  { from, description }: PeerDescription,
+  { self, clusterId }: InitialCluster,
+): void {
   if (description.clusterId === clusterId) return;
   throw new ConfetdError(
     'data_dir',
-    `the flags describe cluster ${formatId(clusterId)}, but ${from.name} at ${from.peerUrls.join(', ')} belongs to cluster ${formatId(description.clusterId)}: compare --initial-cluster (every name and URL) and --initial-cluster-token of both; to join a running cluster, \`confetctl member add\` this member first and start it with --initial-cluster-state existing`,
+    `the flags describe cluster ${formatId(clusterId)}, but ${from.name} at ${from.peerUrls.join(', ')} belongs to cluster ${formatId(description.clusterId)}: compare --initial-cluster (every name and URL) and --initial-cluster-token of both; to join that cluster, which lists ${description.members.map(formatMember).join(' ')}, first run \`${memberAddCommand(self.name, self.peerUrls)}\` there`,
   );
 }
 
-function singleMemberError({ name, peerUrls }: InitialMember): ConfetdError {
+function singleMemberError({ name, peerUrls }: InitialMember, self: InitialMember): ConfetdError {
   return new ConfetdError(
     'data_dir',
-    `the flags describe a new cluster with ${name}, but ${name} at ${peerUrls.join(', ')} is the only member of a cluster of its own: it was first started without this --initial-cluster, or the others were removed. To join it, \`confetctl member add\` this member there and start it with --initial-cluster-state existing; if its keys aren't needed, start ${name} with an empty --data-dir`,
+    `the flags describe a new cluster with ${name}, but ${name} at ${peerUrls.join(', ')} is the only member of a cluster of its own: it was first started without this --initial-cluster, or the others were removed. To join it, first run \`${memberAddCommand(self.name, self.peerUrls)}\` there; if its keys aren't needed, start ${name} with an empty --data-dir`,
   );
 }
 
@@ -196,13 +205,13 @@ async function findSelf(
     } else if (nowMs - startMs >= JOIN_TIMEOUT_MS) {
       throw new ConfetdError(
         'unavailable',
-        `could not retrieve cluster information from ${formatInitialMembers(others)}: no response in ${JOIN_TIMEOUT_MS / 1_000} s; check the URLs in --initial-cluster, and that these members are running`,
+        `could not retrieve cluster information from ${formatInitialMembers(others)}: no response in ${JOIN_TIMEOUT_MS / 1_000} s; check the URLs in --initial-cluster, and that these members are running and no firewall blocks their ports`,
       );
     }
     log.info(
       { from: formatInitialMembers(others) },
       reason === undefined
-        ? 'waiting for a member of the cluster that knows this one'
+        ? 'waiting for a member of the cluster that knows this one: check that one is running, and that no firewall blocks its port'
         : 'waiting until the cluster knows of this member',
     );
     await sleep(clock, backoffMs(retries, JOIN_BACKOFF));
@@ -246,7 +255,7 @@ function describeMismatch(
 function notAddedError(self: InitialMember, reason: string): ConfetdError {
   return new ConfetdError(
     'unavailable',
-    `${reason}; add this member first, at any other: confetctl member add ${self.name} --peer-urls=${self.peerUrls.join(',')}`,
+    `${reason}; add this member first, at any other: ${memberAddCommand(self.name, self.peerUrls)}`,
   );
 }
 
@@ -337,7 +346,7 @@ function rejectReusedMemberId({ from, description }: PeerDescription, id: bigint
   if (removed) {
     throw new ConfetdError(
       'data_dir',
-      `this member (${formattedId}) was removed from the cluster, according to ${from.name}: to bring the host back, \`confetctl member add\` it again and start it with --initial-cluster-state existing`,
+      `this member (${formattedId}) was removed from the cluster, according to ${from.name}: to bring the host back, add it again with \`confetctl member add --auto-promote\` and start it with --initial-cluster-state existing`,
     );
   }
   if (otherInstance) {

@@ -24,7 +24,7 @@ export function peerListenerRequiredError(peerUrls: readonly string[]): ConfetdE
 export function memberAddNeedsListenerError(): ConfetdError {
   return new ConfetdError(
     'failed_precondition',
-    'this member does not listen for peers, so a new member could not reach it: set --listen-peer-urls and restart it, give it that peer URL with `confetctl member update`, then add the member again',
+    'this member does not listen for peers, so a new member could not reach it: set --listen-peer-urls and --initial-advertise-peer-urls, restart it, and then add the member again',
   );
 }
 

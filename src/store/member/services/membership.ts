@@ -60,15 +60,21 @@ export class Membership {
    * ID.
    */
   async add(
-    { peerURLs, isLearner }: rpc.MemberAddRequest,
+    { peerURLs, isLearner, autoPromote }: rpc.MemberAddRequest,
     principal = ANONYMOUS,
   ): Promise<rpc.MemberAddResponse> {
     const peerUrls = parsePeerUrls(peerURLs);
     if (this.#deps.options.peerListener === 'none') throw memberAddNeedsListenerError();
     const id = this.#unusedId(peerUrls);
-    const member: Member = { id, name: '', peerUrls, clientUrls: [], isLearner };
+    const extension = isLearner && autoPromote ? { autoPromote } : {};
+    const member: Member = { id, name: '', peerUrls, clientUrls: [], isLearner, ...extension };
     const { members } = await this.#submit(MemberChange_Kind.ADD, member, principal);
-    return { header: undefined, member: toRpcMember(member), members: members.map(toRpcMember) };
+    return {
+      header: undefined,
+      member: toRpcMember(member),
+      members: members.map(toRpcMember),
+      ...extension,
+    };
   }
 
   async remove({ ID }: rpc.MemberRemoveRequest, principal = ANONYMOUS): Promise<rpc.MemberRemoveResponse> {

@@ -28,7 +28,8 @@ export function strictReconfigError(
 ): ConfetdError | undefined {
   switch (kind) {
     case MemberChange_Kind.ADD:
-      return additionError(view, member?.isLearner === true);
+      // A learner that promotes itself is running when it gets its vote, so it can't cost the quorum.
+      return member?.autoPromote ? undefined : additionError(view, member?.isLearner === true);
     case MemberChange_Kind.REMOVE:
       return removalError(view, member?.id ?? 0n);
     case MemberChange_Kind.PROMOTE:

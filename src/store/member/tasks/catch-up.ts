@@ -1,13 +1,18 @@
 import { messageOf } from '../../../lib/index.js';
 import { type Clock, type Log, sleep } from '../../../lib/io/index.js';
+import type { RaftCluster } from '../../cluster/index.js';
 import type { Store } from '../../mvcc/index.js';
 import type { RawNode } from '../../raft/index.js';
 import type { RaftLoop } from '../consensus/raft-loop.js';
 import type { LocalState } from '../directory/local-state.js';
+import type { Membership } from '../services/membership.js';
 
 const RETRY_MS = 1_000;
 
 export interface CatchUpDeps {
+  readonly self: bigint;
+  readonly cluster: Pick<RaftCluster, 'member'>;
+  readonly membership: Pick<Membership, 'promote'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly raft: Pick<RawNode, 'status'>;
@@ -18,7 +23,8 @@ export interface CatchUpDeps {
 
 /**
  * Finds out when this member has caught up with its cluster. That is so when a linearizable read succeeds: then there is
- * a leader, and everything committed is applied.
+ * a leader, and everything committed is applied. The read also proves that this member and the leader reach each other,
+ * so a learner that was added with --auto-promote requests its vote then.
  */
 export class CatchUp {
   /** Resolves once the member has caught up, in this process or in an earlier one. */
@@ -36,10 +42,16 @@ export class CatchUp {
 
   /** Resolves once the member has caught up in this process, or has stopped. */
   async run(): Promise<void> {
-    const { clock, log, raft, loop } = this.#deps;
+    const { self, cluster, membership, clock, log, raft, loop } = this.#deps;
     for (;;) {
       try {
         await loop.readIndex();
+        const member = cluster.member(self);
+        if (member?.isLearner && member.autoPromote) {
+          await membership.promote({ ID: self });
+          // Until the promotion is applied here, this member would reject its clients' requests.
+          await loop.readIndex();
+        }
         await this.#record();
         return;
       } catch (error) {

@@ -51,7 +51,7 @@ export function openError(directory: string, error: unknown): ConfetdError {
 
 export function damagedDatabaseError(directory: string, reason: string, cause?: unknown): DamagedStateError {
   return new DamagedStateError(
-    `the database in ${directory} is damaged (${reason}). Check the disk. If other members are running, replace this one: \`confetctl member remove\` and \`confetctl member add\` at another member, then start here with an empty --data-dir and --initial-cluster-state existing. Otherwise restore a backup with \`confetctl snapshot restore\``,
+    `the database in ${directory} is damaged (${reason}). Check the disk. If other members are running, replace this one: \`confetctl member remove\` and \`confetctl member add --auto-promote\` at another member, then start here with an empty --data-dir and --initial-cluster-state existing. Otherwise restore a backup with \`confetctl snapshot restore\``,
     cause,
   );
 }

@@ -75,7 +75,7 @@ it('says once that systemd can’t be told, and goes on', async () => {
 
 it('retries while the queue of systemd is full, and keeps the order', async () => {
   const { notify, clock, said, warnings } = notifier({ NOTIFY_SOCKET: '/run/s' }, ['EAGAIN']);
-  const sent = Promise.all([notify.status('a', true), notify.stopping()]);
+  const sent = Promise.all([notify.status('a', 'EINVAL'), notify.stopping()]);
   await expect.poll(() => clock.timers).toBe(1);
   clock.advance(100);
   await sent;

@@ -65,7 +65,7 @@ test('a member that finds the cluster full gets an error with the members and th
   const flags = readConfig([...A, '--discovery-fallback=exit'], {})?.flags;
   if (flags === undefined) throw new Error('no flags');
   expect(clusterFullError(found, flags).message).toBe(
-    'discovery: cluster is full: its members are b=http://b:2380; to add this member, run at one of them: confetctl member add a --peer-urls=http://a:2380',
+    'discovery: cluster is full: its members are b=http://b:2380; to add this member, run at one of them: confetctl member add a --peer-urls=http://a:2380 --auto-promote',
   );
 });
 

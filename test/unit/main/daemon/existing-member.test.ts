@@ -60,7 +60,7 @@ test.each<[string[], Partial<StoredCluster>, RegExp]>([
   [
     [initial('a', 'b', 'c')],
     {},
-    /^--initial-cluster has no effect: b, c never joined.*member add.*\/data\/member/,
+    /^--initial-cluster has no effect: b, c never joined.*member add b --peer-urls=http:\/\/b:2380 --auto-promote.*member add c .*\/data\/member/,
   ],
   [[initial('a', 'b', 'c')], { isRestored: true }, /b, c never joined/],
   [[initial('a', 'x', 'y')], { members: [a, b, d], removed: 1 }, /x, y never joined/],

@@ -163,7 +163,7 @@ test('a second run adds hosts with the same CA, and changes no file', async () =
   const { stdout } = await init('a=10.0.0.1', 'd=10.0.0.4');
   expect(contents()).toMatchObject(before);
   expect(certificate('d/server.crt').checkIssued(certificate('ca/ca.crt'))).toBe(true);
-  expect(stdout).toContain('confetctl member add d --peer-urls=https://10.0.0.4:2380\n');
+  expect(stdout).toContain('confetctl member add d --peer-urls=https://10.0.0.4:2380 --auto-promote\n');
   expect(text('d/confetd.yml')).toContain(
     'initial-cluster: a=https://10.0.0.1:2380,b=https://[fd00::2]:2380,d=https://10.0.0.4:2380\ninitial-cluster-state: existing\n',
   );

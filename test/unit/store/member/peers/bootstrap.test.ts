@@ -200,6 +200,20 @@ describe('an initial member of a new cluster', () => {
     expect(message).toContain(`b at ${B} is the only member of a cluster of its own`);
   });
 
+  test('joins the cluster of a peer instead, but only if it was added there with --auto-promote', async () => {
+    const learner = { ...member(9n, '', A), isLearner: true };
+    const listing = (added: Member) =>
+      new FakePeers().at(B, { clusterId: 0xc1n, members: [member(2n, 'b', B), added] });
+    const options = memberOptions('a', THREE);
+    const peers = listing({ ...learner, autoPromote: true });
+    expect(await peers.clock.until(peers.bootstrap(options))).toMatchObject({
+      memberId: 9n,
+      clusterId: 0xc1n,
+      entries: [],
+    });
+    expect((await listing(learner).failure(options)).code).toBe('data_dir');
+  });
+
   test('is rejected if its ID was removed', async () => {
     const options = memberOptions('a', THREE);
     const { clusterId } = options.cluster;

@@ -11,7 +11,7 @@ test('a single-member cluster without a peer listener restarts, and rejects `mem
   const { clock, host } = await started(1, NO_LISTENER);
   host.crashProcess();
   const member = await clock.until(host.start(NO_LISTENER));
-  await expect(clock.until(member.memberAdd(LEARNER))).rejects.toThrow('set --listen-peer-urls and restart');
+  await expect(clock.until(member.memberAdd(LEARNER))).rejects.toThrow('set --listen-peer-urls');
 });
 
 test('the first start of a cluster needs a peer listener, and leaves no member behind', async () => {

@@ -150,6 +150,14 @@ describe('adding', () => {
     expect(fake.proposed).toMatchObject([{ kind: Kind.ADD, id: undefined }]);
   });
 
+  test('learners that promote themselves are added at once, and several at a time', async () => {
+    fake.active.delete(3n);
+    const add = (host: number) =>
+      membership.add({ ...adding(`http://10.0.1.${host}:2380`, true), autoPromote: true });
+    for (let host = 0; host < 8; host++) expect(await add(host)).toMatchObject({ autoPromote: true });
+    expect(await errorMessage(add(8))).toContain('too many learner');
+  });
+
   test('a member that is added again within a second of its removal gets another ID', async () => {
     const first = await membership.add(adding());
     const id = first.member?.ID ?? 0n;
