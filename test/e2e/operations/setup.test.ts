@@ -34,6 +34,8 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     await lan.runOnAll(MEMBERS, 'systemctl stop confetd');
     await lan.cluster(['a']);
     await lan.run('a', 'confetctl certs init a=10.0.0.1');
+    // These hosts lack confetd-setup, which would record this URL.
+    await lan.run('a', 'confetctl member update a --peer-urls=https://10.0.0.1:2380');
     for (const label of ['certificates of a proxy', 'certificates of b', 'add b'])
       await lan.follow('a', page, label);
     await lan.run('a', 'rm -r certs');
