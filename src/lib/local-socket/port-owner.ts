@@ -1,5 +1,6 @@
 import { describeUser, isTrusted } from '../fs/writers.js';
-import { accountName, importTcpSockets } from '../linux/index.js';
+import { importTcpSockets } from '../linux/lazy.js';
+import { accountName } from '../linux/name-service.js';
 import type { Environment } from './directories.js';
 import { socketDirectories } from './find.js';
 
