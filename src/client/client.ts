@@ -1,4 +1,5 @@
 import { unlessAborted } from '../lib/io/index.js';
+import type { ClusterViewResponse } from '../proto/generated/cluster_view.js';
 import {
   AlarmRequest,
   type AlarmResponse,
@@ -161,6 +162,12 @@ export class Client {
   /** Returns the status of the member at this endpoint, without failover. */
   status(endpoint: string): Promise<StatusResponse> {
     return this.#callEndpoint(endpoint, MaintenanceService.status, {});
+  }
+
+  /** Returns the cluster as the member at this endpoint sees it, without failover. etcd doesn't implement this. */
+  async clusterView(endpoint: string): Promise<ClusterViewResponse> {
+    const { ClusterViewService } = await import('../proto/generated/cluster_view.js');
+    return await this.#callEndpoint(endpoint, ClusterViewService.get, {});
   }
 
   /** Defragments the database of the member at this endpoint, which returns free space to its file system. */

@@ -49,7 +49,21 @@ export {
   isUnconfirmed,
 } from './hosts/details.js';
 export { type Host, type HostList, listHosts, type Presence } from './hosts/list.js';
-export { type Fleet, fleetOfOne, readDetails, readFleet, readResources } from './hosts/read.js';
+export {
+  type ClusterView,
+  describeDownMembers,
+  describeLostMajority,
+  downMembers,
+  withPresence,
+} from './hosts/members.js';
+export {
+  type Fleet,
+  fleetOfOne,
+  readDetails,
+  readExpiredMembers,
+  readFleet,
+  readResources,
+} from './hosts/read.js';
 export { type ReportedReason, reportedReason } from './hosts/reason.js';
 export { buildReport } from './hosts/report.js';
 export {

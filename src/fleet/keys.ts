@@ -6,6 +6,8 @@ export const HOSTS_PREFIX = `${RESERVED_DIRECTORY}hosts/`;
 export const DETAILS_PREFIX = `${RESERVED_DIRECTORY}details/`;
 /** `resources/NAME` says what its conf.d declares, and has the same lease. */
 export const RESOURCES_PREFIX = `${RESERVED_DIRECTORY}resources/`;
+/** `members/NAME` holds the ID of a member that has managed files. The key has no lease: only `forget` deletes it. */
+export const MEMBERS_PREFIX = `${RESERVED_DIRECTORY}members/`;
 /** `alive/NAME` has a lease, and exists as long as the host's confetd runs and can reach the store. */
 export const ALIVE_PREFIX = `${RESERVED_DIRECTORY}alive/`;
 /** `hooks/positions/ID` holds the revision up to which a hook with `once = "cluster"` has been run. */
@@ -27,7 +29,9 @@ export function followerKey(path: string): string {
 
 /** The keys of all records of a host. */
 export function hostKeys(name: string): readonly string[] {
-  return [ALIVE_PREFIX, HOSTS_PREFIX, DETAILS_PREFIX, RESOURCES_PREFIX].map((prefix) => prefix + name);
+  return [ALIVE_PREFIX, HOSTS_PREFIX, DETAILS_PREFIX, RESOURCES_PREFIX, MEMBERS_PREFIX].map(
+    (prefix) => prefix + name,
+  );
 }
 
 /** Appended to the error if the store denies access to these keys. */

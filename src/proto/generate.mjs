@@ -57,6 +57,7 @@ const CLIENT_API = [
   'etcd_rpc.proto',
   'etcd_lock.proto',
   'etcd_election.proto',
+  'cluster_view.proto',
   'history.proto',
   'render.proto',
 ];

@@ -28,7 +28,7 @@ export type { LocalApi } from './local-api.js';
 export type { CheckRequest, RenderControl } from './methods/render-control.js';
 export { apiVersions } from './methods/versions.js';
 export { metricsAddresses } from './metrics/addresses.js';
-export { registerCertificateMetrics } from './metrics/certificates.js';
+export { certificateExpiries, registerCertificateMetrics } from './metrics/certificates.js';
 export { registerClusterMetrics } from './metrics/cluster.js';
 export { openMetricsListeners } from './metrics/listener.js';
 export {

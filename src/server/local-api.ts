@@ -12,7 +12,7 @@ import type { Http2Stream, ServeStream } from './http2/stream.js';
 import { RequestBudget } from './listener/request-budget.js';
 import { markAsUnix } from './listener/unix-socket.js';
 
-const SERVED_METHODS = /^\/(?:confetdpb\.Render\/\w+|etcdserverpb\.Auth\/Authenticate)$/;
+const SERVED_METHODS = /^\/(?:confetdpb\.(?:Render|ClusterView)\/\w+|etcdserverpb\.Auth\/Authenticate)$/;
 /** The renderer has stopped by the time the socket closes, so only its last responses remain to be sent. */
 const GRACE_MS = 1_000;
 
@@ -25,7 +25,7 @@ export interface LocalApiOptions {
   readonly log: Log;
 }
 
-/** Serves the connections of the daemon's local socket: the Render service and the login, but no keys. */
+/** Serves the connections of the daemon's local socket: the Render and ClusterView services and the login, but no keys. */
 export class LocalApi {
   readonly #options: LocalApiOptions;
   readonly #http2: Http2Server;

@@ -1,8 +1,9 @@
 import { effect } from '@preact/signals';
 import { type Backoff, backoffMs, isInRange, RESERVED, withoutReserved } from '../lib/index.js';
+import type { ClusterViewResponse } from '../proto/generated/cluster_view.js';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
 import { stateName } from '../proto/index.js';
-import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
+import { call, type GatewayJson, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
 import { fetchRenderStatus } from './api/render.js';
 import { fetchSession } from './api/session.js';
 import { type KeyEvent, watch } from './api/watch.js';
@@ -10,7 +11,7 @@ import { FleetRecords, NO_FLEET, WATCHED_RANGES } from './fleet-records.js';
 import type { Access } from './model/access.js';
 import { RecentChanges } from './recent-changes.js';
 import { route } from './route.js';
-import { changes, cluster, connection, fleet, localStatus, now, session } from './state.js';
+import { changes, cluster, clusterView, connection, fleet, localStatus, now, session } from './state.js';
 
 /** Minimum time between two fetches of data that the watch doesn't deliver, such as the authors of changes. */
 const MIN_REFRESH_INTERVAL_MS = 1_000;
@@ -253,6 +254,9 @@ class LiveConnection {
       loaded,
     ]);
     const list = members.members ?? [];
+    const view =
+      list.length > 1 ? await call<ClusterViewResponse>('/cluster/view').catch(() => undefined) : undefined;
+    publishView(view);
     const memberName = (id: string | undefined) => list.find(({ ID }) => ID === id)?.name ?? '';
     cluster.value = {
       name: memberName(status.member),
@@ -274,6 +278,21 @@ class LiveConnection {
 
 function seesFleet({ readable }: Access): boolean {
   return readable.some((range) => isInRange(RESERVED, range));
+}
+
+/** An unchanged view isn't published, because that would redraw all hosts. */
+function publishView(response: GatewayJson<ClusterViewResponse> | undefined): void {
+  const view = response && {
+    name: response.name ?? '',
+    members: (response.members ?? []).map(({ ID = '0', name = '', is_learner, is_connected }) => ({
+      ID: BigInt(ID),
+      name,
+      isLearner: is_learner === true,
+      isConnected: is_connected === true,
+    })),
+  };
+  const text = (one: typeof view) => one?.members.map((member) => Object.values(member)).join();
+  if (text(view) !== text(clusterView.peek())) clusterView.value = view;
 }
 
 async function fetchMemberStatus() {

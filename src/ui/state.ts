@@ -1,4 +1,11 @@
 import { computed, signal } from '@preact/signals';
+import {
+  type ClusterView,
+  describeDownMembers,
+  describeLostMajority,
+  downMembers,
+  withPresence,
+} from '../fleet/index.js';
 import { inKeyRanges } from '../render/backends/index.js';
 import { serverTime } from './api/gateway.js';
 import type { HistoryChange } from './api/history.js';
@@ -9,6 +16,7 @@ import { decodeUtf8 } from './model/bytes.js';
 import { headline } from './model/headline.js';
 import { type HostView, localHostView, toHostViews } from './model/host.js';
 import { findProblems } from './model/problems.js';
+import { capitalize } from './model/text.js';
 
 export interface Member {
   /** In hexadecimal, as confetctl prints it. */
@@ -37,6 +45,8 @@ export interface Connection {
 
 export const connection = signal<Connection>({ state: 'connecting', since: 0, retryAt: 0 });
 export const session = signal<Session | undefined>(undefined);
+/** Which members the serving one reaches; undefined for a single member, and for etcd. */
+export const clusterView = signal<ClusterView | undefined>(undefined);
 export const cluster = signal<Cluster | undefined>(undefined);
 /** The status of the serving host's renderer; undefined if it has none, or if the user isn't signed in. */
 export const localStatus = signal<LocalStatus | undefined>(undefined);
@@ -56,7 +66,13 @@ const newestReadRevision = computed(() => {
   return changes.value?.find(({ key }) => inKeyRanges(subtrees, decodeUtf8(key) ?? ''))?.revision;
 });
 const reportingHosts = computed(() =>
-  toHostViews(fleet.value.hosts, newestReadRevision.value === undefined ? [] : changes.peek()),
+  toHostViews(
+    fleet.value.hosts.map((one) => ({
+      ...one,
+      host: withPresence(one.host, downMembers(clusterView.value)),
+    })),
+    newestReadRevision.value === undefined ? [] : changes.peek(),
+  ),
 );
 export const hosts = computed((): readonly HostView[] => {
   if (reportingHosts.value.length > 0) return reportingHosts.value;
@@ -75,4 +91,18 @@ export const problems = computed(() => findProblems(hosts.value));
 const isRollingOut = computed(() =>
   rolloutList.value.rollouts.some(({ changing, waiting }) => changing.length + waiting.length > 0),
 );
-export const heading = computed(() => headline(hosts.value, problems.value, isRollingOut.value));
+/** Names the members that are down; undefined if there is none. */
+export const memberTrouble = computed(() => {
+  const { value: view } = clusterView;
+  const text =
+    view &&
+    (describeLostMajority(view) ??
+      describeDownMembers(
+        view,
+        fleet.value.hosts.map(({ host }) => host),
+      ));
+  return text && capitalize(text);
+});
+export const heading = computed(
+  () => memberTrouble.value ?? headline(hosts.value, problems.value, isRollingOut.value),
+);

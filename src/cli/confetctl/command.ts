@@ -55,6 +55,11 @@ export class Invocation {
     return this.#client;
   }
 
+  /** Whether the command has tried to reach a server. */
+  get hasClients(): boolean {
+    return this.#clients.length > 0;
+  }
+
   /** Makes one call with {@link client}. */
   async call<Request, Response>(method: Method<Request, Response>, request: Request, kind: CallKind) {
     return await (await this.client()).call(method, request, kind);

@@ -100,8 +100,10 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
   try {
     await command.start(invocation, given);
   } catch (error) {
-    if (local === undefined || !(error instanceof NoRendererError)) throw error;
-    throw failure(`${error.message}\n${local.localAdvice(await deps.localSockets(), text)}`);
+    if (local !== undefined && error instanceof NoRendererError)
+      throw failure(`${error.message}\n${local.localAdvice(await deps.localSockets(), text)}`);
+    if (!invocation.hasClients) throw error;
+    throw await (await import('./cluster/majority.js')).explainFailure(invocation, error);
   } finally {
     invocation.close();
   }

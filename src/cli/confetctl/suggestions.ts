@@ -82,12 +82,9 @@ export function commandOf(step: Step, { flags, servesKeys }: Connection): string
 
 /** Each command has a line of its own, which isn't wrapped, so that it can be copied. */
 export function stepLines(steps: readonly Step[], connection: Connection, indent = INDENT): string[] {
-  const lines = steps.slice(0, MAX_STEPS).flatMap((step) => {
-    const command = commandOf(step, connection);
-    return command === undefined
-      ? wrap(`${step.text}.`, indent)
-      : [...wrap(`${step.text}:`, indent), `${indent}  ${command}`];
-  });
+  const lines = steps
+    .slice(0, MAX_STEPS)
+    .flatMap((step) => adviceLines(step.text, commandOf(step, connection), indent));
   return steps.length > MAX_STEPS
     ? [...lines, `${indent}Further steps of the same kind aren't shown.`]
     : lines;
@@ -105,4 +102,11 @@ export function causeLines(cause: Cause, connection: Connection): string[] {
       return wrap(`As a result, ${headingOf(held)}: ${reason.summary || reason.message}`, INDENT);
     }),
   ];
+}
+
+/** One step. Its command has a line of its own, which is never wrapped. */
+export function adviceLines(text: string, command: string | undefined, indent = INDENT): readonly string[] {
+  return command === undefined
+    ? wrap(`${text}.`, indent)
+    : [...wrap(`${text}:`, indent), `${indent}  ${command}`];
 }

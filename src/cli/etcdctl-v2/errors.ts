@@ -20,6 +20,8 @@ export function badArguments(message: string): ExitError {
 export interface FailureInfo {
   /** Whether the server could not be reached, as opposed to responding with an error. */
   readonly unreachable?: boolean;
+  /** Whether the store has answered with an error about the key. */
+  readonly concernsKey?: boolean;
   /** Whether no other endpoint may be tried. */
   readonly isFinal?: boolean;
   /** The error of each endpoint, one per line. */

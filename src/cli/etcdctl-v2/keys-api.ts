@@ -88,7 +88,9 @@ function decode(response: HttpResponse): KeysResponse {
     const result = v.safeParse(ErrorBody, json);
     if (result.success) {
       const { errorCode, message, cause, index } = result.output;
-      throw new RequestError(`${errorCode}: ${String(message)} (${String(cause)}) [${String(index)}]`);
+      throw new RequestError(`${errorCode}: ${String(message)} (${String(cause)}) [${String(index)}]`, {
+        concernsKey: true,
+      });
     }
     // A server without the v2 API answers 404, for which scripts know etcdctl's message.
     if (status !== 404) throw new RequestError(explanationOf(response));

@@ -48,7 +48,19 @@ async function run(name: string, argv: readonly string[], deps: CliDeps): Promis
   // No warnings about unknown variables: the environment may be set up for API 3.
   for (const warning of [...given.warnings, ...conflicts, ...srvConflicts(settings)])
     await deps.stderr(`warning: ${warning}\n`);
-  await command.start(new Invocation(given.rest, globals, deps), given);
+  const invocation = new Invocation(given.rest, globals, deps);
+  try {
+    await command.start(invocation, given);
+  } catch (error) {
+    if (mayBeOutage(error)) await (await import('./majority.js')).reportLostMajority(invocation);
+    throw error;
+  }
+}
+
+/** False for errors such as a missing key, which scripts meet too often to pay for another connection. */
+function mayBeOutage(error: unknown): boolean {
+  if (error instanceof RequestError) return error.info.concernsKey !== true;
+  return error instanceof ExitError && error.exitCode === EXIT.unhealthy;
 }
 
 /** Returns the output for a command line without a command: the help, the version, or the commands of a group. */

@@ -4,7 +4,7 @@ import { bytesOf } from '../../lib/text/index.js';
 import { Compare, Compare_CompareTarget, type RequestOp } from '../../proto/generated/etcd_rpc.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
 import type { FleetApi } from '../api.js';
-import { ALIVE_PREFIX, DETAILS_PREFIX, HOSTS_PREFIX, RESOURCES_PREFIX } from '../keys.js';
+import { ALIVE_PREFIX, DETAILS_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX, RESOURCES_PREFIX } from '../keys.js';
 import { OnDemandLease } from '../leases/lease.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { detailsFingerprint, NO_DETAILS } from './details.js';
@@ -64,6 +64,8 @@ export class RecordWriter {
       const value = encodeShared(summary[kind], report[kind]);
       operations.push(summary[kind] === '' ? remove(prefix + name) : put(prefix + name, value, lease));
     }
+    if (source.member !== undefined && summary.files > 0 && !written?.summary.files)
+      operations.push(put(MEMBERS_PREFIX + name, source.member, 0n));
     const compares =
       written === undefined ? [] : [modifiedAt(bytesOf(HOSTS_PREFIX + name), written.modRevision)];
     const modRevision = await this.#commit(name, compares, operations);

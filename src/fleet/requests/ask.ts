@@ -4,10 +4,10 @@ import { bytesOf } from '../../lib/text/index.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.js';
 import { type Host, listHosts } from '../hosts/list.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, parseRecord } from '../records/parse.js';
-import { type Uncounted, whyUncounted } from './counted.js';
+import { awaitsAllMembers, type Uncounted, whyUncounted } from './counted.js';
 import { hostMatcher } from './host-pattern.js';
 import { answerPrefix, requestPrefix } from './keys.js';
 import {
@@ -68,7 +68,7 @@ const MAX_LEASE_SECONDS = 365 * 24 * 3_600;
 /**
  * Sends a request to the hosts that its pattern selects, and collects their answers until each has answered or is
  * offline, or until the timeout. Hosts that start meanwhile count too. A drain also waits for those that are stopped or
- * offline, because their load balancers may still run.
+ * offline, because their load balancers may still run. See also `awaitsAllMembers`.
  * @throws `failed_precondition` if the request or its revision is lost, as after a restore; the store's error if the
  * request can't be written.
  */
@@ -87,7 +87,7 @@ export async function askHosts<Kind extends RequestKind>(
   const revision = (await api.txn({ compare: [], success: [put], failure: [] })).header?.revision ?? 0;
   const open = { key, revision, lease };
   const isPossible = !('revision' in request && (request.revision ?? 0) >= revision);
-  const replies = isPossible ? await new Collector(kind, open, request.hosts, deps).run(options) : undefined;
+  const replies = isPossible ? await new Collector(kind, open, request, deps).run(options) : undefined;
   const wasOpen = await withdraw(api, open);
   if (!isPossible)
     throw new ConfetdError(
@@ -139,22 +139,25 @@ class Collector<Kind extends RequestKind> {
   readonly #deps: AskDeps;
   readonly #done = new AbortController();
   #changed = new AbortController();
-  readonly #copies: Readonly<Record<'request' | 'answers' | 'alive' | 'summaries', Copy>>;
-  /** Every host that has been seen, and since when it has been offline, by Clock.monotonicMs(). */
+  readonly #copies: Readonly<
+    Record<'request' | 'answers' | 'alive' | 'summaries', Copy> & { members?: Copy }
+  >;
+  /** Every host that has been seen, and since when it has been stopped or offline, by Clock.monotonicMs(). */
   readonly #offlineSince = new Map<string, number | undefined>();
   /** The hosts whose records have shown them running. */
   readonly #started = new Set<string>();
 
-  constructor(kind: Kind, request: OpenRequest, hosts: string, deps: AskDeps) {
+  constructor(kind: Kind, request: OpenRequest, content: FleetRequest<Kind>, deps: AskDeps) {
     this.#kind = kind;
     this.#request = request;
-    this.#isSelected = hostMatcher(hosts);
+    this.#isSelected = hostMatcher(content.hosts);
     this.#deps = deps;
     this.#copies = {
       request: this.#follow(singleKey(request.key)),
       answers: this.#follow(withPrefix(answerPrefix(request.revision))),
       alive: this.#follow(withPrefix(ALIVE_PREFIX)),
       summaries: this.#follow(withPrefix(HOSTS_PREFIX)),
+      ...(awaitsAllMembers(kind, content) && { members: this.#follow(withPrefix(MEMBERS_PREFIX)) }),
     };
   }
 
@@ -237,10 +240,13 @@ class Collector<Kind extends RequestKind> {
     for (const { name, presence } of list.hosts) if (presence === 'running') this.#started.add(name);
     for (const name of starting)
       if (!this.#started.has(name)) hosts.set(name, { name, presence: 'running', summary: undefined });
+    const required = members.filter((name) => this.#copies.members?.entries.has(MEMBERS_PREFIX + name));
+    for (const name of required)
+      if (!hosts.has(name)) hosts.set(name, { name, presence: 'offline', summary: undefined });
     for (const { name, presence } of hosts.values())
       this.#offlineSince.set(
         name,
-        presence === 'offline' ? (this.#offlineSince.get(name) ?? nowMs) : undefined,
+        presence === 'running' ? undefined : (this.#offlineSince.get(name) ?? nowMs),
       );
 
     const answered: Replies<Kind>['answered'][number][] = [];
@@ -264,7 +270,7 @@ class Collector<Kind extends RequestKind> {
       const host: Host | undefined = isUnlisted
         ? { name, presence: 'running', summary: undefined }
         : hosts.get(name);
-      const why = host && whyUncounted(host, this.#kind, removed);
+      const why = required.includes(name) ? undefined : host && whyUncounted(host, this.#kind, removed);
       if (!this.#isSelected(name)) uncounted.push({ name, why: 'excluded' });
       else if (answer !== undefined && !pending.has(name)) answered.push({ name, answer });
       else if (host === undefined) uncounted.push({ name, why: seen.has(name) ? 'removed' : 'unreported' });

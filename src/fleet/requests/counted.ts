@@ -30,6 +30,11 @@ export function isHostOf({ ID, name }: Pick<Member, 'ID' | 'name'>, host: Host):
   return host.member === ID.toString(16) || host.name === name;
 }
 
+/** Whether a request waits for every member that has managed files, however it has gone down, and however long ago. */
+export function awaitsAllMembers(kind: RequestKind, request: object): boolean {
+  return kind === 'drain' || ('strict' in request && request.strict === true);
+}
+
 /** Undefined if a listed host has to answer. A drain counts them all, because their load balancers may still run. */
 export function whyUncounted(
   host: Host,

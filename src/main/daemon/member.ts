@@ -13,6 +13,7 @@ import { NodeRandom } from '../../lib/node/index.js';
 import {
   apiVersions,
   ClientApi,
+  certificateExpiries,
   GrpcNetwork,
   type MemberMeters,
   PeerApi,
@@ -193,6 +194,8 @@ export async function startMemberServer(
         tls: clientTls,
         versions,
         registry,
+        certificateExpiries: async () =>
+          (await certificateExpiries(clientTls, peerTls?.listening)).map(([seconds]) => seconds),
         page: readPage,
         pageToken: link?.token,
         adminGroup,

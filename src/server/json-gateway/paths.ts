@@ -67,6 +67,7 @@ export const PATHS: Paths = {
     roleGrantPermission: ['/auth/role/grant'],
     roleRevokePermission: ['/auth/role/revoke'],
   },
+  ClusterView: { get: ['/cluster/view'] },
   History: { changes: ['/history/changes'] },
   Lock: {
     lock: ['/lock/lock'],

@@ -1,4 +1,5 @@
 import type { Clock } from '../../lib/io/index.js';
+import type { ClusterViewService } from '../../proto/generated/cluster_view.js';
 import type { ElectionService } from '../../proto/generated/etcd_election.js';
 import type { LockService } from '../../proto/generated/etcd_lock.js';
 import type {
@@ -16,6 +17,7 @@ import type { Snapshots } from '../../store/snapshot/index.js';
 import { memberRenderAuthorizer } from '../authorization/render-authorizer.js';
 import type { Registry } from '../metrics/registry.js';
 import { type AuthMethods, authMethods } from './auth.js';
+import { clusterViewMethods } from './cluster-view.js';
 import { electionMethods } from './concurrency/election.js';
 import { lockMethods } from './concurrency/lock.js';
 import { type HealthMethods, healthMethods } from './health.js';
@@ -47,6 +49,7 @@ export interface MethodTable {
   readonly Watch: ServiceMethods<typeof WatchService>;
   readonly Lease: ServiceMethods<typeof LeaseService>;
   readonly Cluster: ServiceMethods<typeof ClusterService>;
+  readonly ClusterView: ServiceMethods<typeof ClusterViewService>;
   readonly Maintenance: ServiceMethods<typeof MaintenanceService>;
   readonly Auth: AuthMethods;
   readonly History: ServiceMethods<typeof HistoryService>;
@@ -76,6 +79,8 @@ export interface MethodTableDeps {
   readonly render?: RenderControl;
   /** Without it, Maintenance.Snapshot responds with UNIMPLEMENTED. */
   readonly snapshots?: Pick<Snapshots, 'open'>;
+  /** When the member's certificates expire, in Unix seconds. */
+  readonly certificateExpiries?: () => Promise<readonly number[]>;
   /** Served at /metrics; without it, that path doesn't exist. */
   readonly registry?: Registry;
   /** The token with which the web page may change keys and preview changes although there are no users. */
@@ -166,6 +171,7 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
         },
       }),
     },
+    ClusterView: clusterViewMethods(member, gate, deps.certificateExpiries),
     Maintenance: maintenanceMethods({ member, gate, headers, versions: deps.versions, snapshots }),
     Auth: authMethods(member, gate),
     History: {

@@ -12,19 +12,22 @@ export function registerCertificateMetrics(registry: Registry, clients: TlsSourc
     help: 'When the certificate that the flag names expires.',
     labelNames: ['flag'],
   };
-  registry.gauge(description, async () => {
-    const samples: Sample<number>[] = [];
-    for (const [prefix, latest] of [
-      ['--', clients],
-      ['--peer-', peers],
-    ] as const) {
-      if (latest === undefined) continue;
-      const { cert, ca } = await latest();
-      samples.push([expirySeconds(cert), { flag: `${prefix}cert-file` }]);
-      if (ca !== undefined) samples.push([expirySeconds(ca), { flag: `${prefix}trusted-ca-file` }]);
-    }
-    return samples;
-  });
+  registry.gauge(description, () => certificateExpiries(clients, peers));
+}
+
+/** When each certificate expires, in Unix seconds. */
+export async function certificateExpiries(clients: TlsSource, peers: TlsSource): Promise<Sample<number>[]> {
+  const samples: Sample<number>[] = [];
+  for (const [prefix, latest] of [
+    ['--', clients],
+    ['--peer-', peers],
+  ] as const) {
+    if (latest === undefined) continue;
+    const { cert, ca } = await latest();
+    samples.push([expirySeconds(cert), { flag: `${prefix}cert-file` }]);
+    if (ca !== undefined) samples.push([expirySeconds(ca), { flag: `${prefix}trusted-ca-file` }]);
+  }
+  return samples;
 }
 
 function expirySeconds(pem: Buffer): number {

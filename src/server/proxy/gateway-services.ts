@@ -4,6 +4,7 @@
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { ConfetdError, codeOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
+import { ClusterViewService } from '../../proto/generated/cluster_view.js';
 import { ElectionService } from '../../proto/generated/etcd_election.js';
 import { LockService } from '../../proto/generated/etcd_lock.js';
 import {
@@ -64,6 +65,7 @@ export function forwardingServices(deps: GatewayDeps): GrpcServices {
     Watch: forward(WatchService),
     Lease: forward(LeaseService),
     Cluster: forward(ClusterService),
+    ClusterView: forward(ClusterViewService),
     Maintenance: forward(MaintenanceService),
     Auth: forward(AuthService),
     Lock: forward(LockService),

@@ -1,3 +1,4 @@
+import { ClusterViewService as ClusterView } from '../../proto/generated/cluster_view.js';
 import { ElectionService as Election } from '../../proto/generated/etcd_election.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -22,7 +23,7 @@ type Effect = 'read' | 'write';
 
 /** The methods that change nothing, whatever the request. */
 const READS: readonly { readonly path: string }[] = [
-  ...[KV.range, KV.rangeStream, Watch.watch, History.changes],
+  ...[KV.range, KV.rangeStream, Watch.watch, History.changes, ClusterView.get],
   ...[Lease.leaseTimeToLive, Lease.leaseLeases, Election.leader, Election.observe],
   ...[Cluster.memberList, Maintenance.status, Maintenance.hash, Maintenance.hashKv, Maintenance.snapshot],
   ...[Auth.authenticate, Auth.authStatus, Auth.userGet, Auth.userList, Auth.roleGet, Auth.roleList],

@@ -105,6 +105,8 @@ export interface MemberService {
   hashKv(revision: number): Promise<rpc.HashKVResponse>;
   /** Whether a member with this ID was removed from the cluster. */
   isRemoved(id: bigint): boolean;
+  /** Whether this member has a connection to another one. */
+  isConnectedTo(id: bigint): boolean;
   /** This member's client URLs if it is the only member of its cluster; otherwise undefined. */
   readonly singleMemberClientUrls: readonly string[] | undefined;
   memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse>;

@@ -32,6 +32,7 @@ import {
   type WatchSpec,
 } from '../mvcc/index.js';
 import type { RawNode } from '../raft/index.js';
+import type { Transport } from '../transport/index.js';
 import type { V2Keys } from '../v2/index.js';
 import type { Alarms } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
@@ -68,6 +69,7 @@ export interface MemberDeps {
   readonly options: Pick<MemberOptions, 'clientUrls'>;
   readonly clock: Pick<Clock, 'yield'>;
   readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members'>;
+  readonly transport: Pick<Transport, 'activeSince'>;
   readonly localState: Pick<LocalState, 'caughtUp'>;
   readonly catchUp: Pick<CatchUp, 'done'>;
   readonly healthNotifier: Pick<HealthNotifier, 'subscribe'>;
@@ -347,6 +349,10 @@ export class Member implements MemberService {
 
   isRemoved(id: bigint): boolean {
     return this.#deps.cluster.isRemoved(id);
+  }
+
+  isConnectedTo(id: bigint): boolean {
+    return this.#deps.transport.activeSince(id) !== undefined;
   }
 
   /** Returns a member's name, or its ID if there is no such member or it has never started. */

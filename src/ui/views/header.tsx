@@ -7,7 +7,7 @@ import type { Badge } from '../model/badges.js';
 import { problemCount } from '../model/headline.js';
 import { clockTime } from '../model/time.js';
 import { route } from '../route.js';
-import { cluster, connection, hosts, problems, session } from '../state.js';
+import { cluster, clusterView, connection, problems, session } from '../state.js';
 import { StatusBadge } from './badge.js';
 import { hasModifier } from './controls.js';
 import { Rollouts } from './hosts/rollouts.js';
@@ -76,9 +76,7 @@ export function StatusLine() {
   const { value: status } = cluster;
   if (status === undefined) return null;
   const { length: count } = status.members;
-  const offline = hosts.value.filter(
-    ({ host, isRunning }) => !isRunning && status.members.some(({ name }) => name === host.name),
-  ).length;
+  const offline = clusterView.value?.members.filter(({ isConnected }) => !isConnected).length ?? 0;
   const entries = [
     ['Served by', status.name],
     ['Leader', status.leader === '' ? 'none' : status.leader],

@@ -60,21 +60,101 @@ test(
       stderr: expect.stringContaining("is stored, but 1 of 3 hosts hasn't applied it"),
     });
     const why = (await ctl('why', 'm3')).stdout;
-    expect(why).toMatch(/^host m1.*\n\S+\/web\.conf failed on m3\n/);
+    expect(why).toMatch(/^host m1.*\n\S+\/web\.conf failed on m3\n/s);
     expect(why).toContain(`    ${checkFailed('exit 1: odd is unknown')}\n`);
     expect(why).toMatch(/confetctl rollback \/web --revision .*confetctl retry \S+ --hosts m3 /s);
   },
   CLUSTER_TEST_TIMEOUT_MS,
 );
 
+/** Runs the line that a status suggests for removing a member. */
+async function removeAsSuggested(status: string): Promise<void> {
+  for (const command of (/confetctl member remove .*/.exec(status)?.[0] ?? 'confetctl missing').split(' && '))
+    expect(await confetctl(command.split(' ').slice(1))).toMatchObject({ exitCode: 0 });
+}
+
 test(
-  'a host that was stopped stays in the list until it is removed',
+  'a learner that has never started is shown, and fails no wait',
+  async () => {
+    await cluster.add('m4', cluster.member('m1'), true);
+    expect(await ctl('put', '--wait', '--strict', '/web', '2')).toMatchObject({ exitCode: 0, stderr: '' });
+    const { stdout } = await ctl('status');
+    expect(stdout).toMatch(/^error: the learner at \S+ was added, but has never\sstarted/);
+    await removeAsSuggested(stdout);
+  },
+  CLUSTER_TEST_TIMEOUT_MS,
+);
+
+test(
+  'a stopped member fails strict waits and drains until it is forgotten, and the status even then',
   async () => {
     await cluster.member('m2').stop();
-    expect((await ctl('status')).stdout).toMatch(/^stopped +m2$/m);
+    const strictWait = () => ctl('wait', '--strict', '--timeout=1s');
+    expect(await ctl('status')).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringMatching(/^stopped +m2$/m),
+    });
+    expect(await ctl('wait')).toMatchObject({ exitCode: 0 });
+    expect(await strictWait()).toMatchObject({ exitCode: 1, stdout: expect.stringMatching(/^m2 +stopped/m) });
+
+    // Ends the report as --report-ttl would.
+    const lease =
+      /"lease":(\d+)/.exec((await ctl('get', '/_confetd/hosts/m2', '-w', 'json')).stdout)?.[1] ?? '';
+    expect(await ctl('lease', 'revoke', BigInt(lease).toString(16))).toMatchObject({ exitCode: 0 });
+    for (const result of await Promise.all([
+      ctl('status'),
+      strictWait(),
+      ctl('wait', '--drain=10.0.0.1:80', '--timeout=1s'),
+    ]))
+      expect(result).toMatchObject({
+        exitCode: 1,
+        stdout: expect.stringMatching(/OFFLINE +m2|m2 .*offline/),
+      });
+    expect(await ctl('wait', '--strict', '--hosts', '!m2')).toMatchObject({ exitCode: 0 });
+
     expect(await ctl('forget', 'm1')).toMatchObject({ exitCode: 1 });
-    expect(await ctl('forget', 'm2')).toMatchObject({ exitCode: 0 });
-    expect((await ctl('status')).stdout).not.toContain('m2');
+    expect(await ctl('forget', 'm2')).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringContaining('member remove'),
+    });
+    expect(await ctl('wait', '--drain=10.0.0.1:80')).toMatchObject({
+      stderr: expect.stringMatching(/not counted.*m2/),
+    });
+    expect(await ctl('status')).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringMatching(/^error: member m2 is down/),
+    });
+  },
+  CLUSTER_TEST_TIMEOUT_MS,
+);
+
+test(
+  'without a majority, every command names the missing members',
+  async () => {
+    await cluster.member('m3').kill();
+    const v3 = [
+      'status',
+      'why',
+      'put /a 1',
+      'get /a',
+      'member list',
+      'endpoint health',
+      'wait --timeout=1s',
+      'wait --local --timeout=1s',
+      'put --wait /a 1',
+    ];
+    const commands = [
+      ...v3.map((command) => `${command} --command-timeout=1s`),
+      'set /a 1 --total-timeout=1s',
+      'cluster-health',
+    ];
+    await Promise.all(
+      commands.map(async (command) => {
+        const { exitCode, stdout, stderr } = await ctl(...command.split(' '));
+        expect.soft(exitCode, command).not.toBe(0);
+        expect.soft(stdout + stderr, command).toContain("the cluster has no majority: m1 can't reach m2, m3");
+      }),
+    );
   },
   CLUSTER_TEST_TIMEOUT_MS,
 );

@@ -55,7 +55,8 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
       await cluster.member('m1').stop();
       await cluster.member('m2').stop();
       await using last = await openPage(`http://${cluster.member('m3').endpoint}/ui`);
-      await last.page.getByRole('heading', { name: '1 file failed on m3' }).waitFor({ timeout: 60_000 });
+      await last.page.getByRole('heading', { name: /no majority.*m1, m2/ }).waitFor({ timeout: 60_000 });
+      await last.page.getByRole('article').filter({ hasText: 'odd is unknown' }).waitFor();
       await last.page.getByText('none', { exact: true }).waitFor();
     },
     2 * CLUSTER_TEST_TIMEOUT_MS,

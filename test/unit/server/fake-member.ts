@@ -292,6 +292,10 @@ export class FakeMember implements MemberService {
     return { header: undefined, members: this.members };
   }
 
+  isConnectedTo(): boolean {
+    return true;
+  }
+
   isRemoved(id: bigint): boolean {
     return this.#removed.has(id);
   }

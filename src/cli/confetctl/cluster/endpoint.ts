@@ -6,6 +6,7 @@ import { alarmName } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import type { EndpointHash, EndpointHealth, EndpointStatus } from '../../output/printer.js';
 import { command, type Invocation } from '../command.js';
+import { findLostMajority } from './majority.js';
 
 export const CLUSTER_FLAG = {
   cluster: flag.boolean('use all client URLs that the members advertise'),
@@ -90,7 +91,9 @@ async function checkHealth(invocation: Invocation, endpoint: string): Promise<En
   const { clock } = invocation.deps;
   const client = await invocation.createClient([endpoint]);
   const startMs = clock.monotonicMs();
-  const error = await findProblem(client).catch(messageOf);
+  const error = await findProblem(client).catch(
+    async (cause: unknown) => (await findLostMajority(invocation, [endpoint])) ?? messageOf(cause),
+  );
   return {
     endpoint,
     healthy: error === undefined,

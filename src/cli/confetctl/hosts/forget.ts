@@ -1,19 +1,33 @@
 import type { Client } from '../../../client/index.js';
-import { ALIVE_PREFIX, forgetFollowed, hostKeys, readFollowed } from '../../../fleet/index.js';
+import {
+  ALIVE_PREFIX,
+  downMembers,
+  forgetFollowed,
+  type Host,
+  hostKeys,
+  isHostOf,
+  readExpiredMembers,
+  readFollowed,
+  removedMembers,
+  withPresence,
+} from '../../../fleet/index.js';
 import { printableLine, truncatedList } from '../../../lib/text/index.js';
+import type { MemberState } from '../../../proto/generated/cluster_view.js';
 import { Compare, Compare_CompareTarget } from '../../../proto/generated/etcd_rpc.js';
 import { deleteOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { utf8 } from '../arguments.js';
-import { badArguments, command } from '../command.js';
-import { readHosts } from './reports.js';
+import { readClusterView } from '../cluster/majority.js';
+import { badArguments, command, type Invocation } from '../command.js';
+import { storeConnection, suggest } from '../suggestions.js';
+import { reader, readHosts } from './reports.js';
 
 const MAX_NAMES = 10;
 
 export const forget = command({
   synopsis: 'HOST|/PREFIX...',
   description:
-    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed. forget also removes a record that `status` reports as ignored.\n\n' +
+    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed, and a member with files fails drains and strict waits for as long as it is down. `status` reports a member as down until `member remove`, even if it is forgotten. forget also removes a record that `status` reports as ignored.\n\n' +
     'An argument that begins with a slash is the prefix of a follower that has died. Its keys stay, and are no longer reported as stale.',
   examples: [
     ['confetctl forget web4', 'remove the host web4'],
@@ -26,12 +40,28 @@ export const forget = command({
     const prefixes = args.filter((argument) => argument.startsWith('/'));
     const names = args.filter((argument) => !prefixes.includes(argument));
     const client = await invocation.client();
-    const { hosts, ignored } = await readHosts(client);
+    const { hosts: listed, ignored } = await readHosts(client);
+    const hosts = [...listed, ...(await readExpiredMembers(reader(client), listed))];
+    const view = await readClusterView(invocation);
+    const down = downMembers(view);
+    // The lease of a member that has crashed, or has been removed, takes a while to expire.
+    const hasLeft = (host: Host): boolean =>
+      withPresence(host, down) !== host ||
+      (view !== undefined && removedMembers([host], view.members).length > 0);
+    const left = new Set(hosts.filter(hasLeft).map(({ name }) => name));
     const presence = new Map(hosts.map((host) => [host.name, host.presence]));
+    const memberOf = (name: string) =>
+      down.find(
+        (member) =>
+          member.name === name || hosts.some((host) => host.name === name && isHostOf(member, host)),
+      );
     const ignoredKeys = new Set(ignored.map(({ key }) => key));
     for (const name of names) {
-      if (presence.get(name) === 'running') throw stillRunning(name);
+      if (presence.get(name) === 'running' && !left.has(name)) throw stillRunning(name);
       if (presence.has(name) || hostKeys(name).some((key) => ignoredKeys.has(key))) continue;
+      const member = memberOf(name);
+      if (member !== undefined)
+        throw failure(`no host ${printableLine(name)}; ${stillMember(invocation, member)}`);
       throw failure(
         printableLine(`no host ${name}; there are: ${truncatedList([...presence.keys()], MAX_NAMES)}`),
       );
@@ -49,8 +79,11 @@ export const forget = command({
         targetUnion: { $case: 'lease', value: 0n },
       });
       const success = hostKeys(name).map((key) => deleteOp({ key: utf8(key) }));
-      if (!(await client.txn({ compare: [hasNoLease], success })).succeeded) throw stillRunning(name);
+      if (!(await client.txn({ compare: left.has(name) ? [] : [hasNoLease], success })).succeeded)
+        throw stillRunning(name);
       await invocation.print(`${printableLine(name)} removed\n`);
+      const member = memberOf(name);
+      if (member !== undefined) await invocation.deps.stderr(`${stillMember(invocation, member)}\n`);
     }
   },
 });
@@ -69,4 +102,9 @@ async function requireDeadFollower(client: Client, prefix: string): Promise<void
 
 function stillRunning(name: string): Error {
   return failure(`${printableLine(name)} is running and would report again: stop its confetd first`);
+}
+
+function stillMember(invocation: Invocation, { ID, name }: MemberState): string {
+  const remove = suggest(storeConnection(invocation), 'member', 'remove', ID.toString(16));
+  return printableLine(`${name} is still a member, and is down. If it is gone for good, run: ${remove}`);
 }

@@ -5,6 +5,7 @@ import type { Client } from '../../../client/index.js';
 import {
   buildReport,
   bySeverity,
+  downMembers,
   type Fleet,
   fleetOfOne,
   type HostDetails,
@@ -12,9 +13,12 @@ import {
   type HostWithResources,
   hostState,
   type IgnoredRecord,
+  isHostOf,
   readDetails,
+  readExpiredMembers,
   readResources,
   variantsOf,
+  withPresence,
 } from '../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../lib/index.js';
 import type { RenderStatusResponse } from '../../../proto/generated/render.js';
@@ -24,6 +28,7 @@ import { askEndpoints, printSections, type Section, showEndpoints } from '../fil
 import { findScope, findStore } from '../scope.js';
 import { type Connection, storeConnection } from '../suggestions.js';
 import { readHostsAndLag } from './lag.js';
+import { type Members, memberTroubles, readMembers } from './member-troubles.js';
 import { NO_HOSTS, printIgnored, reader, reportsDenied } from './reports.js';
 import { checkStoreSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
 import { type Trouble, troublesJson, troublesText } from './troubles.js';
@@ -90,15 +95,27 @@ export async function showOverview(
 ): Promise<void> {
   const scope = await findScope(invocation, options);
   const format = invocation.globals['write-out'];
+  const store = scope.store ?? invocation;
+  const members = options.local ? undefined : readMembers(store);
+  const findTroubles = async (daemon: AskedDaemon | undefined, { hosts }: Reports) => {
+    const found = await members;
+    if (found === undefined) return [];
+    return memberTroubles(found, {
+      hosts: hosts.map(({ host }) => host),
+      store: storeConnection(store),
+      daemon: daemon?.connection,
+      nowMs: invocation.deps.clock.wallMs(),
+    });
+  };
   const section = async (daemon: AskedDaemon | undefined, reports: Reports): Promise<Section> => {
     const { space, ignored, error } = reports;
     const isComplete = error === undefined;
-    const troubles = troublesOf(reports);
-    const connection = storeConnection(scope.store ?? invocation);
+    const troubles = troublesOf(reports, await findTroubles(daemon, reports));
+    const connection = storeConnection(store);
     const hosts = daemon === undefined ? reports.hosts : withOwnStatus(reports.hosts, daemon.status);
     const { output, check } = await show({ daemon, hosts, isComplete, space, troubles, connection });
     return {
-      preface: troublesText(troubles, format, connection),
+      preface: troublesText(troubles, format),
       output: typeof output === 'string' ? output : { troubles: troublesJson(troubles), ...output },
       async check() {
         await printIgnored(invocation, ignored);
@@ -117,9 +134,13 @@ export async function showOverview(
   }
   const [answer, reports] = await Promise.all([
     scope.daemon && firstAnswer(scope.daemon),
-    readStore(scope.store, scope.daemon && STORE_TIMEOUT_MS, options),
+    readStore(scope.store, scope.daemon && STORE_TIMEOUT_MS, options, members),
   ]);
-  if (answer === undefined && reports.hosts.length === 0)
+  if (
+    answer === undefined &&
+    reports.hosts.length === 0 &&
+    (await findTroubles(undefined, reports)).length === 0
+  )
     throw reports.error ?? failure(reports.space.isFull ? STORE_FULL_TEXT : NO_HOSTS);
   const { endpoint = scope.store.globals.endpoints.join(), host = '' } = answer ?? {};
   const value = await section(answer?.value, reports);
@@ -127,13 +148,14 @@ export async function showOverview(
 }
 
 /** The first lines of the output. */
-function troublesOf({ space, error }: Reports): readonly Trouble[] {
-  const troubles: Trouble[] = [];
+function troublesOf({ space, error }: Reports, ofMembers: readonly Trouble[]): readonly Trouble[] {
+  const troubles = [...ofMembers];
+  const lacksMajority = ofMembers.some(({ code }) => code === 'NoMajority');
   if (error !== undefined)
     troubles.push({
       level: 'error',
       code: 'HostsUnknown',
-      message: `the hosts' reports can't be read, so only this host is shown, as with --local: ${messageOf(error)}`,
+      message: `the hosts' reports can't be read, so only this host is shown, as with --local${lacksMajority ? '' : `: ${messageOf(error)}`}`,
     });
   if (space.isFull) troubles.push({ level: 'error', code: 'StoreFull', message: STORE_FULL_TEXT });
   return troubles;
@@ -152,6 +174,7 @@ async function readStore(
   store: Invocation,
   timeoutMs: number | undefined,
   options: Options,
+  members: Promise<Members | undefined> | undefined,
 ): Promise<Reports> {
   try {
     const { endpoints } = store.globals;
@@ -160,7 +183,13 @@ async function readStore(
       readHostsAndLag(client, store.deps.clock),
       checkStoreSpace(client, endpoints),
     ]);
-    return { ...(await readRecords(store, client, fleet, options, lagging)), space };
+    const down = downMembers((await members)?.view);
+    const expired = down.length === 0 ? [] : await readExpiredMembers(reader(client), fleet.hosts);
+    const hosts = [
+      ...fleet.hosts.map((host) => withPresence(host, down)),
+      ...expired.filter((host) => down.some((member) => isHostOf(member, host))),
+    ];
+    return { ...(await readRecords(store, client, { ...fleet, hosts }, options, lagging)), space };
   } catch (error) {
     return { ...NO_REPORTS, error };
   }
@@ -209,7 +238,7 @@ async function readRecords(
   ]);
   const hosts = fleet.hosts.map((host) => ({
     host,
-    state: lagging?.has(host.name) ? 'pending' : hostState(host),
+    state: host.presence === 'running' && lagging?.has(host.name) ? 'pending' : hostState(host),
     details: details.of(host),
     resources: resources?.of(host),
     wantedRevision: lagging?.get(host.name),

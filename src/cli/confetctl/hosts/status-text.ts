@@ -97,7 +97,7 @@ function describeGroup(group: Group): string {
   const report = [describeContents, describeRevision].map(common).filter((text) => text !== '');
   if (group[0].state === 'stopped') return '';
   if (group[0].state !== 'offline') return report.join(', ');
-  return `not running, or cut off${report.length === 0 ? '' : `; last report: ${report.join(', ')}`}`;
+  return `not running, or cut off${report.length === 0 || group[0].host.summary === undefined ? '' : `; last report: ${report.join(', ')}`}`;
 }
 
 function describeContents({ host: { summary } }: HostStatus): string {

@@ -1,22 +1,21 @@
 // What is wrong with the cluster as a whole. `status` and `why` print it before anything else.
 
 import { type GoJson, printableLine } from '../../../lib/text/index.js';
-import type { Step } from '../../../proto/index.js';
 import { fieldLine } from '../../output/fields.js';
 import { wrap } from '../../output/layout.js';
 import { goQuote } from '../../output/text.js';
-import { stepsJson } from '../files/json.js';
-import { type Connection, stepLines } from '../suggestions.js';
+import { adviceLines } from '../suggestions.js';
 
 export interface Trouble {
   /** With an error, `status` exits with 1. */
   readonly level: 'error' | 'warning';
   readonly code: string;
   readonly message: string;
-  readonly steps?: readonly Step[];
+  /** Unlike the steps in the hosts' reports, these come from confetctl itself, so they may name any command. */
+  readonly steps?: readonly { readonly text: string; readonly command?: string }[];
 }
 
-export function troublesText(troubles: readonly Trouble[], format: string, connection: Connection): string {
+export function troublesText(troubles: readonly Trouble[], format: string): string {
   if (format === 'fields')
     return troubles
       .map(({ level, message }) => fieldLine('Trouble', goQuote(`${level}: ${message}`)))
@@ -24,7 +23,7 @@ export function troublesText(troubles: readonly Trouble[], format: string, conne
   return troubles
     .flatMap(({ level, message, steps = [] }) => [
       ...wrap(`${level}: ${message}`, ''),
-      ...stepLines(steps, connection),
+      ...steps.flatMap(({ text, command }) => adviceLines(text, command)),
       '',
     ])
     .map((line) => `${printableLine(line)}\n`)
@@ -32,5 +31,8 @@ export function troublesText(troubles: readonly Trouble[], format: string, conne
 }
 
 export function troublesJson(troubles: readonly Trouble[]): GoJson {
-  return troubles.map(({ steps, ...trouble }) => ({ ...trouble, ...stepsJson(steps) }));
+  return troubles.map(({ steps, ...trouble }) => ({
+    ...trouble,
+    steps: steps?.map(({ text, command = null }) => ({ text, command })),
+  }));
 }

@@ -121,6 +121,8 @@ function describeSilence(
   report: LastReport | undefined,
   { digest }: FleetRequest<'wait'>,
 ): Omit<HostResult, 'name'> {
+  if (presence === 'stopped')
+    return { state: 'offline', message: 'stopped: its services may still run with the old files' };
   if (presence === 'offline') return { state: 'offline', message: 'offline: not running, or cut off' };
   const { summary, details } = report ?? {};
   if (digest !== undefined && summary !== undefined && summary.digest !== digest)

@@ -7,6 +7,7 @@ import { changeOfPut, type HookEvent, hookEnvironment } from '../../../render/ho
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import { goQuote } from '../../output/text.js';
 import { keyRange, utf8 } from '../arguments.js';
+import { warnOfOutage } from '../cluster/majority.js';
 import { badArguments, command } from '../command.js';
 import type { CliDeps } from '../deps.js';
 import { withLeadingSlash } from './other-spelling.js';
@@ -53,7 +54,7 @@ export const execWatch = command({
       const options = { ...range, startRevision, prevKv: true, progressNotify: true };
       return startWatch(client, options, { ...handlers, event }, mutex);
     };
-    const given = follow(utf8(key), { warn: (line) => deps.stderr(line) });
+    const given = follow(utf8(key), { warn: (line) => warnOfOutage(invocation, line) });
     const otherKey = withLeadingSlash(utf8(key));
     const other = otherKey && follow(otherKey);
     const otherEnded = other?.ended.then(async (end) => {

@@ -6,6 +6,7 @@ import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Printer } from '../../output/printer.js';
 import { goQuote } from '../../output/text.js';
 import { keyRange, utf8 } from '../arguments.js';
+import { warnOfOutage } from '../cluster/majority.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import type { CliDeps, CommandExit } from '../deps.js';
 import { readLines } from '../lines.js';
@@ -53,7 +54,7 @@ export const watch = command({
     }
     const spec = parseWatchSpec(keys.length > 0 ? keys.map(utf8) : variables.map(utf8), exec, flags);
     const client = await invocation.client();
-    const { ended } = printWatch(client, spec, printer, deps);
+    const { ended } = printWatch(client, spec, printer, invocation);
     const stop = new AbortController();
     if (keys.length === 1) void warnOfMissedChange(client, utf8(keys[0] ?? ''), flags, deps, stop.signal);
     const end = await ended.finally(() => stop.abort());
@@ -101,12 +102,13 @@ function parseWatchSpec(
 }
 
 /** Prints the events of a watch in order and runs its command. The watch fails if printing or the command does. */
-function printWatch(client: Client, spec: WatchSpec, printer: Printer, deps: CliDeps): ActiveWatch {
+function printWatch(client: Client, spec: WatchSpec, printer: Printer, invocation: Invocation): ActiveWatch {
+  const { deps } = invocation;
   const { exec } = spec;
   return startWatch(client, spec, {
     response: (response) => deps.stdout(printer.watch(response)),
     progress: ({ header }) => deps.stdout(`progress notify: ${header?.revision ?? 0}\n`),
-    warn: (line) => deps.stderr(line),
+    warn: (line) => warnOfOutage(invocation, line),
     async event(event, { header }) {
       if (exec.length === 0) return;
       const exit = await deps.execute(exec, eventVariables(event, header?.revision ?? 0), 'ignore');
@@ -162,7 +164,7 @@ async function runInteractive(invocation: Invocation, printer: Printer): Promise
       const { flags, args, argsBeforeDashes } = parseTokens(WATCH_FLAGS, words);
       const keys = args.slice(0, argsBeforeDashes);
       const exec = args.slice(keys.length).map((word) => word.toString('utf8'));
-      const active = printWatch(client, parseWatchSpec(keys, exec, flags), printer, deps);
+      const active = printWatch(client, parseWatchSpec(keys, exec, flags), printer, invocation);
       watches.push(active);
       active.ended.then(
         (end) => printEnd(end, printer, deps),

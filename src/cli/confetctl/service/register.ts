@@ -17,6 +17,7 @@ import {
 import { addressesInValue } from '../../../lib/text/index.js';
 import { EXEC_DEFAULTS, PROBE_ADDRESSES, type Probe } from '../../../render/service/index.js';
 import { ExitError } from '../../exit-error.js';
+import { findLostMajority } from '../cluster/majority.js';
 import { badArguments, command } from '../command.js';
 import type { CliDeps, RegisterDeps } from '../deps.js';
 import { parseAddressList } from '../drain/addresses.js';
@@ -97,6 +98,8 @@ export const register = command({
         onChange: (state) => {
           statuses.add(state.status);
           report(describeRegistration(state));
+          if (state.status === 'unreachable')
+            void findLostMajority(invocation).then((cause) => cause && report(cause));
           void warnEarly();
         },
       },

@@ -1,3 +1,4 @@
+import { ClusterViewService } from '../../../proto/generated/cluster_view.js';
 import { ElectionService } from '../../../proto/generated/etcd_election.js';
 import { LockService } from '../../../proto/generated/etcd_lock.js';
 import {
@@ -31,7 +32,20 @@ export type ServiceName = Exclude<keyof MethodTable, 'V2' | 'paths' | 'limits' |
 export type GrpcServices = Readonly<Record<ServiceName, GrpcService | undefined>>;
 
 export function grpcServices(
-  { KV, Watch, Lease, Cluster, Maintenance, Auth, History, Lock, Election, Health, Render }: MethodTable,
+  {
+    KV,
+    Watch,
+    Lease,
+    Cluster,
+    ClusterView,
+    Maintenance,
+    Auth,
+    History,
+    Lock,
+    Election,
+    Health,
+    Render,
+  }: MethodTable,
   context: StreamContext,
   options: WatchOptions,
 ): GrpcServices {
@@ -57,6 +71,7 @@ export function grpcServices(
       handlers: { ...Lease, leaseKeepAlive: keepAliveHandler(Lease.leaseKeepAlive, context) },
     },
     Cluster: { definition: ClusterService, handlers: Cluster },
+    ClusterView: { definition: ClusterViewService, handlers: ClusterView },
     Maintenance: {
       definition: MaintenanceService,
       handlers: {

@@ -3,7 +3,17 @@ import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index
 import { viewState } from '../../model/host.js';
 import { findNotices } from '../../model/problems.js';
 import { formatList } from '../../model/text.js';
-import { changes, cluster, fleet, heading, hosts, localStatus, problems, session } from '../../state.js';
+import {
+  changes,
+  cluster,
+  fleet,
+  heading,
+  hosts,
+  localStatus,
+  memberTrouble,
+  problems,
+  session,
+} from '../../state.js';
 import { Changes } from '../changes.js';
 import { ErrorBoundary } from '../error-boundary.js';
 import { Drift } from './drift.js';
@@ -22,16 +32,23 @@ export function OverviewPage() {
     session.value?.access.readable.some((range) => isInRange(keys, range)) === true;
   const { hosts: reporting, ignored } = fleet.value;
   const stopped = views.filter(({ host }) => host.presence === 'stopped').map(({ host }) => host.name);
-  if (!hasFiles && !hasHooks && problems.value.length + ignored.length === 0 && canRead(ALL_KEYS))
+  const hasProblems = problems.value.length > 0 || memberTrouble.value !== undefined;
+  if (!hasFiles && !hasHooks && !hasProblems && ignored.length === 0 && canRead(ALL_KEYS))
     return localStatus.value === undefined ? <StoreOnly /> : <GettingStarted />;
   return (
     <>
       <section>
         <h1>
-          {hasFiles || hasHooks || problems.value.length > 0 || canRead(ALL_KEYS)
+          {hasFiles || hasHooks || hasProblems || canRead(ALL_KEYS)
             ? heading.value
             : 'No file uses the keys that you can read'}
         </h1>
+        {memberTrouble.value !== undefined && (
+          <p>
+            Start confetd on the missing members. If one is gone for good, <code>confetctl status</code> says
+            how to continue without it.
+          </p>
+        )}
         {reporting.length > 0 && (
           <p class="muted">
             {describeTotals(views.map(viewState))}.{stopped.length > 0 && ` Stopped: ${formatList(stopped)}.`}

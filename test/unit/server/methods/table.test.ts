@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { ClusterViewService } from '../../../../src/proto/generated/cluster_view.js';
 import { ElectionService } from '../../../../src/proto/generated/etcd_election.js';
 import { LockService } from '../../../../src/proto/generated/etcd_lock.js';
 import * as etcd from '../../../../src/proto/generated/etcd_rpc.js';
@@ -70,6 +71,7 @@ beforeEach(async () => {
     Cluster: stubs(table.Cluster, 'Cluster.'),
     Maintenance: stubs(table.Maintenance, 'Maintenance.'),
     Auth: stubs(table.Auth, 'Auth.'),
+    ClusterView: stubs(table.ClusterView, 'ClusterView.'),
     History: stubs(table.History, 'History.'),
     Lock: stubs(table.Lock, 'Lock.'),
     Health: stubs(table.Health, 'Health.'),
@@ -89,6 +91,7 @@ afterEach(async () => {
 /** Whatever the generated code has, so that a service or method that is added there is tested too. */
 const services = Object.entries({
   ...etcd,
+  ClusterViewService,
   HealthService,
   HistoryService,
   LockService,

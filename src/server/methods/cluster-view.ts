@@ -1,0 +1,38 @@
+import type { ClusterViewResponse, ClusterViewService } from '../../proto/generated/cluster_view.js';
+import type { MemberService } from '../../store/index.js';
+import type { MemberGate, ServiceMethods } from './method.js';
+
+/** Like the list of members, the view needs a user, except while there is no leader: nobody can log in then. */
+export function clusterViewMethods(
+  member: MemberService,
+  gate: MemberGate,
+  certificateExpiries: (() => Promise<readonly number[]>) | undefined,
+): ServiceMethods<typeof ClusterViewService> {
+  const spec = {
+    learner: () => true,
+    run: async () => await viewCluster(member, await certificateExpiries?.()),
+  };
+  const forUsers = gate.method({ ...spec, permission: 'user' });
+  const forAll = gate.method({ ...spec, permission: 'none' });
+  const get = (...call: Parameters<typeof forUsers>) => (member.leader === 0n ? forAll : forUsers)(...call);
+  return { get: Object.assign(get, { permission: forUsers.permission }) };
+}
+
+/** Says which members this one reaches. `certificateExpiries` are in Unix seconds. */
+async function viewCluster(
+  member: MemberService,
+  certificateExpiries: readonly number[] = [],
+): Promise<ClusterViewResponse> {
+  const { members } = await member.memberList({ linearizable: false });
+  return {
+    name: member.identity.name,
+    members: members.map(({ ID, name, isLearner }) => ({
+      // The first peer to connect with the ID of a member that hasn't started becomes that member, so the ID is hidden.
+      ID: name === '' ? 0n : ID,
+      name,
+      isLearner,
+      isConnected: ID === member.identity.memberId || member.isConnectedTo(ID),
+    })),
+    certificateExpiry: certificateExpiries.length === 0 ? 0 : Math.min(...certificateExpiries),
+  };
+}
