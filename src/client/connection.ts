@@ -149,7 +149,7 @@ export class Connection {
       if (signal?.aborted === true) throw new ConfetdError('cancelled', 'cancelled');
       if (!changed) {
         this.#stalledSinceMs ??= this.#clock.monotonicMs();
-        const within = `within ${timeoutMs / 1000}s`;
+        const within = `within ${Math.round(timeoutMs) / 1000}s`;
         throw new ConfetdError('unavailable', `${this.endpoint.text}: no connection ${within}`);
       }
     }

@@ -24,7 +24,7 @@ function describeStatus(
   // Messages of etcd are passed on unchanged, because scripts match them.
   if (/^(etcdserver|etcdclient|auth|mvcc|rpc|confetd)\b/.test(details)) return details;
   if (code === 'deadline_exceeded') {
-    const within = timeoutMs === undefined ? 'in time' : `within ${timeoutMs / 1000}s`;
+    const within = timeoutMs === undefined ? 'in time' : `within ${Math.round(timeoutMs) / 1000}s`;
     return `${endpoint} did not respond ${within}`;
   }
   if (code === 'unavailable') return `${endpoint}: ${describeConnectFailure(details)}`;

@@ -177,7 +177,7 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
   test.runIf(hasStore)('a command of why reaches its host from anywhere', async () => {
     await hosts.at(-1)?.ctl('pause');
     await put('port', '83');
-    await new Host().type(commandsIn(await host.until(/confetctl resume/, store, 'why'))[0]);
+    await new Host().type(commandsIn(await host.until(/confetctl resume --/, store, 'why'))[0]);
     await isRepaired('83');
   });
 });

@@ -16,9 +16,9 @@ export interface StoreSpace {
 const NEARLY_FULL = 0.8;
 /** Only the first endpoints are asked for their size. */
 const MAX_ENDPOINTS = 7;
-const REMEDY = 'compact and defragment it (docs/how-to/external-etcd.md)';
+const REMEDY = 'compact and defragment it (docs/how-to/space.md)';
 
-export const STORE_FULL_TEXT = `the store is full, so hosts can't report, and their states may be out of date: ${REMEDY}, then run \`confetctl alarm disarm\``;
+export const STORE_FULL_TEXT = `the store is full, so it refuses writes, including the hosts' reports: ${REMEDY}, then run \`confetctl alarm disarm\``;
 
 export async function checkStoreSpace(client: Client, endpoints: readonly string[]): Promise<StoreSpace> {
   const ignore = (): undefined => undefined;
