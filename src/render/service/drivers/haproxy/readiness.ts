@@ -74,7 +74,7 @@ export class ServerReadiness {
     if (main === undefined) return { state: 'pending', detail: "it isn't running" };
 
     const connection = await this.#connector
-      .connectToWorker(main, configuration, signal)
+      .connectToWorker(main, configuration, signal, 'any')
       .catch((error: unknown) => {
         if (!lacksSocket(error)) throw error;
       });

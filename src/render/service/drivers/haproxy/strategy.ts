@@ -40,7 +40,7 @@ export function haproxyStrategy({
     const configuration = await readConfiguration(main);
     if (!loadsState(configuration)) return undefined;
     const environment = await readEnvironment(main).catch((): Variables => () => undefined);
-    const connect = () => connector.connectToWorker(main, configuration, signal);
+    const connect = () => connector.connectToWorker(main, configuration, signal, 'any');
     return { configuration, environment, os, connect, signal };
   }
   const versionOf = (deps: StateDeps): Promise<string> => stateVersion(deps).catch(() => '');

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Resolver, Targets } from '../../../../../src/render/service/drain/targets.js';
+import { parseCommandLine } from '../../../../../src/render/service/drivers/haproxy/configuration/command-line.js';
 import { ConfigurationReader } from '../../../../../src/render/service/drivers/haproxy/configuration/configuration.js';
 import { Connector } from '../../../../../src/render/service/drivers/haproxy/runtime/connection.js';
 import { readRouting } from '../../../../../src/render/service/drivers/haproxy/runtime/routing.js';
@@ -86,4 +87,25 @@ test.each([
   const query = { spec: {} as ServiceSpec, main: host.start('haproxy'), targets: targetsOn(host) };
   const deps = { os: host, connector: new Connector('/none', host) };
   expect((await host.finish(readRouting(query, configuration, deps, signal))).routes.join()).toBe(routes);
+});
+
+test('a stats socket without `level admin` tells which servers are down', async () => {
+  const host = new SimulatedHost();
+  const main = host.start('haproxy');
+  host.texts.set('/haproxy.cfg', 'global\nstats socket /stats\nlisten web\nserver b 10.0.0.2:81 check');
+  host.unixSockets.set('/stats', (command) =>
+    command.startsWith('show servers')
+      ? '1\n# be_id be_name srv_addr srv_port srv_uweight srv_op_state\n1 web 10.0.0.2 81 1 0'
+      : `Pid: ${main.pid}`,
+  );
+  const invocation = {
+    ...parseCommandLine('haproxy -f /haproxy.cfg'),
+    isRunning: true,
+    root: '',
+    directory: '/',
+  };
+  const configuration = await new ConfigurationReader(host).read(invocation, []);
+  const query = { spec: {} as ServiceSpec, main, targets: targetsOn(host), backends: ['web'] };
+  const deps = { os: host, connector: new Connector('/none', host) };
+  expect((await host.finish(readRouting(query, configuration, deps, signal))).downBackends).toEqual(['web']);
 });

@@ -16,8 +16,8 @@ export interface NetworkListener {
 
 export interface UnixListener {
   readonly path: string;
-  /** Whether it is a `stats socket` with `level admin`. */
-  readonly isAdmin: boolean;
+  /** The `level` of a `stats socket`; undefined for other sockets. */
+  readonly level: string | undefined;
   readonly source: Source;
 }
 
@@ -73,7 +73,7 @@ export function findListeners(sources: readonly Source[], environment: Variables
         const path = decode(`${unixPrefix}${text.replace(UNIX_PREFIX, '')}`);
         unix.push({
           path,
-          isAdmin: words[0] === 'stats' && argumentOf(options, 'level') === 'admin',
+          level: words[0] === 'stats' ? (argumentOf(options, 'level') ?? 'operator') : undefined,
           source,
         });
         continue;

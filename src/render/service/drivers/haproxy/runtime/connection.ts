@@ -48,18 +48,24 @@ export class Connector {
     });
   }
 
-  /** For commands to the worker, which a `stats socket` of the configuration takes too. Its errors are for the operator. */
+  /**
+   * For commands to the worker, which a `stats socket` of the configuration takes too. A socket of any level shows the states
+   * of servers. The errors are for the operator.
+   */
   async connectToWorker(
     main: ProcessInfo,
     { before }: Configuration,
     signal: AbortSignal,
+    neededLevel: 'admin' | 'any' = 'admin',
   ): Promise<Connection> {
     try {
       return await this.connect(main, signal).catch((error: unknown) => {
-        const admin = findListeners(before, () => undefined).unix.filter(({ isAdmin }) => isAdmin);
-        if (admin.length === 0) throw error;
+        const usable = findListeners(before, () => undefined)
+          .unix.filter(({ level }) => level === 'admin' || (neededLevel === 'any' && level !== undefined))
+          .sort((a, b) => Number(b.level === 'admin') - Number(a.level === 'admin'));
+        if (usable.length === 0) throw error;
         return this.#connectToAny(
-          admin.flatMap(({ path }) => pathsOf(path, main)),
+          usable.flatMap(({ path }) => pathsOf(path, main)),
           main,
           signal,
         );

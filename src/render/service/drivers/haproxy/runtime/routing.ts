@@ -34,7 +34,7 @@ export async function readRouting(
 ): Promise<Routing> {
   const { clock } = os;
   const running = await withDeadline(clock, SOCKET_TIMEOUT_MS, signal, async (deadline) =>
-    askWorker((await connector.connectToWorker(main, configuration, deadline)).socket, deadline),
+    askWorker((await connector.connectToWorker(main, configuration, deadline, 'any')).socket, deadline),
   ).catch(() => undefined);
   const servers = running ?? (await runInSlices(serversOfFiles(configuration), () => clock.yield()));
   const backends = await analyzeBackends(configuration, os.files);
