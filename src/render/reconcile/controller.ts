@@ -211,6 +211,7 @@ export class Controller {
     const now: ManagedFile[] = [];
     const marks: Mark[] = [];
     for (const [file, candidates] of this.files.candidates(names)) {
+      if (file.history.undo.isAdvised) file.updateUndo(keys, candidates, this.#groupDeps.snapshot().keys);
       const relevant = file.onKeysChanged(keys, candidates);
       const isAffected = relevant.length > 0;
       // A file that is new, lacks keys or is being evaluated becomes dirty for all of its `keys`, but only as a precaution.

@@ -331,11 +331,14 @@ export class Reporter implements Listener {
     const at = this.#deps.clock.wallMs();
     const written = swappedAtMs !== undefined;
     const change = cause ?? missed?.cause;
-    history.undo.record(
-      endingOf(reason ?? file.reloadFailure),
-      change && undoOf(missed ?? dirty ?? {}, keys()),
-      written || change !== undefined,
-    );
+    const undo = change && undoOf(missed ?? dirty ?? {}, keys());
+    // An edited template needn't work with the earlier keys, so their rollback is advised only until they are written.
+    if (undo && history.undo.isFollowedBy(undo) && isRedefined(file.definition, record.value.applied))
+      history.undo.clear();
+    history.undo.record(endingOf(reason ?? file.reloadFailure), undo, written || change !== undefined);
+    const tried =
+      outcome.change?.desired.version ?? (reason === undefined ? record.value.applied : undefined);
+    if (tried !== undefined) history.undo.onContent(tried.sha256);
     if (missed !== undefined) history.undo.widen(undoOf({ extent: missed.all }, keys()));
     history.record(
       { at, durationMs: endedAtMs - beganAtMs, trigger, revision, written, reason },

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ownedBytes } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
-import { inSubtrees } from '../../backends/index.js';
+import { inSubtrees, type Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import { type ReadonlyRecord, sha256 } from '../../disk/index.js';
 import {
@@ -31,6 +31,7 @@ import { type Definition, decidingSubtrees, isRedefined, scopeOf } from './defin
 import { Destination } from './destination.js';
 import { type Dirty, dirtyFrom, merge } from './dirty.js';
 import { FileHistory } from './history.js';
+import { undoOf } from './undo.js';
 
 /** A file has at most one warning on each topic. */
 export type WarningTopic =
@@ -357,6 +358,19 @@ export class ManagedFile {
       this.#hasStaleLookups ||= names.some((name) => latest.lookups.isAffectedBy(name));
     }
     return names;
+  }
+
+  /**
+   * A template that fails doesn't reach its remaining keys, so their changes cause no reconcile. They still belong to the
+   * advised rollback: each may be a second mistake, or that rollback itself.
+   */
+  updateUndo(keys: KeysChanged, candidates: Iterable<string>, mirror: Mirror): void {
+    const lookups = this.relevantLookups;
+    const unreached = [...candidates].filter(
+      (name) => lookups?.isAffectedBy(name) === false && this.hasRead(name),
+    );
+    if (unreached.length > 0)
+      this.history.undo.record('Failed', undoOf(dirtyFrom(keys, unreached), mirror), true);
   }
 
   /** Must be called when the result of a lookup has changed while the keys are at `revision`. */

@@ -45,6 +45,8 @@ export function endingOf(reason: Reason | undefined): Ending {
 export class UndoTracker {
   #ending: Ending = 'UpToDate';
   #undos: readonly Undo[] = [];
+  /** The digest of the content with which the file was last up to date. */
+  #workingSha256: string | undefined;
 
   /**
    * While the file fails: the rollback of the change with which that began, and then one that includes all later changes.
@@ -63,6 +65,26 @@ export class UndoTracker {
     else if (before === 'UpToDate') {
       if (isNew || ending !== 'UpToDate') this.#undos = change === undefined ? [] : [change];
     } else if (change !== undefined) this.#addLater(change, before);
+  }
+
+  /**
+   * Must be called after {@link record}, with the digest of the content that was tried. If the content that last worked
+   * fails too, the keys are already restored, and another rollback wouldn't help.
+   */
+  onContent(sha256: string): void {
+    if (this.#ending === 'UpToDate') this.#workingSha256 = sha256;
+    else if (this.#ending === 'Failed' && sha256 === this.#workingSha256) this.clear();
+  }
+
+  /** Whether the file fails, and a rollback is advised for that. */
+  get isAdvised(): boolean {
+    return this.#ending === 'Failed' && this.#undos.length > 0;
+  }
+
+  /** Whether a change has written all keys of the advised rollbacks. */
+  isFollowedBy(change: Undo): boolean {
+    const isWritten = (path: string) => change.keys.some((key) => covers(path, key) || covers(key, path));
+    return this.isAdvised && this.#undos.every(({ keys }) => keys.every(isWritten));
   }
 
   /** Adds a second rollback, for changes of which only the likeliest is in the first. */
