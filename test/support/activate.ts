@@ -1,4 +1,4 @@
-import { redactResult } from '../../src/render/service/report/quotes.js';
+import { redactQuotes, redactResult } from '../../src/render/service/report/quotes.js';
 import type { ActivationContext, Preparation, Service } from '../../src/render/service/service.js';
 import type { ServiceChange, ServiceResult } from '../../src/render/service/types.js';
 
@@ -18,4 +18,11 @@ export async function activate(
 ): Promise<ServiceResult> {
   const result = await service.activate(change, { preparation, passesCheck: check, onRestart, signal });
   return redactResult(result, redact);
+}
+
+/** The conflicts that a service has found, with their quotes shown. */
+export function shownConflicts({
+  conflicts = new Map(),
+}: Partial<Pick<Preparation, 'conflicts'>>): ReadonlyMap<string, string> {
+  return new Map([...conflicts].map(([dest, text]) => [dest, redactQuotes(text, (quote) => quote)]));
 }

@@ -50,6 +50,17 @@ export interface CheckRequest {
 
 type FileContent = Pick<ProposedFile, 'resource' | 'content'>;
 
+/** The destinations of the files whose lines and settings may be shown. */
+export function publicDests({ files, secret }: Pick<CheckRequest, 'files' | 'secret'>): ReadonlySet<string> {
+  const dests = new Set(secret.map(({ dest }) => dest));
+  const names = new Set(secret.map(({ name }) => name));
+  return new Set(
+    files.flatMap(({ resource: { dest, name, item }, isSensitive }) =>
+      isSensitive || dests.has(dest) || names.has(item?.of ?? name) ? [] : dest,
+    ),
+  );
+}
+
 /** Runs `check_cmd` and `verify_cmd` in a sandbox. Returns a verdict for each destination that has such a command. */
 export async function checkFiles(
   { sandbox, accounts, services }: { readonly sandbox: Sandbox } & Pick<RenderDeps, 'accounts' | 'services'>,
@@ -75,6 +86,7 @@ export async function checkFiles(
     examined.some(({ resource }) => sharingGroups(resource).some((group) => secretGroups.has(group)))
       ? request.redact
       : unredacted;
+  const shown = publicDests(request);
   let repeats = 0;
   const repeat = async (command: SandboxCommand, emptied: readonly ProposedFile[]) =>
     ++repeats > MAX_REPEATS
@@ -89,7 +101,7 @@ export async function checkFiles(
       redact !== unredacted && prepared !== undefined && 'command' in prepared
         ? await repeatWithoutSecrets(result, files, secrets, (emptied) => repeat(prepared, emptied))
         : undefined;
-    const verdict = verdictOf(command, repeated ?? result, repeated ? unredacted : redact, request);
+    const verdict = verdictOf(command, repeated ?? result, repeated ? unredacted : redact, shown, request);
     if (result.type === 'ran' && result.ok && prepared !== undefined && 'command' in prepared)
       passed.push({ command: prepared, files: command.files, output: result.output });
     const unread = new Set(result.type === 'ran' && result.ok ? result.unread : []);
@@ -104,7 +116,10 @@ export async function checkFiles(
   for (const { resource, text } of await findNewWarnings(passed, services, runBefore)) {
     const verdict = verdicts.get(resource.dest);
     if (verdict?.result !== 'passed') continue;
-    const output = redactorOf([{ resource, content: undefined }])(text);
+    const { dest } = resource;
+    const content = files.find((file) => file.resource.dest === dest)?.content;
+    const position = firstPosition(text, [{ path: dest, dest, content, isPublic: shown.has(dest) }]);
+    const output = redactorOf([{ resource, content }])(text, position);
     const line = describeReason(
       { code: 'ServiceWarning', service: resource.service?.name ?? '', output, since: 0 },
       resource.dest,
@@ -187,6 +202,7 @@ function verdictOf(
   command: PlannedCheck<FileContent>,
   result: SandboxResult,
   redact: Redact,
+  shown: ReadonlySet<string>,
   { skipsMissingPrograms }: Pick<CheckRequest, 'skipsMissingPrograms'>,
 ): Verdict {
   if (result.type === 'skipped')
@@ -205,7 +221,7 @@ function verdictOf(
     return { result: 'unchecked', detail: `${redact(program)} is not installed` };
   return {
     result: 'failed',
-    detail: describeFailure(command, result, redact),
+    detail: describeFailure(command, result, redact, shown),
     missingProgram: program !== undefined,
     cause: command.files.length === 1 ? command.files[0]?.resource : locatedIn(command.files, result.output),
   };
@@ -223,11 +239,13 @@ function describeFailure(
   { kind, files }: PlannedCheck<FileContent>,
   result: CommandResult,
   redact: Redact,
+  shown: ReadonlySet<string>,
 ): string {
   const examined = files.map(({ resource: { dest }, content = Buffer.alloc(0) }) => ({
     path: dest,
     dest,
     content,
+    isPublic: shown.has(dest),
   }));
   const [first] = examined;
   if (kind === 'check' && first !== undefined)

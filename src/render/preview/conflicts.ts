@@ -1,8 +1,8 @@
 import { inRole } from '../confdir/index.js';
 import { describeReason } from '../model/index.js';
-import type { FileChange } from '../service/index.js';
+import { type FileChange, redactQuotes } from '../service/index.js';
 import type { RenderDeps } from '../wiring.js';
-import type { CheckRequest, Verdict } from './checks.js';
+import { type CheckRequest, publicDests, type Verdict } from './checks.js';
 
 /** Returns a failure for each file that the running service of this host is known to reject, whatever its check says. */
 export async function checkConflicts(
@@ -12,6 +12,7 @@ export async function checkConflicts(
   const checked = files.filter(isChecked);
   const contents = new Map(previous.map(({ resource, content }) => [resource.dest, content]));
   const specs = new Map(checked.map(({ resource: { service } }) => [service?.id, service]));
+  const shown = publicDests({ files, secret });
   const verdicts = new Map<string, Verdict>();
   for (const spec of specs.values()) {
     if (spec === undefined || spec.isSupervised === true) continue;
@@ -24,7 +25,9 @@ export async function checkConflicts(
       });
     const hasSecrets = secret.some(({ service }) => service?.id === spec.id);
     for (const [dest, conflict] of (await services(spec).predictRejections?.(changes)) ?? []) {
-      const detail = hasSecrets ? redact(conflict) : conflict;
+      const detail = redactQuotes(conflict, (quote, source = '') =>
+        hasSecrets && !shown.has(source) ? redact(quote) : quote,
+      );
       verdicts.set(dest, {
         result: 'failed',
         detail: describeReason({ code: 'ServiceConflict', service: spec.name, detail }, dest),

@@ -27,7 +27,7 @@ export interface GroupParts {
   readonly checker: Checker;
   readonly activator: Activator;
   readonly pauses: Pick<Pauses, 'reason'>;
-  readonly sensitivity: Pick<Sensitivity, 'outputRedactor'>;
+  readonly sensitivity: Pick<Sensitivity, 'outputRedactor' | 'quoteRedactor'>;
   readonly listener: Listener;
   readonly disk: ObserveDeps & { readonly clock: Clock };
   readonly clock: Clock;

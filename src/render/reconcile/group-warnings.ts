@@ -15,6 +15,7 @@ import {
 import type { WarningSource } from '../service/index.js';
 import type { Batch } from './batch.js';
 import type { Checker } from './commands/checker.js';
+import { firstPosition } from './commands/diagnostics.js';
 import type { GroupFiles } from './group-files.js';
 import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
@@ -26,7 +27,7 @@ export interface GroupWarningsDeps {
   readonly records: GroupRecords;
   readonly service: GroupService;
   readonly checker: Pick<Checker, 'readWarningsInPlace' | 'takeWarnings'>;
-  readonly sensitivity: Pick<Sensitivity, 'outputRedactor'>;
+  readonly sensitivity: Pick<Sensitivity, 'outputRedactor' | 'isSensitive'>;
   readonly listener: Pick<Listener, 'onServiceWarning'>;
 }
 
@@ -104,11 +105,14 @@ export class GroupWarnings {
     keys: Batch['keys'],
   ): void {
     const { managedFiles, sensitivity, listener } = this.#deps;
-    const redact = ({ resource, dest }: ManagedFile, text: string): string =>
+    const redact = ({ resource, dest }: ManagedFile, text: string, content?: Buffer): string =>
       sensitivity.outputRedactor(
         [resource, ...filesOf(written).map((file) => file.resource), ...managedFiles.resources],
         dest,
-      )(text);
+      )(
+        text,
+        firstPosition(text, [{ path: dest, dest, content, isPublic: !sensitivity.isSensitive(resource) }]),
+      );
     const byId = new Map(found.map((warning) => [warning.id, warning]));
     for (const file of managedFiles.warned) {
       const printed = file.record.value.warnings.flatMap((shown) => {
@@ -133,7 +137,7 @@ export class GroupWarnings {
         const shown: ShownWarning = {
           id: warning.id,
           count: warning.count,
-          text: redact(file, warning.text),
+          text: redact(file, warning.text, report.content),
           source,
           service: file.resource.service?.id ?? '',
           revision,

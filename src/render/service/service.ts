@@ -52,7 +52,7 @@ export interface Service {
   prepare(files: readonly FileChange[], probes?: readonly Probe[]): Promise<Preparation>;
   /**
    * Says, by destination, why the running service wouldn't take proposed files: for `Preparation.conflicts`, or for a
-   * setting that a reload rejects. Doesn't change the service. The caller must redact the descriptions.
+   * setting that a reload rejects. Doesn't change the service. The caller must redact the marked quotes.
    */
   predictRejections?(files: readonly FileChange[]): Promise<ReadonlyMap<string, string>>;
   /** Has the service load the files that are in place, and finds out whether it runs with them. */
@@ -98,7 +98,7 @@ export interface Preparation {
   readonly pressure: Pressure | undefined;
   /**
    * By destination: a problem that the service's own check doesn't detect, such as a new port that another process
-   * listens on. The caller must redact the descriptions.
+   * listens on. The caller must redact the marked quotes.
    */
   readonly conflicts: ReadonlyMap<string, string>;
   /** Undefined if the configuration couldn't be examined. */

@@ -14,7 +14,7 @@ import type { Service } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
 import { Prng } from '../../../src/store/raft/prng.js';
-import { activate } from '../../support/activate.js';
+import { activate, shownConflicts } from '../../support/activate.js';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { portUsedBy, SOCKET_IN_USE, UPDATE_FAILED } from '../../support/messages.js';
@@ -154,7 +154,9 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const usedPort = (other.address() as { port: number }).port;
     const findConflictFor = async (bind: string): Promise<string | undefined> => {
       const after = Buffer.from(configuration(['a', 1]).replace('    bind', `    bind ${bind}\n    bind`));
-      return (await service.prepare([{ dest: file, before: readFileSync(file), after }])).conflicts.get(file);
+      return shownConflicts(await service.prepare([{ dest: file, before: readFileSync(file), after }])).get(
+        file,
+      );
     };
     const mine = `\\S+ \\(process ${process.pid}\\)`;
     expect(await findConflictFor(`127.0.0.1:${usedPort}`)).toMatch(

@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { linuxOs } from '../../../src/render/service/os/linux/operating-system.js';
 import { createServices } from '../../../src/render/service/services.js';
+import { shownConflicts } from '../../support/activate.js';
 import { Child } from '../../support/child.js';
 import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { SERVICE_RELOAD_FAILED } from '../../support/messages.js';
@@ -130,7 +131,7 @@ describe.skipIf(peer('nginx') === undefined)('nginx', () => {
         healthyForMs: 0,
       });
       const after = Buffer.from(server(listen, 'new'));
-      return (await service.prepare([{ dest, before: readFileSync(dest), after }])).conflicts.get(dest);
+      return shownConflicts(await service.prepare([{ dest, before: readFileSync(dest), after }])).get(dest);
     };
     expect(await conflictOf(`${port}`)).toContain('is in use');
     expect(await conflictOf(`${port} quic`)).toBeUndefined();

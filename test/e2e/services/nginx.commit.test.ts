@@ -9,7 +9,7 @@ import { linuxOs } from '../../../src/render/service/os/linux/operating-system.j
 import type { Service, Services } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
-import { activate } from '../../support/activate.js';
+import { activate, shownConflicts } from '../../support/activate.js';
 import { claimPort, eventually, scratch } from '../../support/daemon.js';
 import { portUsedBy } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
@@ -145,7 +145,7 @@ http {
     const usedPort = (other.address() as { port: number }).port;
     const text = configuration('second', `listen 127.0.0.1:${usedPort};`);
     const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(text) }];
-    expect((await service.prepare(files)).conflicts.get(file)).toMatch(
+    expect(shownConflicts(await service.prepare(files)).get(file)).toMatch(
       new RegExp(`^${portUsedBy(usedPort, '\\S+')} \\(process ${process.pid}\\)$`),
     );
     const [result, restored] = await change(text);
@@ -154,7 +154,7 @@ http {
     expect(restored).toMatchObject({ status: 'active' });
     expect(await fetchPage()).toBe('first');
     other.close();
-    expect((await service.prepare(files)).conflicts.get(file)).toBeUndefined();
+    expect(shownConflicts(await service.prepare(files)).get(file)).toBeUndefined();
   });
 
   test.each([true, false])(

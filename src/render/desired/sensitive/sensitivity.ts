@@ -74,6 +74,14 @@ export class Sensitivity {
     return this.hasSensitiveOutput(resources) ? this.#redactor(dest) : unchanged;
   }
 
+  /** For the quotes in confetd's own messages about these files. A quote whose `source` isn't sensitive is shown. */
+  quoteRedactor(resources: readonly Resource[]): (quote: string, source?: string, dest?: string) => string {
+    return (quote, source, dest) =>
+      source === undefined || this.isSensitive({ dest: source })
+        ? this.outputRedactor(resources, dest)(quote)
+        : quote;
+  }
+
   /**
    * For an error in making the text of a file, which is a `template` error unless it has another code. Of a sensitive
    * file's error, only the code, the summary and the position remain.

@@ -101,7 +101,7 @@ export class Activator {
     const { reloader, files, purpose } = request;
     const beganAtMs = clock.monotonicMs();
     const resources = files.map(({ file }) => file.resource);
-    const redact = (quote: string, dest?: string) => sensitivity.outputRedactor(resources, dest)(quote);
+    const redact = sensitivity.quoteRedactor(resources);
     const { result: unredacted, verdict } = await this.#run(request);
     const result = redactResult(unredacted, redact);
     const durationMs = clock.monotonicMs() - beganAtMs;
@@ -109,12 +109,13 @@ export class Activator {
     const hasReloaded = result.steps.some(({ type }) => type === 'reload' || type === 'start');
     const warnings =
       hasReloaded && result.status === 'active' && findWarnings(reloader.service, result.output, 'reload');
+    const loaded = files.map(({ file, after }) => ({ resource: file.resource, content: after }));
     const reload: Reload = {
       reloader: reloader.name,
       isService: reloader.spec !== undefined,
       dests: resources.map(({ dest }) => dest),
       purpose,
-      result: { ...result, output: lastLines(redactOutput(result.output, resources, sensitivity)) },
+      result: { ...result, output: lastLines(redactOutput(result.output, loaded, sensitivity)) },
       isRuntimeUpdate: result.status !== 'rejected' && !hasReloaded,
       isInterrupted: this.#isInterrupted(result),
       ...(warnings && { warnings }),
@@ -144,7 +145,7 @@ export class Activator {
       before: undefined,
       after: undefined,
     }));
-    const redact = (quote: string, dest?: string) => sensitivity.outputRedactor(resources, dest)(quote);
+    const redact = sensitivity.quoteRedactor(resources);
     const answer = await this.reloaderOf(resources)?.service.recheck?.({ files }, stopping);
     const remaining = answer && redactNotInEffect(answer, redact);
     // A change may have brought newer knowledge meanwhile.

@@ -18,6 +18,8 @@ export interface FileInPlace<File = ManagedFile> {
   readonly resource?: Resource;
   readonly revision: number;
   readonly isChecked: boolean;
+  /** For messages that show one of its lines. */
+  readonly content?: Buffer | undefined;
   /** See `Change.recheckCmd`. */
   readonly recheckCmd?: CommandSpec | undefined;
 }

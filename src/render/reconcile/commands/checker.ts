@@ -104,7 +104,8 @@ export class Checker {
       listener.emit({ type: 'skipped', dests: [dest], reason: `${program} is not installed` });
     if (result.ok) return { command, failure: undefined };
     const redact = sensitivity.outputRedactor([resource]);
-    const failure = checkFailure(result, { path, dest, content }, mainFileHint, redact);
+    const isPublic = !sensitivity.isSensitive(resource);
+    const failure = checkFailure(result, { path, dest, content, isPublic }, mainFileHint, redact);
     if (resource.blindCheckCmd === undefined || result.exit.type !== 'exited') return { command, failure };
     const text = `${commandText(substituteDest(planned.command, dest))}\n${result.output}`;
     return { command, failure, namesPrevious: text.includes(basename(dest)) || PER_FILE.test(text) };
@@ -116,8 +117,9 @@ export class Checker {
     isSelected: (command: PlannedCheck) => boolean,
   ): Promise<{ readonly updates: readonly RecordUpdate[]; readonly failure: VerifyFailure | undefined }> {
     const updates: RecordUpdate[] = [];
+    const contents = new Map(swapped.map(({ file, content }) => [file.dest, content]));
     for (const command of planVerification(swapped).filter(isSelected)) {
-      const failure = await this.#verify(command, updates);
+      const failure = await this.#verify(command, updates, contents);
       if (failure !== undefined) return { updates, failure };
     }
     return { updates, failure: undefined };
@@ -155,13 +157,17 @@ export class Checker {
     return { updates, failures };
   }
 
-  async #verify(command: PlannedCheck, updates: RecordUpdate[]): Promise<VerifyFailure | undefined> {
-    const resources = command.inputs.map((file) => file.resource);
+  async #verify(
+    command: PlannedCheck,
+    updates: RecordUpdate[],
+    contents?: ReadonlyMap<string, Buffer | undefined>,
+  ): Promise<VerifyFailure | undefined> {
+    const files = command.inputs.map(({ resource, dest }) => ({ resource, content: contents?.get(dest) }));
     const failure = (exit: Exit, output: string): VerifyFailure => ({
       reason: {
         code: 'VerifyFailed',
         exit,
-        output: lastLines(redactOutput(output, resources, this.#deps.sensitivity)),
+        output: lastLines(redactOutput(output, files, this.#deps.sensitivity)),
         rolledBack: false,
         ...(reportsHostError(output) && { mayHeal: true }),
       },
@@ -271,8 +277,7 @@ export class Checker {
     target: Pick<CommandFiles, 'staged' | 'context'>,
   ): Promise<[CommandResult, CommandRecord]> {
     const { runCheck, runVerify, clock, log, sensitivity, listener, stopping: signal } = this.#deps;
-    const resources = files.map(({ resource }) => resource);
-    const dests = resources.map(({ dest }) => dest);
+    const dests = files.map(({ dest }) => dest);
     const result = await whileRunning(kind, files, { clock, listener }, () =>
       runForFiles(
         kind === 'check' ? runCheck : runVerify,
@@ -291,7 +296,7 @@ export class Checker {
         files,
         aboutDestination(result.output, { path: target.staged ?? dest, dest }),
       );
-    const output = redactOutput(result.output, resources, sensitivity);
+    const output = redactOutput(result.output, files, sensitivity);
     log.debug({ command: shown, outcome: describeExit(exit), ms: durationMs, output }, 'command ran');
     return [
       result,

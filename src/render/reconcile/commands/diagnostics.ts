@@ -10,7 +10,9 @@ const MAX_QUOTED_LINES = 5;
 export interface Examined {
   readonly path: string;
   readonly dest: string;
-  readonly content: Buffer;
+  readonly content?: Buffer | undefined;
+  /** Whether its lines may be shown although the command's output is redacted. */
+  readonly isPublic?: boolean;
 }
 
 /**
@@ -21,9 +23,7 @@ export interface Examined {
 export function diagnostics(output: string, { path, dest, content }: Examined): string | undefined {
   const name = basename(dest);
   const position = positionPattern(path, basename(path));
-  // HAProxy's warnings name lines too, but aren't the cause if it has an alert.
-  const hasAlert = /^\[ALERT\]/m.test(output);
-  const lines = output.split('\n').filter((line) => !(hasAlert && line.startsWith('[WARNING]')));
+  const lines = relevantLines(output);
   const found: string[] = [];
   for (const [index, whole] of lines.entries()) {
     const line = whole.slice(0, MAX_LINE_CHARACTERS);
@@ -40,25 +40,36 @@ export function diagnostics(output: string, { path, dest, content }: Examined): 
     // HAProxy may name the position in the middle of a sentence. What others put before it is only a prefix.
     const start = after === '' || HAPROXY_PREFIX.test(before) ? withoutPrefix(before) : '';
     const message = [start, rest].join(' ').trim();
-    found.push(`${name}:${number}: ${message}${sourceLine(content, number)}`);
+    const source = sourceLine(content, number);
+    found.push(`${name}:${number}: ${message}${source && `\n  ${number} | ${source}`}`);
     if (found.length === MAX_SHOWN) break;
   }
   return found.length === 0 ? undefined : found.join('\n');
 }
 
 /**
- * The first line of one of the files that a command names, as `NAME:LINE`; undefined if it names none. Only whole paths
+ * The first line of one of the files that a command names, as `NAME:LINE`, or for a public file as `NAME:LINE (TEXT)`;
+ * undefined if it names none. Only the number is taken from the output, so the result needs no redaction. Only whole paths
  * count, because `db:1234` may as well be the content of a file called `db`.
  */
-export function firstPosition(
-  output: string,
-  files: readonly Omit<Examined, 'content'>[],
-): string | undefined {
-  for (const { path, dest } of files) {
-    const match = output.includes(path) ? positionPattern(path).exec(output) : null;
-    if (match !== null) return `${basename(dest)}:${match[1] ?? match[2] ?? match[3]}`;
+export function firstPosition(output: string, files: readonly Examined[]): string | undefined {
+  const relevant = relevantLines(output).join('\n');
+  for (const { path, dest, content, isPublic } of files) {
+    const match = relevant.includes(path) ? positionPattern(path).exec(relevant) : null;
+    if (match === null) continue;
+    const number = Number(match[1] ?? match[2] ?? match[3]);
+    const source = isPublic ? sourceLine(content, number) : '';
+    return `${basename(dest)}:${number}${source && ` (${source})`}`;
   }
   return undefined;
+}
+
+/** The warnings of HAProxy and nginx name lines too, but aren't the cause if there is an error. */
+function relevantLines(output: string): readonly string[] {
+  const lines = output.split('\n');
+  const prefixOf = (line: string) => (NGINX_PREFIX.exec(line) ?? /^\[[A-Z]+\]/.exec(line))?.[0] ?? '';
+  const hasError = lines.some((line) => /\[(?:ALERT|emerg)\]/.test(prefixOf(line)));
+  return hasError ? lines.filter((line) => !/\[(?:WARNING|warn)\]/.test(prefixOf(line))) : lines;
 }
 
 /** One of its three groups is the number of the line. */
@@ -68,7 +79,7 @@ function positionPattern(...names: readonly string[]): RegExp {
 }
 
 /** The output, with the name of the staged file replaced by that of the destination. */
-export function aboutDestination(output: string, { path, dest }: Omit<Examined, 'content'>): string {
+export function aboutDestination(output: string, { path, dest }: Examined): string {
   return output.replaceAll(path, dest).replaceAll(basename(path), basename(dest));
 }
 
@@ -98,9 +109,9 @@ function withoutPrefix(text: string): string {
   );
 }
 
-function sourceLine(content: Buffer, number: number): string {
-  const line = content.toString('utf8').split('\n', number)[number - 1]?.trim() ?? '';
-  return line === '' ? '' : `\n  ${number} | ${line.slice(0, MAX_SOURCE_CHARACTERS)}`;
+function sourceLine(content: Buffer | undefined, number: number): string {
+  const line = content?.toString('utf8').split('\n', number)[number - 1] ?? '';
+  return line.trim().slice(0, MAX_SOURCE_CHARACTERS);
 }
 
 function escaped(text: string): string {

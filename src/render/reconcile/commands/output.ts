@@ -18,13 +18,19 @@ export function lastLines(output: string): string {
 /** What a command or a service has said about these files, as far as it may be shown. */
 export function redactOutput(
   output: string,
-  resources: readonly Resource[],
+  files: readonly { readonly resource: Resource; readonly content?: Buffer | undefined }[],
   sensitivity: Sensitivity,
 ): string {
+  const resources = files.map(({ resource }) => resource);
   if (!sensitivity.hasSensitiveOutput(resources)) return output;
   const lines = lastLines(output);
-  const files = resources.map(({ dest }) => ({ path: dest, dest }));
-  return sensitivity.outputRedactor(resources)(lines, firstPosition(lines, files));
+  const examined = files.map(({ resource: { dest }, content }) => ({
+    path: dest,
+    dest,
+    content,
+    isPublic: !sensitivity.isSensitive({ dest }),
+  }));
+  return sensitivity.outputRedactor(resources)(lines, firstPosition(lines, examined));
 }
 
 /** The program that a command couldn't run because it isn't installed; undefined if it has ended in any other way. */

@@ -9,6 +9,7 @@ import {
   rejectionWarning,
   stateOf,
 } from '../../model/index.js';
+import { redactQuotes } from '../../service/index.js';
 import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.js';
 import type { Change } from '../change.js';
 import { isDeferrable } from '../commands/check-plan.js';
@@ -101,7 +102,7 @@ async function stageFile(
 
   const conflict = prepared?.conflicts.get(dest);
   if (conflict === undefined) return;
-  const detail = sensitivity.outputRedactor([resource])(conflict);
+  const detail = redactQuotes(conflict, sensitivity.quoteRedactor([resource]));
   const reason = { code: 'ServiceConflict', service: settings.service ?? '', detail } as const;
   // The conflict is recorded as a rejection, because at a boot the other process may not have taken its port yet.
   const rejection = { reason, hasGoodFile: observed.file !== undefined };

@@ -30,7 +30,11 @@ export async function runVerifyCommands(
   selection: 'all' | 'deferred' | 'others',
 ): Promise<BatchFailure | undefined> {
   const { updates, failure } = await checker.verify(
-    changes.map((change) => ({ ...change, revision: change.desired.version.revision })),
+    changes.map((change) => ({
+      ...change,
+      content: change.desired.content,
+      revision: change.desired.version.revision,
+    })),
     ({ resource, command }) =>
       selection === 'all' || isDeferrable(resource, command) === (selection === 'deferred'),
   );

@@ -5,6 +5,7 @@ import type { Running } from '../process/find.js';
 import type { ProofStrategy } from '../proof/strategy.js';
 import type { Readiness, ReadinessQuery } from '../readiness.js';
 import type { Address, FileAddress } from '../recipe/addresses.js';
+import type { SettingOrigin } from '../report/quotes.js';
 import type { StepResult } from '../report/steps.js';
 import type { FileChange, KeyPair, ServiceSpec, ServiceWarning, ShadowedFiles } from '../types.js';
 
@@ -102,7 +103,7 @@ export interface Analysis extends FileUses {
   /** The new addresses that the service can bind only if the host has them. */
   readonly localAddresses: readonly FileAddress[];
   /** Set if the change moves the PID file to this absolute path. */
-  readonly pidFile?: { readonly dest: string; readonly path: string } | undefined;
+  readonly pidFile?: (SettingOrigin & { readonly path: string }) | undefined;
   /** By destination, the problems that only this kind of service has: see `Preparation.conflicts`. */
   readonly conflicts?: ReadonlyMap<string, string>;
   /**

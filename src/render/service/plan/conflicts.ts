@@ -7,6 +7,7 @@ import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { ProcessLookup } from '../process/find.js';
 import { isSamePidFile } from '../process/systemd.js';
 import type { FileAddress } from '../recipe/addresses.js';
+import { quoted, quotedSetting } from '../report/quotes.js';
 import type { ServiceSpec } from '../types.js';
 import type { Plan } from './plan.js';
 import { findPortConflicts } from './port-conflict.js';
@@ -15,7 +16,7 @@ import { findPortConflicts } from './port-conflict.js';
 const MAX_TRIED_ADDRESSES = 1_024;
 const MAX_QUOTE_LENGTH = 100;
 
-/** Descriptions by destination. */
+/** Descriptions by destination, with marked quotes. */
 type Conflicts = ReadonlyMap<string, string>;
 
 export interface ConflictDeps {
@@ -53,7 +54,7 @@ export function findIncompatibleSettings({ reload }: ServiceSpec, { action, sett
       .filter(([, { state }]) => state === 'incompatible')
       .map(([dest, { example }]) => [
         dest,
-        `only a restart can change this setting: ${truncated(example, MAX_QUOTE_LENGTH)}. Set allow_restart = true in its service, or stop the service first`,
+        `only a restart can change this setting: ${quoted(truncated(example, MAX_QUOTE_LENGTH))}. Set allow_restart = true in its service, or stop the service first`,
       ]),
   );
 }
@@ -66,7 +67,7 @@ async function findForeignAddresses(
 ): Promise<Conflicts> {
   const found = new Map<string, string>();
   const isForeign = new Map<string, boolean>();
-  for (const { dest, host: address = '' } of addresses) {
+  for (const { dest, isIndirect, host: address = '' } of addresses) {
     if (isIP(address) === 0) continue;
     if (!isForeign.has(address) && isForeign.size < MAX_TRIED_ADDRESSES)
       isForeign.set(address, await sockets.lacksAddress(address, main?.pid));
@@ -74,7 +75,7 @@ async function findForeignAddresses(
     const setting = `net.ipv${isIP(address)}.ip_nonlocal_bind`;
     found.set(
       dest,
-      `no network interface of this host has the address ${address}: correct it, or set ${setting} = 1 if it moves between hosts`,
+      `no network interface of this host has the address ${quotedSetting(address, { dest, isIndirect })}: correct it, or set ${setting} = 1 if it moves between hosts`,
     );
   }
   return found;
@@ -89,6 +90,6 @@ async function findMovedPidFile(
   const unit = moved && (await inspector.unit(spec));
   if (moved === undefined || unit?.pidFile === undefined || isSamePidFile(unit.pidFile, moved.path))
     return new Map();
-  const problem = `the PID file would be ${moved.path}, but ${unit.name} has PIDFile=${unit.pidFile} and would no longer start: keep that path, or change the unit first`;
+  const problem = `the PID file would be ${quotedSetting(moved.path, moved)}, but ${unit.name} has PIDFile=${unit.pidFile} and would no longer start: keep that path, or change the unit first`;
   return new Map([[moved.dest, problem]]);
 }

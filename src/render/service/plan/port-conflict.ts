@@ -5,6 +5,7 @@ import type { ProcessLookup } from '../process/find.js';
 import { runsProgram } from '../process/search.js';
 import { socketsOfTree } from '../process/tree.js';
 import { type Address, addedAddresses, conflicts } from '../recipe/addresses.js';
+import { quotedSetting } from '../report/quotes.js';
 import type { ServiceSpec } from '../types.js';
 
 /**
@@ -46,7 +47,7 @@ export async function findPortConflicts(
     const owner = owners.get(listener);
     if (lookup.state === 'stopped' && mayBeOwnListener(spec, owner, lookup.unit !== undefined)) continue;
     const name = owner === undefined ? 'another process' : `${owner.program} (process ${owner.pid})`;
-    found.set(address.dest, `port ${address.port} is in use by ${name}`);
+    found.set(address.dest, `port ${quotedSetting(address.port, address)} is in use by ${name}`);
   }
   return found;
 }

@@ -2,8 +2,8 @@ import { formatSeconds, messageOf, systemCode } from '../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import { isShortage } from '../os/errors.js';
 import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { Address } from '../recipe/addresses.js';
-import { quoted } from '../report/quotes.js';
+import type { FileAddress } from '../recipe/addresses.js';
+import { quoted, quotedSetting } from '../report/quotes.js';
 import type { ServiceResult } from '../types.js';
 import type { PollResult, ProofPoll } from './strategy.js';
 
@@ -28,7 +28,7 @@ interface ProofTask {
   readonly poll: ProofPoll;
   readonly find: FindMainAgain;
   /** Addresses that the service must listen on. */
-  readonly addresses: readonly Address[];
+  readonly addresses: readonly FileAddress[];
   readonly timeoutMs: number;
   /** See ServiceSpec.healthyForMs. */
   readonly healthyForMs: number;
@@ -134,7 +134,7 @@ async function requireListeners(
   const missing = addresses.find(({ protocol = 'any', port }) => !open.has(`${protocol} ${port}`));
   return missing === undefined
     ? active
-    : { state: 'pending', reason: 'nothing listens on port', quote: String(missing.port) };
+    : { state: 'pending', reason: `nothing listens on port ${quotedSetting(missing.port, missing)}` };
 }
 
 /** Finds the current main process of a service, which may have replaced `last`. */

@@ -1,6 +1,7 @@
 import { isIP, isIPv6 } from 'node:net';
 import { withoutBrackets } from '../../../lib/index.js';
 import type { Listener } from '../os/operating-system.js';
+import type { SettingOrigin } from '../report/quotes.js';
 import type { FileChange, ServiceSpec } from '../types.js';
 import { findMatches, findMatchesInEach } from './regex-search.js';
 import { loadingOf } from './roles.js';
@@ -14,10 +15,7 @@ export interface Address {
   readonly protocol?: Listener['protocol'];
 }
 
-export interface FileAddress extends Address {
-  /** The changed file that is responsible for the address. */
-  readonly dest: string;
-}
+export interface FileAddress extends Address, SettingOrigin {}
 
 export type Variables = Readonly<Record<string, string>>;
 

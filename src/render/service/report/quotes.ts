@@ -4,21 +4,39 @@
  */
 import type { NotInEffect, ServiceResult } from '../types.js';
 
-/** Unicode reserves U+FDD0 and U+FDD1 for internal use, so they don't occur in ordinary text. */
-const MARKS = /[\uFDD0\uFDD1]/g;
-const QUOTE = /\uFDD0([^\uFDD0\uFDD1]*)\uFDD1/g;
+/** Unicode reserves U+FDD0 to U+FDD2 for internal use, so they don't occur in ordinary text. */
+const MARKS = /[\uFDD0-\uFDD2]/g;
+const QUOTE = /\uFDD0(?:([^\uFDD0-\uFDD2]*)\uFDD2)?([^\uFDD0-\uFDD2]*)\uFDD1/g;
 
-/** `dest` is set if the message concerns only that file. */
-type Redact = (quote: string, dest?: string) => string;
+/** For `source`, see {@link quoted}. `dest` is set if the message concerns only that file. */
+type Redact = (quote: string, source?: string, dest?: string) => string;
 
-/** Marks a text as a quote. Marks within the text are replaced, so that a file can't end its own quote early. */
-export function quoted(text: string): string {
-  return `\uFDD0${text.replace(MARKS, '\uFFFD')}\uFDD1`;
+/**
+ * Marks a text as a quote. `source` is the destination from which confetd itself has read the text, which is then only
+ * as secret as that file. Marks within the text are replaced, so that a file can't end its own quote early.
+ */
+export function quoted(text: string, source?: string): string {
+  const parts = source === undefined ? [text] : [source, text];
+  return `\uFDD0${parts.map((part) => part.replace(MARKS, '\uFFFD')).join('\uFDD2')}\uFDD1`;
+}
+
+/** The changed file that is responsible for a setting. */
+export interface SettingOrigin {
+  readonly dest: string;
+  /** Set if the value may be written in another file, which `dest` includes or takes a variable from. */
+  readonly isIndirect?: true | undefined;
+}
+
+/** Marks the value of a setting as a quote. */
+export function quotedSetting(value: string | number, { dest, isIndirect }: SettingOrigin): string {
+  return quoted(String(value), isIndirect ? undefined : dest);
 }
 
 /** Replaces each quote in a message with what `redact` returns for it. */
 export function redactQuotes(message: string, redact: Redact): string {
-  return message.replace(QUOTE, (_marked, quote: string) => redact(quote));
+  return message.replace(QUOTE, (_marked, source: string | undefined, quote: string) =>
+    redact(quote, source),
+  );
 }
 
 /** Redacts the quotes in all messages of a result. Its `output` has no marks, because all of that is a quote. */
@@ -39,7 +57,7 @@ export function redactNotInEffect(
 ): ReadonlyMap<string, NotInEffect> {
   return new Map(
     [...restarts].map(([dest, restart]) => {
-      const reason = redactQuotes(restart.reason, (quote) => redact(quote, dest));
+      const reason = redactQuotes(restart.reason, (quote, source) => redact(quote, source, dest));
       return [dest, reason === restart.reason ? restart : { ...restart, reason }];
     }),
   );

@@ -90,7 +90,7 @@ test.each<[string, (contents: readonly string[]) => { output: string }, string]>
   [
     'is redacted if the secret stays readable',
     () => ({ output: 'password in /out/web:1', isOnCopies: true }),
-    '[redacted',
+    'web:1 (web bad): [redacted',
   ],
 ])('an error beside a sensitive file %s', async (_, outputOf, shown) => {
   const { files } = await setUp([WEB, { ...DB, sensitive: true }], {}, outputOf).check('bad');

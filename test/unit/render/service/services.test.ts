@@ -3,6 +3,7 @@ import { sleep } from '../../../../src/lib/io/clock.js';
 import { UNIT_PROPERTIES } from '../../../../src/render/service/process/systemd.js';
 import { redactQuotes } from '../../../../src/render/service/report/quotes.js';
 import type { Proof } from '../../../../src/render/service/types.js';
+import { shownConflicts } from '../../../support/activate.js';
 import { PROBE_STILL_FAILS, portUsedBy, STOPPED_AT_CHANGE } from '../../../support/messages.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
 import {
@@ -402,7 +403,7 @@ test('after a rollback, a service must listen where it did before', async () => 
 
 describe('a port in use', () => {
   const findConflict = async (text: string) =>
-    (await host.finish(services(spec).prepare(filesWith(text)))).conflicts.get(CONFIG);
+    shownConflicts(await host.finish(services(spec).prepare(filesWith(text)))).get(CONFIG);
 
   test('is a conflict if another process listens on it', async () => {
     const other = host.start('python3');

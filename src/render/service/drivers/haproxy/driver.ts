@@ -90,16 +90,17 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     const environment = needsVariables ? await readEnvironment(change).catch(() => undefined) : undefined;
     const old = findListeners(before, (name) => environment?.(name));
     const next = findListeners(after, (name) => environment?.(name));
+    const isIndirect = needsVariables || undefined;
     const addressesOf = (listeners: readonly NetworkListener[]): readonly FileAddress[] =>
       listeners
         .filter(({ source }) => dests.has(source.path))
-        .map(({ host, port, protocol, source }) => ({ host, port, protocol, dest: source.path }));
+        .map(({ host, port, protocol, source }) => ({ host, port, protocol, dest: source.path, isIndirect }));
     const addresses = { before: addressesOf(old.network), after: addressesOf(next.network) };
     const local = addressesOf(next.network.filter(({ isTransparent }) => !isTransparent));
     const oldPaths = new Set(old.unix.map(({ path }) => path));
     const sockets = next.unix
       .filter(({ path, source }) => path.startsWith('/') && !oldPaths.has(path) && dests.has(source.path))
-      .map(({ path, source }) => ({ dest: source.path, path }));
+      .map(({ path, source }) => ({ dest: source.path, isIndirect, path }));
     const conflicts =
       change.main && (await findSocketConflicts(sockets, change.main, os).catch(() => undefined));
     return {

@@ -14,6 +14,8 @@ export interface Statement {
   readonly block: readonly Statement[] | undefined;
   /** The changed file that contains it, or else the nearest one that includes its file. Undefined if there is none. */
   readonly dest: string | undefined;
+  /** Set if `dest` only includes its file. */
+  readonly isIndirect?: true | undefined;
 }
 
 /** A main file, with each `include` replaced by the directives of its files. */
@@ -63,8 +65,7 @@ export function childrenOf({ block = [] }: Statement, name: string): readonly St
   return block.filter((child) => child.name === name);
 }
 
-interface Position {
-  readonly dest: string | undefined;
+interface Position extends Pick<Statement, 'dest' | 'isIndirect'> {
   readonly isTopLevel: boolean;
   readonly depth: number;
   /** Receives the statements. */
@@ -117,8 +118,9 @@ class Reader {
       this.#paths.add(path);
       if (!file.isComplete || this.#open.has(path)) return this.#leaveOut(dest);
       this.#open.add(path);
-      await this.#addAll(file.directives, { ...position, dest: dest ?? position.dest }).finally(() =>
-        this.#open.delete(path),
+      const isIndirect = (dest === undefined && position.dest !== undefined) || undefined;
+      await this.#addAll(file.directives, { ...position, dest: dest ?? position.dest, isIndirect }).finally(
+        () => this.#open.delete(path),
       );
     } catch {
       this.#leaveOut(dest);
@@ -132,7 +134,7 @@ class Reader {
   }
 
   async #addAll(directives: readonly Directive[], position: Position): Promise<void> {
-    const { dest } = position;
+    const { dest, isIndirect } = position;
     const depth = position.depth + 1;
     if (depth > MAX_DEPTH) throw new Error('the configuration is nested too deeply');
     for (const { name, args, block: inner } of directives) {
@@ -144,9 +146,9 @@ class Reader {
       }
       this.#recordFile({ name, args });
       const block: Statement[] | undefined = inner && [];
-      position.block.push({ name, args, block, dest });
+      position.block.push({ name, args, block, dest, isIndirect });
       if (inner !== undefined && block !== undefined && this.#entersBlocks)
-        await this.#addAll(inner, { dest, isTopLevel: false, depth, block });
+        await this.#addAll(inner, { dest, isIndirect, isTopLevel: false, depth, block });
     }
   }
 

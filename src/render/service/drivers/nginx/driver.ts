@@ -187,10 +187,11 @@ function addressesOf(configuration: Configuration): readonly FileAddress[] {
   const addresses = new Map<string, FileAddress>();
   for (const listen of findListens(configuration, ({ dest }) => dest !== undefined)) {
     const { host, port, protocol, statement } = listen;
-    const { dest = '' } = statement;
+    const { dest = '', isIndirect } = statement;
     addresses.set(`${socketKey(listen)} ${dest}`, {
       host: host === '0.0.0.0' ? undefined : host,
       port,
+      isIndirect,
       protocol,
       dest,
     });
@@ -199,11 +200,11 @@ function addressesOf(configuration: Configuration): readonly FileAddress[] {
 }
 
 function findMovedPidFile({ before, after }: Versions, invocation: Invocation): Analysis['pidFile'] {
-  const dest = after.statements.find(({ name }) => name === 'pid')?.dest;
+  const { dest, isIndirect } = after.statements.find(({ name }) => name === 'pid') ?? {};
   const path = pidFileOf(after.statements, invocation);
   const isMoved =
     dest !== undefined && path !== undefined && path !== pidFileOf(before.statements, invocation);
-  return isMoved ? { dest, path } : undefined;
+  return isMoved ? { dest, isIndirect, path } : undefined;
 }
 
 async function analyzeSettings(

@@ -1,10 +1,11 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
 import { beforeEach, describe, expect, it } from 'vitest';
+import { shownConflicts } from '../../../../support/activate.js';
 import { portUsedBy } from '../../../../support/messages.js';
 import { filesWith, host, newHost, services, setSpec, spec, web } from '../service-fixture.js';
 
 const conflictsOf = async (text: string) => [
-  ...(await host.finish(services(spec).prepare(filesWith(text)))).conflicts.values(),
+  ...shownConflicts(await host.finish(services(spec).prepare(filesWith(text)))).values(),
 ];
 
 beforeEach(() => {

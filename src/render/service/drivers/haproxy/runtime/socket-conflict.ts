@@ -1,5 +1,6 @@
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
 import { socketsOfTree } from '../../../process/tree.js';
+import { quotedSetting, type SettingOrigin } from '../../../report/quotes.js';
 
 /** The flags of a listening socket in /proc/net/unix. */
 const LISTENING_FLAGS = '00010000';
@@ -10,7 +11,7 @@ const MAX_TABLE_BYTES = 16 << 20;
  * socket file, and the other process would be unreachable even after a rollback.
  */
 export async function findSocketConflicts(
-  added: readonly { readonly dest: string; readonly path: string }[],
+  added: readonly (SettingOrigin & { readonly path: string })[],
   main: ProcessInfo,
   os: OperatingSystem,
 ): Promise<ReadonlyMap<string, string>> {
@@ -25,9 +26,12 @@ export async function findSocketConflicts(
     const path = words.join(' ').replace(/\.\d+\.tmp$/, '');
     if (flags === LISTENING_FLAGS && !own.has(Number(inode))) foreign.add(path);
   }
-  for (const { dest, path } of added) {
+  for (const { path, ...origin } of added) {
     if (foreign.has(path))
-      found.set(dest, `another process listens on ${path}, and HAProxy would take its place`);
+      found.set(
+        origin.dest,
+        `another process listens on ${quotedSetting(path, origin)}, and HAProxy would take its place`,
+      );
   }
   return found;
 }

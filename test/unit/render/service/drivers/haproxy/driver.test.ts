@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { createServices } from '../../../../../../src/render/service/services.js';
 import type { FileChange } from '../../../../../../src/render/service/types.js';
-import { activate } from '../../../../../support/activate.js';
+import { activate, shownConflicts } from '../../../../../support/activate.js';
 import {
   SERVERS_UPDATED,
   SOCKET_FORBIDDEN,
@@ -198,7 +198,7 @@ test('a Unix socket that another process listens on is a conflict', async () => 
   const findConflict = async (path: string) => {
     const table = `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01 77 ${path}\n`;
     host.texts.set(`/proc/${main.pid}/net/unix`, table);
-    return (await rig.analyze(files, main)).conflicts?.get(CONFIG);
+    return shownConflicts(await rig.analyze(files, main)).get(CONFIG);
   };
   expect(await findConflict('/run/other.sock')).toContain(`${SOCKET_IN_USE} /run/other.sock`);
   // Another HAProxy's socket still has its temporary name there.
