@@ -1,6 +1,7 @@
 import type { Log } from '../lib/io/index.js';
 import type { AdminGroup } from './authorization/admin-group.js';
 import { AdminGroupGate } from './authorization/admin-group-gate.js';
+import type { ConnectionAccounts } from './authorization/connection-accounts.js';
 import type { StreamContext } from './grpc/call.js';
 import { grpcServer } from './grpc/server.js';
 import { grpcServices } from './grpc/services/handlers.js';
@@ -36,6 +37,8 @@ export interface ClientApiOptions extends MethodTableDeps, Partial<Http2Limits> 
   readonly page?: () => Promise<PageFiles>;
   /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
+  /** Without it, the history names no Unix accounts. */
+  readonly accounts?: ConnectionAccounts;
   /** The allowed origins and host names of HTTP requests. */
   readonly browsers?: BrowserPolicy | undefined;
   /** Memory limit for all partly received requests. */
@@ -84,7 +87,10 @@ export class ClientApi extends Listener {
       grpc,
       http: enforceBrowserPolicy(gate.http(http), options.browsers),
       queue,
-      admit: gate.admit,
+      admit: async (socket) => {
+        await options.accounts?.identify(socket);
+        return await gate.admit(socket);
+      },
       clock,
       log,
       tls: options.tls,

@@ -14,6 +14,7 @@
  */
 
 export { AdminGroup } from './authorization/admin-group.js';
+export { ConnectionAccounts } from './authorization/connection-accounts.js';
 export { ClientApi } from './client-api.js';
 export { type BrowserPolicy, listedHosts, ownHosts, readHostNames } from './http/browser-policy.js';
 export { readPage } from './http/page-files.js';

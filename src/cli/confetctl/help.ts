@@ -143,6 +143,7 @@ function hintForCommand(words: readonly string[]): string {
   // Natural guesses at a group for the commands that concern files and hosts.
   if (['render', 'fleet'].includes(first) && Object.hasOwn(COMMANDS, second))
     return `did you mean confetctl ${second}?`;
+  if (first === 'undo') return 'did you mean rollback?';
   if (CONFETD_ONLY.includes(first)) return `did you mean confetd ${first}?`;
   const names = [...Object.keys(API_3.commands), ...Object.keys(API_2.commands)];
   const firstWords = names.map((name) => name.split(' ')[0] ?? name);

@@ -59,7 +59,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     'exec-watch': lazyCommand(execWatch, 'execWatch', 'runs a command for each change, one run at a time'),
     export: lazyCommand(exportKeys, 'exportKeys', 'prints keys as a YAML or JSON file'),
     get: lazyCommand(get, 'get', 'reads one key, a prefix or a range'),
-    history: lazyCommand(history, 'history', 'shows who changed a key, and when'),
+    history: lazyCommand(history, 'history', 'shows the latest changes of keys, with their authors'),
     put: lazyCommand(put, 'put', 'stores a key'),
     rollback: lazyCommand(rollback, 'rollback', 'restores the keys of a prefix to an earlier revision'),
     txn: lazyCommand(txn, 'txn', 'compares keys, then runs requests atomically'),

@@ -14,7 +14,13 @@ const ChangeSummarySchema = v.object({
   deleted: v.boolean(),
   /** Absent if it isn't known. */
   author: v.optional(
-    v.object({ user: v.string(), certificate: v.string(), member: v.string(), isInternal: v.boolean() }),
+    v.object({
+      user: v.string(),
+      certificate: v.string(),
+      account: v.optional(v.string()),
+      member: v.string(),
+      isInternal: v.boolean(),
+    }),
   ),
   /** Unix time in milliseconds by the clock of the member that proposed the change; 0 if it isn't known. */
   at: TimeSchema,

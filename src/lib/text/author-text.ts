@@ -4,6 +4,8 @@ export interface NamedAuthor {
   readonly user: string;
   /** The common name in the client's certificate; empty if it had none. */
   readonly certificate: string;
+  /** The Unix account of a client on the member's host. */
+  readonly account?: string | undefined;
   /** Whether the member made the change without a request, as when a lease expires. */
   readonly isInternal: boolean;
   /** The name of the member that proposed the change, or its ID. */
@@ -16,9 +18,11 @@ export function authorText(author: NamedAuthor): string {
 }
 
 /** Names the author without the member that a client has used, such as `alice`. */
-export function authorName({ user, certificate, isInternal, member }: NamedAuthor): string {
+export function authorName({ user, certificate, account, isInternal, member }: NamedAuthor): string {
   if (isInternal) return `${member} itself`;
-  return user !== '' ? user : certificate !== '' ? `certificate ${certificate}` : 'anonymous';
+  if (user !== '') return user;
+  if (certificate !== '') return `certificate ${certificate}`;
+  return account === undefined ? 'anonymous' : `account ${account}`;
 }
 
 /** Who has paused something, and when. Times are in Unix milliseconds. `author` is '' if it is unknown. */

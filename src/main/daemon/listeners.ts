@@ -3,11 +3,12 @@
 import { type Config, type DaemonFlags, requiresPeerCertificate, usesBackend } from '../../config/index.js';
 import { ConfetdError, isTlsUrl } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { findAccount, findGroup, importSocketOwner } from '../../lib/linux/index.js';
+import { accountName, findAccount, findGroup, importSocketOwner } from '../../lib/linux/index.js';
 import {
   AdminGroup,
   type BrowserPolicy,
   type ConfiguredAddress,
+  ConnectionAccounts,
   Exposure,
   listedHosts,
   metricsAddresses,
@@ -20,6 +21,7 @@ import {
 export interface AccessPolicy {
   /** Undefined without --admin-group. */
   readonly adminGroup: AdminGroup | undefined;
+  readonly accounts: ConnectionAccounts;
   readonly browsers: { readonly clients: BrowserPolicy; readonly peers: BrowserPolicy };
 }
 
@@ -28,8 +30,21 @@ export async function createAccessPolicy(flags: DaemonFlags, clock: Clock): Prom
   const group = flags['admin-group'];
   return {
     adminGroup: group === '' ? undefined : await createAdminGroup(group, clock),
+    accounts: createConnectionAccounts(clock),
     browsers: browserPolicies(flags, await readHostNames()),
   };
+}
+
+function createConnectionAccounts(clock: Clock): ConnectionAccounts {
+  let loaded: ReturnType<typeof importSocketOwner> | undefined;
+  return new ConnectionAccounts({
+    clock,
+    accountName,
+    async socketOwner(socket) {
+      loaded ??= importSocketOwner();
+      return (await loaded).socketOwner(socket);
+    },
+  });
 }
 
 async function createAdminGroup(name: string, clock: Clock): Promise<AdminGroup> {

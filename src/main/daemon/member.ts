@@ -68,7 +68,7 @@ const DEFAULT_PROGRESS_INTERVAL_MS = 600_000;
 export async function startMemberServer(
   flags: DaemonFlags,
   config: MemberConfig,
-  { adminGroup, browsers }: AccessPolicy,
+  { adminGroup, accounts, browsers }: AccessPolicy,
   context: DaemonContext,
 ): Promise<DaemonServer> {
   const { clock, log, lifecycle } = context;
@@ -199,6 +199,7 @@ export async function startMemberServer(
         page: readPage,
         pageToken: link?.token,
         adminGroup,
+        accounts,
         browsers: browsers.clients,
         ...(render && { render }),
       });

@@ -556,6 +556,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"member","number":4,"type":"uint64"},
     {"name":"member_name","jsonName":"memberName","number":5,"type":"string"},
     {"name":"by_member","jsonName":"byMember","number":6,"type":"bool"},
+    {"name":"account","number":7,"type":"string","oneof":"_account"},
   ],
   "confetdpb.Status": [
     {"name":"state","number":1,"type":"enum","typeName":"confetdpb.Status.State"},
@@ -735,6 +736,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"certificate","number":2,"type":"string"},
     {"name":"member","number":3,"type":"string"},
     {"name":"is_internal","jsonName":"isInternal","number":4,"type":"bool"},
+    {"name":"account","number":5,"type":"string","oneof":"_account"},
   ],
   "confetdpb.RenderReconcile": [
     {"name":"at","number":1,"type":"int64"},

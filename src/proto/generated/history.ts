@@ -89,6 +89,8 @@ export interface ChangeOrigin {
   memberName: string;
   /** The member made the change without a request, as when a lease expires. */
   byMember: boolean;
+  /** The Unix account of a client on the host of the member; absent if it isn't known, or if authentication was on. */
+  account?: string | undefined;
 }
 
 function createBaseChangesRequest(): ChangesRequest {
@@ -462,7 +464,7 @@ export const KeyChange: MessageFns<KeyChange> = {
 };
 
 function createBaseChangeOrigin(): ChangeOrigin {
-  return { timeMs: 0, user: "", certificate: "", member: 0n, memberName: "", byMember: false };
+  return { timeMs: 0, user: "", certificate: "", member: 0n, memberName: "", byMember: false, account: undefined };
 }
 
 export const ChangeOrigin: MessageFns<ChangeOrigin> = {
@@ -484,6 +486,9 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
     }
     if (message.byMember !== false) {
       writer.uint32(48).bool(message.byMember);
+    }
+    if (message.account !== undefined) {
+      writer.uint32(58).string(message.account);
     }
     return writer;
   },
@@ -537,6 +542,12 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
             message.byMember = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) throw wrongWireType(tag);
+
+            message.account = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -558,6 +569,7 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
     message.member = (object.member !== undefined && object.member !== null) ? BigInt(object.member) : 0n;
     message.memberName = object.memberName ?? "";
     message.byMember = object.byMember ?? false;
+    message.account = object.account ?? undefined;
     return message;
   },
 };

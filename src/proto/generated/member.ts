@@ -70,6 +70,8 @@ export interface Origin {
   authRevision: number;
   /** The member made the change without a request, as when a lease expires. */
   byMember: boolean;
+  /** The Unix account of a client on the host of the member; absent if it isn't known, or if authentication was on. */
+  account?: string | undefined;
 }
 
 /** A change of users, roles or tokens. Passwords have been replaced by their hashes. */
@@ -435,7 +437,7 @@ export const Request: MessageFns<Request> = {
 };
 
 function createBaseOrigin(): Origin {
-  return { timeMs: 0, user: "", certificate: "", authRevision: 0, byMember: false };
+  return { timeMs: 0, user: "", certificate: "", authRevision: 0, byMember: false, account: undefined };
 }
 
 export const Origin: MessageFns<Origin> = {
@@ -454,6 +456,9 @@ export const Origin: MessageFns<Origin> = {
     }
     if (message.byMember !== false) {
       writer.uint32(40).bool(message.byMember);
+    }
+    if (message.account !== undefined) {
+      writer.uint32(50).string(message.account);
     }
     return writer;
   },
@@ -501,6 +506,12 @@ export const Origin: MessageFns<Origin> = {
             message.byMember = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 50) throw wrongWireType(tag);
+
+            message.account = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -521,6 +532,7 @@ export const Origin: MessageFns<Origin> = {
     message.certificate = object.certificate ?? "";
     message.authRevision = object.authRevision ?? 0;
     message.byMember = object.byMember ?? false;
+    message.account = object.account ?? undefined;
     return message;
   },
 };

@@ -410,6 +410,8 @@ export interface Author {
   member: string;
   /** The member made the change without a request. It deletes keys that way only when their lease expires. */
   isInternal: boolean;
+  /** The Unix account of a client on the host of the member; absent if it isn't known, or if authentication was on. */
+  account?: string | undefined;
 }
 
 export interface RenderReconcile {
@@ -3131,7 +3133,7 @@ export const ChangedKey: MessageFns<ChangedKey> = {
 };
 
 function createBaseAuthor(): Author {
-  return { user: "", certificate: "", member: "", isInternal: false };
+  return { user: "", certificate: "", member: "", isInternal: false, account: undefined };
 }
 
 export const Author: MessageFns<Author> = {
@@ -3147,6 +3149,9 @@ export const Author: MessageFns<Author> = {
     }
     if (message.isInternal !== false) {
       writer.uint32(32).bool(message.isInternal);
+    }
+    if (message.account !== undefined) {
+      writer.uint32(42).string(message.account);
     }
     return writer;
   },
@@ -3188,6 +3193,12 @@ export const Author: MessageFns<Author> = {
             message.isInternal = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) throw wrongWireType(tag);
+
+            message.account = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3207,6 +3218,7 @@ export const Author: MessageFns<Author> = {
     message.certificate = object.certificate ?? "";
     message.member = object.member ?? "";
     message.isInternal = object.isInternal ?? false;
+    message.account = object.account ?? undefined;
     return message;
   },
 };

@@ -57,6 +57,8 @@ export interface StoredAuthor {
   member: bigint;
   /** The member made the change without a request, as when a lease expires. */
   byMember: boolean;
+  /** The Unix account of a client on the host of the member; absent if it isn't known, or if authentication was on. */
+  account?: string | undefined;
 }
 
 /** The one event that API v2 shows for a revision. Contains what can't be read from the versions of the keys. */
@@ -204,7 +206,7 @@ export const StoredEvent: MessageFns<StoredEvent> = {
 };
 
 function createBaseStoredAuthor(): StoredAuthor {
-  return { user: "", certificate: "", member: 0n, byMember: false };
+  return { user: "", certificate: "", member: 0n, byMember: false, account: undefined };
 }
 
 export const StoredAuthor: MessageFns<StoredAuthor> = {
@@ -220,6 +222,9 @@ export const StoredAuthor: MessageFns<StoredAuthor> = {
     }
     if (message.byMember !== false) {
       writer.uint32(32).bool(message.byMember);
+    }
+    if (message.account !== undefined) {
+      writer.uint32(42).string(message.account);
     }
     return writer;
   },
@@ -261,6 +266,12 @@ export const StoredAuthor: MessageFns<StoredAuthor> = {
             message.byMember = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) throw wrongWireType(tag);
+
+            message.account = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -280,6 +291,7 @@ export const StoredAuthor: MessageFns<StoredAuthor> = {
     message.certificate = object.certificate ?? "";
     message.member = (object.member !== undefined && object.member !== null) ? BigInt(object.member) : 0n;
     message.byMember = object.byMember ?? false;
+    message.account = object.account ?? undefined;
     return message;
   },
 };

@@ -2,6 +2,7 @@ import { ConfetdError } from '../../lib/index.js';
 import {
   type AccessPolicy,
   ANONYMOUS,
+  type Caller,
   type Credentials,
   type Principal,
   requirePermission,
@@ -54,10 +55,11 @@ export class Authorizer {
    * Returns the principal of a request while authentication is disabled. Consecutive requests of a client usually get the
    * same object, because the member encodes each object only once.
    */
-  unauthenticatedPrincipal(certificate: string): Principal {
-    if (certificate === '') return ANONYMOUS;
-    if (certificate !== this.#lastUnauthenticated.certificate)
-      this.#lastUnauthenticated = { ...ANONYMOUS, certificate };
+  unauthenticatedPrincipal({ certificate, accountName: account }: Caller): Principal {
+    if (certificate === '' && account === undefined) return ANONYMOUS;
+    const last = this.#lastUnauthenticated;
+    if (certificate !== last.certificate || account !== last.account)
+      this.#lastUnauthenticated = { ...ANONYMOUS, certificate, account };
     return this.#lastUnauthenticated;
   }
 

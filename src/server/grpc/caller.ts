@@ -3,13 +3,11 @@ import { unescape as percentDecoded } from 'node:querystring';
 import { USER_HEADER } from '../../lib/index.js';
 import { importSocketOwner } from '../../lib/linux/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
+import { accountNameOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import { peerCommonName } from '../http/caller.js';
 import type { Http2Stream } from '../http2/stream.js';
 import { clientAddress } from '../listener/unix-socket.js';
-
-/** Added by confetd's proxy, by etcd's JSON gateway and by the usual reverse proxies. */
-const FORWARDING_HEADERS = ['via', 'grpcgateway-accept', 'forwarded', 'x-forwarded-for'];
 
 /** The client of a gRPC call. */
 export class GrpcCaller implements Caller {
@@ -34,12 +32,21 @@ export class GrpcCaller implements Caller {
    * the proxy.
    */
   async account(): Promise<number | undefined> {
-    if (FORWARDING_HEADERS.some((name) => this.#stream.headers.get(name) !== undefined)) return undefined;
+    if (this.#isForwarded) return undefined;
     const { socket } = this.#stream;
     if (!(socket instanceof Socket)) return undefined;
     const { socketOwner } = await importSocketOwner();
     const owner = socketOwner(socket);
     return owner.kind === 'local' ? owner.uid : undefined;
+  }
+
+  get accountName(): string | undefined {
+    const name = accountNameOf(this.#stream.socket);
+    return name === undefined || this.#isForwarded ? undefined : name;
+  }
+
+  get #isForwarded(): boolean {
+    return FORWARDING_HEADERS.some((name) => this.#stream.headers.get(name) !== undefined);
   }
 
   /** The denial message for a local account outside --admin-group; undefined for other callers. */

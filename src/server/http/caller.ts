@@ -3,6 +3,7 @@ import { unescape as percentDecoded } from 'node:querystring';
 import { TLSSocket } from 'node:tls';
 import { USER_HEADER } from '../../lib/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
+import { accountNameOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import { clientAddress } from '../listener/unix-socket.js';
 import type { HttpRequest } from './router.js';
@@ -21,6 +22,14 @@ export class HttpCaller implements Caller {
 
   get address(): string {
     return clientAddress(this.request.response.req.socket);
+  }
+
+  /** Undefined for requests through a proxy: the account would be that of the proxy. */
+  get accountName(): string | undefined {
+    const { headers, response } = this.request;
+    return FORWARDING_HEADERS.some((name) => name in headers)
+      ? undefined
+      : accountNameOf(response.req.socket);
   }
 
   /** The denial message for a local account outside --admin-group; undefined for other callers. */

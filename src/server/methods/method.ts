@@ -163,7 +163,7 @@ export class MemberGate {
     const authorizeAndRun = (request: Request, caller: Caller): Thenable<Response> => {
       if (permission === 'none') return runAs(request, ANONYMOUS, caller);
       if (!authRules.isEnabled)
-        return runAs(request, this.#authorizer.unauthenticatedPrincipal(caller.certificate), caller);
+        return runAs(request, this.#authorizer.unauthenticatedPrincipal(caller), caller);
       const { credentials } = caller;
       // The requests that a learner serves are those that need no quorum.
       const isLocal = learner(request);

@@ -7,6 +7,8 @@ export interface Principal {
   readonly user: string;
   /** The common name in the client's certificate; empty if it had none. */
   readonly certificate: string;
+  /** {@link Caller.accountName}, while authentication is off. */
+  readonly account?: string | undefined;
   /** The auth revision at which the request was authorized; 0 if authentication is off. */
   readonly authRevision: number;
   /** Whether the member itself made the request, for example to expire a lease. */
@@ -45,6 +47,8 @@ export interface Caller {
   readonly claimedUser?: string | undefined;
   /** The token from the link that --demo prints, as the web page presents it; not yet verified. */
   readonly pageToken?: string | undefined;
+  /** The name of the client's Unix account, if it runs on this host. Names an author, and must not grant anything. */
+  readonly accountName?: string | undefined;
   /** The client's Unix user ID, if it runs on this host and the ID can be determined. */
   account?(): Promise<number | undefined>;
   /**

@@ -35,8 +35,8 @@ export class Authors {
     return { timeMs: origin.timeMs, author: this.#lastNumber };
   }
 
-  #intern(rows: TableAccess, { user, certificate, member, isInternal }: Origin): number {
-    const author = StoredAuthor.encode({ user, certificate, member, byMember: isInternal }).finish();
+  #intern(rows: TableAccess, { user, certificate, account, member, isInternal }: Origin): number {
+    const author = StoredAuthor.encode({ user, certificate, account, member, byMember: isInternal }).finish();
     const cacheKey = author.toString('latin1');
     let number = this.#cache.get(cacheKey);
     if (number === undefined) {
@@ -54,6 +54,7 @@ function isSameAuthor(a: Origin, b: Origin): boolean {
     a.member === b.member &&
     a.isInternal === b.isInternal &&
     a.user === b.user &&
+    a.account === b.account &&
     a.certificate === b.certificate
   );
 }
@@ -79,6 +80,6 @@ function numberKey(number: number): ByteString {
 export function readOrigin(rows: Pick<TableAccess, 'get'>, { timeMs, author }: Stamp): Origin | undefined {
   const row = timeMs === 0 ? undefined : rows.get('authors', numberKey(author));
   if (row === undefined) return undefined;
-  const { user, certificate, member, byMember } = StoredAuthor.decode(row);
-  return { user, certificate, member, isInternal: byMember, timeMs };
+  const { user, certificate, account, member, byMember } = StoredAuthor.decode(row);
+  return { user, certificate, account, member, isInternal: byMember, timeMs };
 }

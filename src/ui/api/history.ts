@@ -81,6 +81,6 @@ function toChange({
 }
 
 function toAuthor(origin: GatewayJson<ChangeOrigin>): NamedAuthor {
-  const { user = '', certificate = '', member_name, by_member: isInternal = false } = origin;
-  return { user, certificate, isInternal, member: member_name ?? 'a removed member' };
+  const { user = '', certificate = '', account, member_name, by_member: isInternal = false } = origin;
+  return { user, certificate, account, isInternal, member: member_name ?? 'a removed member' };
 }

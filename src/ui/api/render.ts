@@ -133,6 +133,7 @@ export function toChangedKey({
     changedBy: author && {
       user: author.user ?? '',
       certificate: author.certificate ?? '',
+      account: author.account,
       member: author.member ?? '',
       isInternal: author.is_internal === true,
     },

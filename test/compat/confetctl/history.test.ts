@@ -1,3 +1,4 @@
+import { userInfo } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
@@ -75,7 +76,7 @@ describe.each(eachStore({ cheap: true }))('the history on $name', ({ start, isEt
     expect((await store.confetctl('history', '/none')).stdout).toBe(
       'no changes\nTo include the keys below this one, add --prefix\n',
     );
-    const author = isEtcd ? 'unknown time  unknown author' : 'anonymous';
+    const author = isEtcd ? 'unknown time  unknown author' : `account ${userInfo().username} through`;
     expect((await store.confetctl('history', '/h/d')).stdout).toContain(author);
   });
 
@@ -124,5 +125,41 @@ describe.each(eachStore({ cheap: true }))('the history on $name', ({ start, isEt
       '1 put, 0 deleted',
     );
     expect((await store.confetctl('get', '/h/a')).stdout).toBe('/h/a\n2\n');
+  });
+
+  test('without a key, lists the latest changes except for confetd’s own', async () => {
+    await store.confetctl('put', 'latest', '1');
+    await store.confetctl('put', '/_confetd/other', '1');
+    const latest = await history();
+    expect(latest).toHaveLength(20);
+    expect(latest[0]).toContain(' latest - 1');
+  });
+
+  test('rollback without a revision prints the command for the last change that it can undo', async () => {
+    await store.confetctl('del', '--prefix', '/h/');
+    await store.confetctl('put', '/h/server', 'up', '--ttl=600');
+    await store.confetctl('put', '/h-other', '1');
+    const { stdout, exitCode } = await store.confetctl('rollback', '/h', '--wait');
+    expect(exitCode).toBe(128);
+    expect(stdout).toMatch(
+      /^\d+ .* \/h\/a +deleted: .*\n.* \/h\/d +deleted: .*\nLater changes .*\nNothing was written/,
+    );
+    const command = stdout.split('  confetctl ')[1]?.trim().split(' ') ?? [];
+    expect((await store.confetctl(...command)).stdout).toContain('2 put, 0 deleted');
+  });
+
+  test('a rollback to the revision of the last change suggests the one before', async () => {
+    const revision = parseInt((await store.confetctl('rollback', '/h/a')).stdout, 10);
+    const { stderr } = await store.confetctl('rollback', '/h/a', `--revision=${revision}`);
+    expect(stderr).toContain(`rollback /h/a --revision ${revision - 1}`);
+  });
+
+  test.skipIf(isEtcd)('doesn’t name the account of a proxy as the author', async () => {
+    await proxy.confetctl('put', '/proxied', '1');
+    await fetch(`${proxy.url}/v3/kv/put`, {
+      method: 'POST',
+      body: JSON.stringify({ key: btoa('/proxied') }),
+    });
+    expect((await store.confetctl('history', '/proxied')).stdout.match(/anonymous/g)).toHaveLength(2);
   });
 });

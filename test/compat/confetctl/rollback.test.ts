@@ -67,6 +67,7 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
     await put('followed/a', '2');
     const follower = { by: 'root@lb1', prefix: `${prefix}followed/`, prunes: true };
     await ctl('put', '--ttl=600', followerKey(follower.prefix), follower.by);
+    await ctl('put', '--ttl=600', `${followerKey(follower.prefix)}current`, '1');
     await ctl('put', `${followerKey(follower.prefix)}followed`, JSON.stringify(follower));
     const stderr = async (key: string) =>
       (await ctl('rollback', prefix + key, `--revision=${revision}`)).stderr;
@@ -119,7 +120,7 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
   });
 
   test('reports missing arguments and the server’s errors', async () => {
-    expect((await ctl('rollback', prefix)).stderr).toContain('rollback needs --revision N');
+    expect((await ctl('rollback', prefix)).stderr).toContain('found no change at or below');
     expect((await ctl('rollback', '--revision=3')).stderr).toContain('rollback needs a key or a prefix');
     const future = await ctl('rollback', prefix, '--revision=999999');
     expect(future).toMatchObject({

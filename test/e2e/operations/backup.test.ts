@@ -54,7 +54,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST
       await lan.runOnAll(HOSTS, page.block(step));
     for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
     expect(await lan.run('c', 'confetctl history /app/a')).toMatch(
-      /^\d+ {2}\S+ \S+ {2}anonymous through .+ {2}created: "1"\n$/,
+      /^\d+ {2}\S+ \S+ {2}account \S+ through .+ {2}created: "1"\n$/,
     );
   });
 

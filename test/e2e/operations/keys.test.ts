@@ -29,7 +29,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIM
     const adapt = (script: string): string => `export ETCDCTL_USER=alice:secret\n${script}`;
     for (const change of ['put /web/a 10.0.1.1:8080', 'put /web/b 10.0.1.2:8080', 'del /web/b'])
       await lan.run('a', adapt(`confetctl ${change} --wait`));
-    for (const label of ['why', 'history', 'preview', 'undo', 'log'])
+    for (const label of ['why', 'history', 'last', 'preview', 'undo', 'log'])
       await lan.follow('a', page, label, { adapt });
     expect(await lan.run('a', 'cat /etc/nginx/nginx.conf')).toContain('server 10.0.1.2:8080;');
   });

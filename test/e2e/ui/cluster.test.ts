@@ -42,7 +42,7 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
       expect(await confetctl(['--endpoints', endpoint, 'put', '/web', 'odd'])).toMatchObject({ exitCode: 0 });
       await first.page.getByRole('heading', { name: '1 file failed on m3' }).waitFor();
       const problem = await first.page.getByRole('article').textContent();
-      expect(problem).toContain('after a change of /web');
+      expect(problem).toMatch(/after account \S+ changed \/web/);
       expect(problem).toContain(checkFailed('exit 1: odd is unknown'));
       // Each host has the file in another directory. Their revisions differ although none lags, so none is shown.
       expect(await first.page.locator('.grid th[scope=col]').allInnerTexts()).toEqual(['Host', 'web.conf']);

@@ -48,7 +48,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
     await put(daemon, '/note', 'harmless');
     await page.getByRole('row').filter({ hasText: '/note new → harmless' }).waitFor();
     await expect.poll(() => problem.getByRole('link', { name: '/note' }).count(), POLL_OPTIONS).toBe(0);
-    expect(await problem.getByRole('heading').textContent()).toMatch(/after a change of \/web$/);
+    expect(await problem.getByRole('heading').textContent()).toMatch(/after account \S+ changed \/web$/);
     await put(daemon, '/web', 'even');
     await page.getByRole('heading', { name: 'The file is up to date on default' }).waitFor();
   });
@@ -59,7 +59,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
     // Without users, only the link of --demo shows diffs.
     await using opened = await openPage((await daemon.process.printed(/http:\S+#token=\w+\n/)).trim());
     const { page } = opened;
-    const row = page.getByRole('row').filter({ hasText: '/web even → newanonymousweb.conf' });
+    const row = page.getByRole('row').filter({ hasText: /\/web\s+even\s+→\s+newaccount \S+web\.conf/ });
     await row.getByRole('button', { name: 'Diff' }).click();
     const diff = page.getByLabel(`Change of ${directory}/web.conf`);
     // The first preview starts a thread, which takes long on a busy machine.

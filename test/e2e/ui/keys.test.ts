@@ -30,8 +30,8 @@ describe.skipIf(CHROMIUM === undefined)('the keys', () => {
     await page.getByRole('cell', { name: '2025 → 2026' }).waitFor();
     expect(await page.getByRole('row').allTextContents()).toEqual([
       expect.stringContaining('When'),
-      expect.stringMatching(/2025 → 2026anonymous3current$/),
-      expect.stringMatching(/new → 2025anonymous2$/),
+      expect.stringMatching(/2025 → 2026account \S+3current$/),
+      expect.stringMatching(/new → 2025account \S+2$/),
     ]);
     await expect.poll(() => page.getByRole('link', { name: 'no-slash' }).count(), POLL_OPTIONS).toBe(1);
     // Without authentication, nothing can be changed.

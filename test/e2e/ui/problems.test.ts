@@ -106,7 +106,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)(
         expect((await page.locator('.grid').boundingBox())?.y).toBeLessThan(400);
         expect(
           await change(/\/flags\/beta/)
-            .getByText('anonymous')
+            .getByText(/^account \S+$/)
             .isVisible(),
         ).toBe(true);
 

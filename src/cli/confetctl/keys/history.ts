@@ -1,22 +1,15 @@
 import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
-import { ConfetdError, codeOf } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
+import { codeOf, messageOf } from '../../../lib/index.js';
 import { authorText, type NamedAuthor } from '../../../lib/text/index.js';
 import {
   type ChangeOrigin,
   ChangesRequest,
-  HistoryService,
   type KeyChange,
   KeyChange_Kind,
 } from '../../../proto/generated/history.js';
-import {
-  type EtcdReader,
-  MAX_SEARCHED_REVISIONS,
-  type SearchedChanges,
-  searchChanges,
-} from '../../../proto/index.js';
-import { EXIT, ExitError } from '../../exit-error.js';
+import { MAX_SEARCHED_REVISIONS } from '../../../proto/index.js';
+import { EXIT, ExitError, failure } from '../../exit-error.js';
 import { hexId } from '../../output/columns.js';
 import { jsonLine } from '../../output/json-line.js';
 import { table } from '../../output/table.js';
@@ -26,13 +19,20 @@ import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { keyRange, onlyArgument, utf8 } from '../arguments.js';
 import { command } from '../command.js';
 import { type IsMasked, MASK, maskedSubtrees, masking, readHostResources } from './masking.js';
+import { readHistory } from './read-history.js';
+
+/** The default limit without a key, with which the newest change stays on the screen. */
+const LATEST_CHANGES = 20;
 
 export const history = command({
-  synopsis: '[flags] <key>',
+  synopsis: '[flags] [key]',
   description:
-    'Lists the changes, newest first, each with its revision and its old and new value. To undo a change, pass an earlier revision to `confetctl rollback`. The history reaches back to the last compaction.\n\n' +
-    'The author is the user who made the change, or "anonymous" if authentication was off. If a lease has expired, the author is the member that ended it. With etcd as the store, authors and times are missing, because etcd doesn’t record them.',
-  examples: [['confetctl history /web/ --prefix', 'show the recent changes of all keys below /web/']],
+    `Lists the changes, newest first, each with its revision and its old and new value. Without a key, it lists the latest ${LATEST_CHANGES} changes of all keys except confetd’s own. The history reaches back to the last compaction. To undo a change, see \`confetctl rollback\`.\n\n` +
+    'The author is the user who made the change. If authentication was off, it is the name in the client’s certificate, or else the Unix account of a client on the member’s host, or else "anonymous". If a lease has expired, the author is the member that ended it. With etcd as the store, authors and times are missing, because etcd doesn’t record them.',
+  examples: [
+    ['confetctl history', 'show the latest changes'],
+    ['confetctl history /web/ --prefix', 'show the recent changes of all keys below /web/'],
+  ],
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
     rev: flag.integer('newest revision to show; 0 means the current one', { min: 0 }),
@@ -42,8 +42,11 @@ export const history = command({
     }),
     reveal: flag.boolean('also show the values that a sensitive file or hook may read'),
   },
-  async run(invocation, { prefix, rev, limit, consistency, reveal }) {
-    const key = onlyArgument(invocation, 'history needs one key');
+  async run(invocation, { rev, consistency, reveal, ...flags }, origins) {
+    const isAll = invocation.args.length === 0;
+    const key = isAll ? '' : onlyArgument(invocation, 'history takes at most one key');
+    const prefix = isAll || flags.prefix;
+    const limit = isAll && origins.limit === 'default' ? LATEST_CHANGES : flags.limit;
     if (consistency !== 'l' && consistency !== 's') {
       throw new ExitError(EXIT.badFeature, `unknown consistency flag ${JSON.stringify(consistency)}`);
     }
@@ -62,69 +65,34 @@ export const history = command({
     const changes: KeyChange[] = [];
     let count = 0;
     let end: HistoryEnd = { more: false, compactRevision: 0, unsearchedRevision: 0 };
-    for await (const page of readHistory(client, invocation.deps.clock, request, limit)) {
-      count += page.changes.length;
-      hasMasked ||= page.changes.some((change) => isMasked(change.key));
-      const { next, compactRevision, unsearchedRevision = 0 } = page;
-      end = { more: next !== undefined, compactRevision, unsearchedRevision };
-      if (format === 'simple') await invocation.print(changeLines(page.changes, options));
-      else for (const change of page.changes) changes.push(change);
+    try {
+      for await (const page of readHistory(client, invocation.deps.clock, request, limit)) {
+        count += page.changes.length;
+        hasMasked ||= page.changes.some((change) => isMasked(change.key));
+        const { more, compactRevision, unsearchedRevision = 0 } = page;
+        end = { more, compactRevision, unsearchedRevision };
+        if (format === 'simple') await invocation.print(changeLines(page.changes, options));
+        else for (const change of page.changes) changes.push(change);
+      }
+    } catch (error) {
+      if (!isAll || codeOf(error) !== 'permission_denied') throw error;
+      throw failure(
+        `${messageOf(error)}: this user may not read all keys, so add a prefix, such as --prefix /web/`,
+      );
     }
     if (format === 'json') return await invocation.print(changesJson(changes, end, isMasked));
     if (format === 'table' && count > 0) await invocation.print(changesTable(changes, options));
-    await invocation.print(historyFooter(count, end));
+    await invocation.print(historyLimit(end) || (count === 0 ? 'no changes\n' : ''));
     if (count === 0 && !prefix) await invocation.print('To include the keys below this one, add --prefix\n');
     if (hasMasked) await invocation.print('values that may be sensitive are masked: --reveal shows them\n');
   },
 });
 
 /** The history is needed most when the quorum or the renderer is lost, so an error here only masks every key. */
-function findMasked(client: Client): Promise<readonly string[]> {
+export function findMasked(client: Client): Promise<readonly string[]> {
   return readHostResources(client)
     .then((hosts) => maskedSubtrees(client, hosts))
     .catch(() => ['']);
-}
-
-/** Reads the history page by page, up to `limit` changes; 0 means no limit. */
-async function* readHistory(
-  client: Client,
-  clock: Clock,
-  request: ChangesRequest,
-  limit: number,
-): AsyncGenerator<SearchedChanges, void, undefined> {
-  let count = 0;
-  for (let next = request.next; ; ) {
-    const pageRequest = { ...request, next, limit: limit && limit - count };
-    const page = await client.call(HistoryService.changes, pageRequest, 'read').catch((error: unknown) => {
-      if (codeOf(error) !== 'unimplemented') throw error;
-      return searchChanges(etcdReader(client, clock), pageRequest);
-    });
-    yield page;
-    next = page.next;
-    count += page.changes.length;
-    if (next === undefined || (limit > 0 && count >= limit)) return;
-  }
-}
-
-function etcdReader(client: Client, clock: Clock): EtcdReader {
-  return {
-    clock,
-    version: () => client.version(),
-    range: (request) => client.range(request),
-    watch: (request, { receive, fail }) =>
-      client.watch(
-        { ...request, prevKv: true },
-        {
-          events: async (response) => receive(response),
-          progress: receive,
-          lost: (reason) => fail(new ConfetdError('unavailable', reason)),
-          ended: (end) =>
-            end.kind === 'replaced'
-              ? fail(new ConfetdError('unavailable', end.reason))
-              : receive(end.response),
-        },
-      ),
-  };
 }
 
 interface ChangeOptions {
@@ -139,7 +107,7 @@ interface HistoryEnd {
   readonly more: boolean;
   /** 0 if nothing was compacted. */
   readonly compactRevision: number;
-  /** See {@link SearchedChanges}; 0 if everything was searched. */
+  /** See `SearchedChanges`; 0 if everything was searched. */
   readonly unsearchedRevision: number;
 }
 
@@ -147,7 +115,7 @@ const TITLES = ['revision', 'time', 'author', 'key', 'change'];
 const KEY_COLUMN = TITLES.indexOf('key');
 
 /** Formats one line for each change, with aligned columns. */
-function changeLines(changes: readonly KeyChange[], options: ChangeOptions): string {
+export function changeLines(changes: readonly KeyChange[], options: ChangeOptions): string {
   const rows = changes.map((change) => changeRow(change, options));
   const widths = TITLES.map((_, column) => maxDisplayWidth(rows.map((row) => row[column] ?? '')));
   const padded = (cell: string, column: number) => padToWidth(cell, widths[column] ?? 0);
@@ -164,28 +132,33 @@ function changesTable(changes: readonly KeyChange[], options: ChangeOptions): st
 }
 
 /** Keys and values are in base64, as in the output of `get`. */
+export function changeObjects(changes: readonly KeyChange[], isMasked: IsMasked) {
+  return changes.map(({ kind, key, revision, value, previousValue, origin }) => ({
+    revision,
+    type: CHANGE_TYPES[kind] ?? String(kind),
+    key,
+    ...(isMasked(key) ? { sensitive: true } : { value, prev_value: previousValue }),
+    ...(origin === undefined
+      ? {}
+      : {
+          time: new Date(origin.timeMs).toISOString(),
+          user: origin.user,
+          certificate: origin.certificate,
+          account: origin.account,
+          member: hexId(origin.member),
+          member_name: origin.memberName,
+          by_member: origin.byMember,
+        }),
+  }));
+}
+
 function changesJson(
   changes: readonly KeyChange[],
   { more, compactRevision, unsearchedRevision }: HistoryEnd,
   isMasked: IsMasked,
 ): string {
   const json = {
-    changes: changes.map(({ kind, key, revision, value, previousValue, origin }) => ({
-      revision,
-      type: CHANGE_TYPES[kind] ?? String(kind),
-      key,
-      ...(isMasked(key) ? { sensitive: true } : { value, prev_value: previousValue }),
-      ...(origin === undefined
-        ? {}
-        : {
-            time: new Date(origin.timeMs).toISOString(),
-            user: origin.user,
-            certificate: origin.certificate,
-            member: hexId(origin.member),
-            member_name: origin.memberName,
-            by_member: origin.byMember,
-          }),
-    })),
+    changes: changeObjects(changes, isMasked),
     more,
     compact_revision: compactRevision,
     unsearched_revision: unsearchedRevision || undefined,
@@ -200,14 +173,14 @@ const CHANGE_TYPES: Readonly<Record<number, string>> = {
 };
 
 /** Explains why the output has no older changes. Empty if it shows the whole history. */
-function historyFooter(count: number, { more, compactRevision, unsearchedRevision }: HistoryEnd): string {
+export function historyLimit({ more, compactRevision, unsearchedRevision }: HistoryEnd): string {
   if (more) return 'there may be older changes: --limit 0 shows all\n';
   if (unsearchedRevision > 0) {
     const bound = `only its last ${MAX_SEARCHED_REVISIONS} revisions are, and from version 3.5.13 on`;
     return `etcd was not searched up to revision ${unsearchedRevision} (${bound}): \`watch --rev\` shows older changes\n`;
   }
   if (compactRevision > 0) return `older changes were compacted at revision ${compactRevision}\n`;
-  return count === 0 ? 'no changes\n' : '';
+  return '';
 }
 
 function changeRow(change: KeyChange, { hex, withKeys, isMasked }: ChangeOptions): string[] {

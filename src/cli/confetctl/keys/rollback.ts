@@ -9,25 +9,24 @@ import { type Report, withReport } from '../report.js';
 import { review, tooLargeToCheck } from './apply/review.js';
 import { STEP_OVERHEAD_BYTES, transactionLimits } from './apply/write.js';
 import {
-  explainPrefixDenial,
   isUnder,
   MAX_TXN_OPS_FLAG,
-  type RangeContents,
-  rangesUnder,
-  readRanges,
   revisionsText,
   splitIntoTransactions,
   type TransactionLimits,
 } from './bulk.js';
+import { explainRevision, showLastChange } from './last-change.js';
 import { nestedTransaction } from './nested-transaction.js';
+import { planRollback, type Restoration, readPrefixes } from './rollback-plan.js';
 import { checkFollowers, prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 export const rollback = command({
-  synopsis: 'PREFIX… --revision N',
+  synopsis: 'PREFIX… [--revision N]',
   description:
-    'A PREFIX stands for a key and all keys below it: /app includes /app/port, but not /apple. To find the revision, use `confetctl history PREFIX --prefix`.\n\n' +
+    'A PREFIX stands for a key and all keys below it: /app includes /app/port, but not /apple. Without --revision, nothing is written: the command shows the last change of those keys, and prints the command that undoes it.\n\n' +
     'The old values are stored as a new revision, which all hosts apply like any other change. A rollback of more than 4,096 keys or 1.5 MiB takes several revisions. The rollback stops if somebody changes one of the keys meanwhile. It neither creates nor deletes keys that have a lease.',
   examples: [
+    ['confetctl rollback /web', 'show the last change, and how to undo it'],
     ['confetctl rollback /web --revision 41 --dry-run', 'show what would change'],
     ['confetctl rollback /web --revision 41 --wait', 'restore the keys, and wait for the files'],
   ],
@@ -39,8 +38,16 @@ export const rollback = command({
   },
   async run(invocation, flags, origins) {
     const prefixes = invocation.args;
-    if (prefixes.length === 0) throw badArguments('rollback needs a key or a prefix, and --revision');
-    if (flags.revision <= 0) throw badArguments('rollback needs --revision N, the revision to restore');
+    if (prefixes.length === 0)
+      throw badArguments('rollback needs a key or a prefix: confetctl history lists the latest changes');
+    if (origins.revision === 'default') {
+      await showLastChange(invocation, prefixes);
+      // With these flags, exit code 0 would mean that the hosts have applied a rollback, or that it has passed its checks.
+      if (flags.wait || flags.drain !== '' || flags['dry-run'])
+        throw badArguments('--wait, --drain and --dry-run need --revision');
+      return;
+    }
+    if (flags.revision <= 0) throw badArguments('--revision must be at least 1');
     validateWaitFlags({ ...flags, ...(flags['dry-run'] && { check: true }) }, origins);
     const client = await invocation.client();
     const latest = await readPrefixes(client, prefixes);
@@ -58,6 +65,8 @@ export const rollback = command({
       );
     for (const key of kept)
       await invocation.deps.stderr(`${key.toString('utf8')} is attached to a lease: it is not deleted\n`);
+    if (changes.length + leased.length + kept.length === 0)
+      await explainRevision(invocation, prefixes, flags.revision);
     const changed = new Set(changes.map(({ key }) => key.toString('latin1')));
     const previous = async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1')));
     const planned = {
@@ -88,21 +97,6 @@ export const rollback = command({
     });
   },
 });
-
-/** Reads the keys of all prefixes at one revision, in order. A key that is under several of them is listed once. */
-async function readPrefixes(
-  client: Client,
-  prefixes: readonly string[],
-  atRevision = 0,
-): Promise<RangeContents> {
-  const { pairs, revision } = await readRanges(client, prefixes.flatMap(rangesUnder), atRevision).catch(
-    (error: unknown) => {
-      throw explainPrefixDenial(prefixes[0] ?? '', error);
-    },
-  );
-  const sorted = pairs.toSorted((a, b) => a.key.compare(b.key));
-  return { pairs: sorted.filter(({ key }, index) => !sorted[index - 1]?.key.equals(key)), revision };
-}
 
 /** Shows and checks the changes as `apply --dry-run` does. */
 function preview(
@@ -181,57 +175,4 @@ function reportSummary(
       ? 'nothing to do: the keys already match that revision'
       : `${revisionsText(revisions)}: ${put} put, ${deleted} deleted`;
   return report(`${text}\n`, { put, deleted, revisions });
-}
-
-/** The change that restores one key. */
-interface Restoration {
-  readonly key: Buffer;
-  /**
-   * Current mod revision of the key, or 0 if it doesn't exist. If it differs when the change is applied, the key was
-   * changed meanwhile.
-   */
-  readonly modRevision: number;
-  /** The value to restore; undefined if the key must be deleted. */
-  readonly put: { readonly value: Buffer; readonly keepsLease: boolean } | undefined;
-}
-
-/**
- * Computes the changes that restore the earlier key-value pairs; both lists are in key order. An existing key keeps its
- * lease. A missing key that was attached to a lease expired with it or was deleted later; without the lease it would
- * exist forever, so it isn't restored but listed in `leased`. A newer key with a lease is listed in `kept`: the program
- * that keeps it alive, such as a registered service, might not notice that it was deleted.
- */
-function planRollback(
-  earlier: readonly KeyValue[],
-  latest: readonly KeyValue[],
-): {
-  readonly changes: readonly Restoration[];
-  readonly leased: readonly Buffer[];
-  readonly kept: readonly Buffer[];
-} {
-  const changes: Restoration[] = [];
-  const leased: Buffer[] = [];
-  const kept: Buffer[] = [];
-  let index = 0;
-  const planDeletion = (pair: KeyValue): void => {
-    if (pair.lease !== 0n) kept.push(pair.key);
-    else changes.push({ key: pair.key, modRevision: pair.modRevision, put: undefined });
-  };
-  for (const pair of earlier) {
-    let current = latest[index];
-    for (; current !== undefined && current.key.compare(pair.key) < 0; current = latest[++index])
-      planDeletion(current);
-    if (current?.key.equals(pair.key) === true) {
-      index++;
-      if (current.value.equals(pair.value)) continue;
-      const put = { value: pair.value, keepsLease: current.lease !== 0n };
-      changes.push({ key: pair.key, modRevision: current.modRevision, put });
-    } else if (pair.lease !== 0n) {
-      leased.push(pair.key);
-    } else {
-      changes.push({ key: pair.key, modRevision: 0, put: { value: pair.value, keepsLease: false } });
-    }
-  }
-  for (const pair of latest.slice(index)) planDeletion(pair);
-  return { changes, leased, kept };
 }

@@ -207,10 +207,10 @@ class FeedSubscription implements FeedSink {
     }
     const origin = events[0]?.origin;
     if (origin !== undefined && pending.changes.length > before) {
-      const { user, certificate, isInternal, timeMs } = origin;
+      const { user, certificate, account, isInternal, timeMs } = origin;
       const member = this.#feed.nameOf(origin.member);
       pending.origins.set(revision, {
-        changedBy: { user, certificate, isInternal, member },
+        changedBy: { user, certificate, account, isInternal, member },
         changedAt: timeMs,
       });
     }

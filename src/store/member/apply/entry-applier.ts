@@ -55,8 +55,8 @@ function asRequestError(error: unknown): ConfetdError {
 /** The author and time to record with the request's revision; undefined if the request doesn't contain them. */
 function toOrigin({ id, origin }: Request): Origin | undefined {
   if (id === undefined || origin === undefined) return undefined;
-  const { timeMs, user, certificate, byMember } = origin;
-  return { timeMs, user, certificate, member: id.member, isInternal: byMember };
+  const { timeMs, user, certificate, account, byMember } = origin;
+  return { timeMs, user, certificate, account, member: id.member, isInternal: byMember };
 }
 
 export interface EntryApplierDeps {

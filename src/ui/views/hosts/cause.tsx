@@ -35,8 +35,8 @@ export function ChangeAttribution({ cause }: { readonly cause: Omit<ChangeSummar
   );
 }
 
-function isAnonymous({ user, certificate, isInternal }: NamedAuthor): boolean {
-  return user === '' && certificate === '' && !isInternal;
+function isAnonymous({ user, certificate, account, isInternal }: NamedAuthor): boolean {
+  return user === '' && certificate === '' && account === undefined && !isInternal;
 }
 
 /**
