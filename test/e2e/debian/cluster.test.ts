@@ -230,6 +230,22 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     for (const host of [b, c]) await expectServed(host, 'second');
   });
 
+  test('when members with keys die, the status begins with the trouble, and its command repairs it', async () => {
+    const status = async () => (await b.run('confetctl status')).stdout;
+    /** Returns the command that the status suggests. */
+    const kill = async (host: BootedHost, trouble: RegExp): Promise<string> => {
+      await host.sh('kill -KILL $(systemctl show -P MainPID confetd); systemctl stop confetd');
+      await expect.poll(status, { timeout: 30_000 }).toMatch(trouble);
+      return printed(await status(), 'systemctl');
+    };
+    const startC = await kill(c, /^error: member c is down/);
+    const startA = await kill(a, /^error: the cluster has no majority: b can't reach [ac]\b.* [ac]\b/);
+    await Promise.all([a.sh(startA), c.sh(startC)]);
+    await eventually(() => b.sh('confetctl put --wait /services/web/b 127.0.0.1:8001; confetctl status'), {
+      timeoutMs: 60_000,
+    });
+  });
+
   test.skipIf(peer('etcd') === undefined)(
     'with --etcd, a new host renders from etcd, and checks values',
     async () => {
