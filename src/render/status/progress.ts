@@ -284,7 +284,7 @@ export class Progress {
   #encode(notice: Notice): RenderWaitResponse['problems'][number] {
     const { controller } = this.#deps;
     const file = 'reason' in notice ? controller.files.get(notice.dest) : undefined;
-    const previousFile = file && previousFileOf(file, controller.scheduleOf(file));
+    const previousFile = file && previousFileOf(file, controller.scheduleOf(file), this.#deps.options);
     return {
       ...encodeProblem(notice, this.#situationOf(notice.dest)),
       ...(previousFile && { previousFile }),
