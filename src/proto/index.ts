@@ -35,6 +35,7 @@ export {
   describeTrigger,
   isProblem,
   MAX_WAIT_KEYS,
+  type PreviousFile,
   STATES,
   type State,
   stateName,

@@ -38,3 +38,6 @@ export function describeTrigger(trigger: RenderReconcile_Trigger): string {
 export function warningLabel(warning: { readonly isExpected?: boolean | undefined } | undefined): string {
   return warning?.isExpected ? 'note' : 'warning';
 }
+
+/** What a failed wait knows of the version that a file had before. See docs/reference/exit-codes.md. */
+export type PreviousFile = 'serving' | 'in_place' | 'missing' | 'unconfirmed';

@@ -31,9 +31,6 @@ export const FINDINGS = [
 ] as const;
 export type Finding = (typeof FINDINGS)[number];
 
-/** What a failed wait knows of the version that a file had before. See docs/reference/exit-codes.md. */
-export type PreviousFile = 'serving' | 'in_place' | 'missing' | 'unconfirmed';
-
 /** Which of the flags `--check` and `--strict` the user has given. */
 export interface Strictness {
   readonly check?: boolean;

@@ -10,7 +10,6 @@ export {
   FINDINGS,
   type Finding,
   isFailure,
-  type PreviousFile,
   type Strictness,
 } from './findings.js';
 export { findingOfProposal } from './proposal.js';

@@ -1,4 +1,4 @@
-import type { PreviousFile } from '../../success/index.js';
+import type { PreviousFile } from '../../proto/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import { type RenderOptions, serviceWarning } from '../model/index.js';
 import type { Schedule } from '../reconcile/index.js';

@@ -9,8 +9,8 @@ import {
   type Replies,
 } from '../../../fleet/index.js';
 import { type GoJsonObject, printable, truncatedList } from '../../../lib/text/index.js';
-import { warningLabel } from '../../../proto/index.js';
-import type { Finding, PreviousFile, Strictness } from '../../../success/index.js';
+import { type PreviousFile, warningLabel } from '../../../proto/index.js';
+import type { Finding, Strictness } from '../../../success/index.js';
 import { omitEmpty } from '../../output/json-line.js';
 import { INDENT, wrap } from '../../output/layout.js';
 import { abbreviateList } from '../../progress.js';
