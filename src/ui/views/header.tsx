@@ -7,7 +7,7 @@ import type { Badge } from '../model/badges.js';
 import { problemCount } from '../model/headline.js';
 import { clockTime } from '../model/time.js';
 import { route } from '../route.js';
-import { cluster, clusterView, connection, problems, session } from '../state.js';
+import { cluster, clusterView, connection, hosts, problems, session } from '../state.js';
 import { StatusBadge } from './badge.js';
 import { hasModifier } from './controls.js';
 import { Rollouts } from './hosts/rollouts.js';
