@@ -10,7 +10,7 @@ export interface Selection {
   /** The hosts that are named, or that may have a named file or hook. */
   readonly hosts: readonly HostStatus[];
   /** Whether the arguments concern a problem. */
-  includes(occurrence: Occurrence): boolean;
+  readonly includes: (occurrence: Occurrence) => boolean;
 }
 
 /** Without arguments, selects everything. Fails if an argument names nothing. */
