@@ -17,6 +17,7 @@ import { Bench, type Options } from './runner.js';
 import { hooks } from './scenarios/hooks.js';
 import { kv } from './scenarios/kv.js';
 import { largeReads } from './scenarios/large-reads.js';
+import { longList } from './scenarios/long-list.js';
 import { longPoll } from './scenarios/long-poll.js';
 import { million } from './scenarios/million.js';
 import { newClients } from './scenarios/new-clients.js';
@@ -51,6 +52,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   kv,
   'new-clients': newClients,
   'large-reads': largeReads,
+  'long-list': longList,
   footprint,
   tls,
   users,

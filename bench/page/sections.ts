@@ -65,6 +65,10 @@ In the second table, one load balancer switches four times between two pairs of 
     title: 'One change in a long list',
     about: `\`confetctl apply --prune --drain --follow\` gets lists of 4,000 servers, of which one comes and goes. We add up the processor time of that command, of the daemon with its store, and of HAProxy. The script that confetd is compared with rewrites the file, checks it and reloads HAProxy. The second row includes what follows the change, such as confetd’s drain, which the script doesn’t have.`,
   },
+  'long-list': {
+    title: 'Applying 100,000 keys',
+    about: `\`confetctl apply --prune\` gets a JSON file of 100,000 keys that the store already has. Both rows show processor time. The first compares the store’s work with that for one \`get --prefix\` of the same keys. The second compares a file that has spaces, as Python writes it, with a compact one.`,
+  },
   rollouts: {
     title: 'Rollouts in Docker and Consul',
     about: `We run the examples for [Docker](../examples/docker/README.md) and [Consul](../examples/consul/README.md), and count the requests that fail. Clients send 20 requests a second, half of them POSTs.

@@ -96,7 +96,8 @@ function largeFiles(moreOfServer: string): readonly ScenarioFile[] {
       LARGE.backends,
       ` maxconn 100${moreOfServer}`,
       (tlsPort) => `    bind 127.0.0.1:${tlsPort} ssl crt certs/
-    http-request return status 200 content-type text/plain lf-string "value %[req.hdr(host),map_str_int(hosts.map)]" if { path /map }`,
+    http-request return status 200 content-type text/plain lf-string "value %[req.hdr(host),map_str_int(hosts.map)]" if { path /map }
+    http-request return status 200 content-type text/plain lf-string "servers %[req.hdr(host),nbsrv]" if { path /servers }`,
     ),
     {
       name: 'hosts.map',
@@ -208,7 +209,14 @@ export const HAPROXY_SCENARIOS: readonly Scenario[] = [
       {
         name: 'HAProxy, 5,000 servers with slowstart and on-marked-down: one is added',
         bad: badServer,
-        change: addServer,
+        // A server in slow start gets hardly any requests, so the client asks HAProxy how many servers are usable.
+        change: (step, upstreams) => ({
+          ...addServer(step, upstreams),
+          served: (client) =>
+            client.untilResponse(siteName(3 * step), '/servers', (response) =>
+              response.endsWith(`servers ${LARGE.serversEach + 1}`),
+            ),
+        }),
       },
     ],
   },

@@ -15,7 +15,7 @@ import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { failure } from '../../exit-error.js';
 import type { RangeSelector } from '../arguments.js';
 
-const PAGE_KEYS = 1_000;
+const PAGE = { minKeys: 1_000, maxKeys: 50_000, bytes: 4 << 20 };
 const MAX_KEYS = 1_000_000;
 
 export const MAX_TXN_OPS_FLAG = {
@@ -68,16 +68,24 @@ export async function readRanges(
   const pairs: KeyValue[] = [];
   let revision = atRevision;
   for (const { key, rangeEnd } of ranges) {
+    let limit = PAGE.minKeys;
     for (let start: Buffer | undefined = key; start !== undefined; ) {
-      const page = await client.range({ key: start, rangeEnd, revision, limit: PAGE_KEYS });
+      const page = await client.range({ key: start, rangeEnd, revision, limit });
+      limit = nextPageSize(page.kvs);
       revision ||= page.header?.revision ?? 0;
-      pairs.push(...page.kvs);
+      for (const pair of page.kvs) pairs.push(pair);
       if (pairs.length > MAX_KEYS) throw failure(`more than ${MAX_KEYS} keys: use a longer prefix`);
       const last = page.kvs.at(-1);
       start = page.more && last !== undefined ? Buffer.concat([last.key, Buffer.of(0)]) : undefined;
     }
   }
   return { pairs, revision };
+}
+
+/** Pages are as large as the sizes seen so far allow, because for each page the store counts all remaining keys. */
+function nextPageSize(previous: readonly KeyValue[]): number {
+  const bytes = previous.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
+  return Math.max(PAGE.minKeys, Math.min(PAGE.maxKeys, Math.floor((previous.length * PAGE.bytes) / bytes)));
 }
 
 export interface TransactionLimits {

@@ -18,12 +18,14 @@ export type ParsedText =
  * are errors, and a value such as `1.10` or `off` keeps its text. Never throws.
  */
 export async function parseText(text: string, isJson: boolean, strict = false): Promise<ParsedText> {
-  if (isJson) {
+  // With `strict`, JSON means the same as YAML, so the much faster parser is tried whatever the file is called.
+  if (isJson || strict) {
     try {
       const value: unknown = JSON.parse(text);
       // JSON.parse drops duplicates, and digits of long numbers. The YAML parser accepts all JSON and keeps both.
       if (strict ? isLossless(value, text) : !/\d{16}/.test(text)) return { value };
     } catch {
+      if (!isJson) return parseYaml(text, strict);
       const { message, ...position } = locateJsonSyntaxError(text);
       return { error: { ...position, message: `not valid JSON: ${message}` } };
     }
@@ -31,11 +33,16 @@ export async function parseText(text: string, isJson: boolean, strict = false): 
   return parseYaml(text, strict);
 }
 
-/** Whether parsed JSON has all of its text, as with the output of jq. The YAML parser takes seconds for a long list. */
+/** Whether parsed JSON has every entry of its text, and whether each number will be printed as it was written. */
 function isLossless(value: unknown, text: string): boolean {
-  const trimmed = text.trim();
-  const hasExponent = /\de[+-]\d+[\s,\]}]/.test(text);
-  return !hasExponent && JSON.stringify(value, null, trimmed.includes('\n') ? 2 : 0) === trimmed;
+  const written = withoutStrings(text);
+  const hasExponent = /\de/.test(written);
+  return !hasExponent && written === withoutStrings(JSON.stringify(value));
+}
+
+/** Removes the strings and the white space from valid JSON: `{"a": 1.10, "b": "c"}` gives `{:1.10,:}`. */
+function withoutStrings(json: string): string {
+  return json.replace(/\\./g, '').replace(/"[^"]*"|\s+/g, '');
 }
 
 async function parseYaml(text: string, strict: boolean): Promise<ParsedText> {
