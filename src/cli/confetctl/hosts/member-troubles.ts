@@ -18,6 +18,8 @@ import type { Trouble } from './troubles.js';
 
 const TIMEOUT_MS = 1_000;
 const START = 'systemctl start confetd';
+/** The status can't know how another host was set up. */
+const OTHER_UNIT = { text: 'After `confetd-setup --unprivileged`, the unit is confetd-store' };
 
 export interface Members {
   readonly view: ClusterViewResponse;
@@ -79,6 +81,7 @@ function noMajority(cause: string, { daemon }: Context): Trouble {
     message: `${cause}, so no key can be changed`,
     steps: [
       { text: 'On each missing member, check the network, and start confetd', command: START },
+      OTHER_UNIT,
       ...(pause ? [pause] : []),
       { text: 'If they are lost for good, follow docs/how-to/recover.md' },
     ],
@@ -97,7 +100,7 @@ function membersDown(view: ClusterViewResponse, { hosts, store }: Context): read
     };
   });
   const start = { text: 'Check the network and the log there, and start confetd', command: START };
-  return [{ level: 'error', code: 'MemberDown', message, steps: [start, ...removals] }];
+  return [{ level: 'error', code: 'MemberDown', message, steps: [start, OTHER_UNIT, ...removals] }];
 }
 
 function notStarted(member: Member, { store }: Context): Trouble {
