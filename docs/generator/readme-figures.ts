@@ -52,15 +52,22 @@ function badChanges(): readonly string[] {
   return [`${broken('confetd')} / ${bad.length}`, `${broken('confd 0.16')} / ${bad.length}`, NO_RATIO];
 }
 
+function silentSlips(): readonly string[] {
+  const [row] = rows('Ordinary slips', 'silent harm');
+  const total = /^\| of (\d+) slips/m.exec(textOf('Ordinary slips'))?.[1];
+  if (total === undefined) throw new Error('"Ordinary slips" has no column "of N slips"');
+  return [`${row('confetd')} / ${total}`, `${row('confd 0.16')} / ${total}`, row('ratio')];
+}
+
 function figures(): readonly (readonly string[])[] {
   return [
     badChanges(),
+    silentSlips(),
     untilClients('HAProxy, 5,000 servers: one is added'),
     untilClients('nginx, 300 sites: one upstream'),
     untilClients('nginx, one site: one upstream'),
     footprint('one-shot that replaces a file'),
     footprint('idle render-only host: resident memory'),
-    footprint('idle render-only host: private memory'),
   ];
 }
 
