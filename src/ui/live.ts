@@ -284,10 +284,10 @@ function seesFleet({ readable }: Access): boolean {
 function publishView(response: GatewayJson<ClusterViewResponse> | undefined): void {
   const view = response && {
     name: response.name ?? '',
-    members: (response.members ?? []).map(({ ID = '0', name = '', is_learner, is_connected }) => ({
+    members: (response.members ?? []).map(({ ID = '0', name = '', isLearner, is_connected }) => ({
       ID: BigInt(ID),
       name,
-      isLearner: is_learner === true,
+      isLearner: isLearner === true,
       isConnected: is_connected === true,
     })),
   };

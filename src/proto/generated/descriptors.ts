@@ -25,7 +25,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   "confetdpb.MemberState": [
     {"name":"ID","number":1,"type":"uint64"},
     {"name":"name","number":2,"type":"string"},
-    {"name":"is_learner","jsonName":"isLearner","number":3,"type":"bool"},
+    {"name":"isLearner","number":3,"type":"bool"},
     {"name":"is_connected","jsonName":"isConnected","number":4,"type":"bool"},
   ],
   "authpb.UserAddOptions": [
