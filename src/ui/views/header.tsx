@@ -17,7 +17,9 @@ import { ReadOnlyButton } from './read-only.js';
 export function Header() {
   const { view } = route.value;
   const count = problemCount(hosts.value, problems.value);
-  const states = problems.value.map(({ occurrences }) => occurrences[0].state);
+  const states = problems.value
+    .map(({ occurrences }) => occurrences[0].state)
+    .filter((state) => state !== 'warning');
   return (
     <header>
       <b>confetd</b>
