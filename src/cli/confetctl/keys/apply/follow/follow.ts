@@ -12,6 +12,7 @@ import {
 import { type Backoff, backoffMs } from '../../../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../../../lib/io/index.js';
 import { failure } from '../../../../exit-error.js';
+import { findLostMajority } from '../../../cluster/majority.js';
 import type { Invocation } from '../../../command.js';
 import { followLog } from './log.js';
 import { Ownership } from './ownership.js';
@@ -64,7 +65,16 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
   const claim = new PrefixClaim(api, leases, prefix, by);
   const source = new ListSource(settings.flags, { clock, run: services.run, log, onChange });
   const sourceWorks = (): boolean => source.state.list !== undefined && !stop.signal.aborted;
-  const ownership = new Ownership(prefix, { claim, lease, clock, log, sourceWorks, onAcquired: resync });
+  const onOutage = (): void => void findLostMajority(invocation).then((cause) => cause && log.warn(cause));
+  const ownership = new Ownership(prefix, {
+    claim,
+    lease,
+    clock,
+    log,
+    sourceWorks,
+    onAcquired: resync,
+    onOutage,
+  });
   const waits = new Waits(invocation, settings, log);
   const writer = new ListWriter(settings.flags, { invocation, owner: lease, waits, log, sourceWorks });
   const reporter = new FollowerReporter(

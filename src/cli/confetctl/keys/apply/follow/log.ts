@@ -31,11 +31,13 @@ export class Problem {
     this.#log = log;
   }
 
-  report(text: string): void {
+  /** Returns whether the cause is new. */
+  report(text: string): boolean {
     const cause = withoutVolatile(text);
-    if (this.#causes.includes(cause)) return;
+    if (this.#causes.includes(cause)) return false;
     this.#causes = [cause, ...this.#causes].slice(0, MAX_CAUSES);
     this.#log.warn(text);
+    return true;
   }
 
   /** Logs `text` if there was a problem, and returns whether there was. */

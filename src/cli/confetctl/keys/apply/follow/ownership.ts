@@ -17,6 +17,8 @@ interface OwnershipDeps {
   readonly sourceWorks: () => boolean;
   /** Called when the keys may differ from the list: after an outage, an expiry or a takeover. */
   readonly onAcquired: () => void;
+  /** Called after a warning that the store can't be used. */
+  readonly onOutage: () => void;
 }
 
 /** Holds the claim of a prefix while the source works, and keeps the lease of the keys alive whatever the source does. */
@@ -98,9 +100,10 @@ export class Ownership {
         codeOf(error) === 'permission_denied'
           ? `; this user needs the role of \`confetctl role add ROLE --deploy ${shellQuote(this.#prefix)}\``
           : '';
-      this.#outage.report(
+      const isNew = this.#outage.report(
         `warning: the store can't be used, and will be tried again: ${messageOf(error)}${advice}`,
       );
+      if (isNew) this.#deps.onOutage();
       return false;
     }
   }
