@@ -16,6 +16,8 @@ export interface Failure {
   readonly cause: 'content' | 'rejection' | 'command' | 'unknown' | 'environment' | 'none';
   /** What the files may lack. Unlike the reason, this isn't redacted, and must not be shown. */
   readonly prerequisites?: readonly Prerequisite[];
+  /** The destinations that the error points to. */
+  readonly suspects?: readonly string[];
 }
 
 /** Thrown by a step that knows why a file can't be updated. */

@@ -36,7 +36,7 @@ export type {
 export type { FileUses } from './drivers/driver.js';
 export { createDriver } from './drivers/select.js';
 export { importLinuxOs } from './lazy.js';
-export { type Prerequisite, prerequisitesIn, reportsHostError } from './os/errors.js';
+export { errorLines, type Prerequisite, pathsIn, prerequisitesIn, reportsHostError } from './os/errors.js';
 export { linuxOs } from './os/linux/operating-system.js';
 export { linuxProcesses } from './os/linux/processes.js';
 export type { OperatingSystem, ProcessInfo } from './os/operating-system.js';

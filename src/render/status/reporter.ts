@@ -350,7 +350,7 @@ export class Reporter implements Listener {
   }
 
   #reportProblem(
-    { file, dirty = {}, revision }: FileReport,
+    { file, result, dirty = {}, revision }: FileReport,
     reason: Reason,
     isNew: boolean,
     retryAtMs: number | undefined,
@@ -361,8 +361,14 @@ export class Reporter implements Listener {
     const retryInMs = retryAtMs === undefined ? undefined : Math.max(0, retryAtMs - clock.monotonicMs());
     const message = this.#explain(reason, file);
     const because = file.history.because(dirty);
+    // The file that the error points to reports it. A daemon is about to try the rest of the batch without that file.
+    if (result.type === 'failedInBatch' && reason.code === 'GroupBlocked')
+      log[this.#deps.policy.retries ? 'debug' : 'warn'](
+        { dest, resource },
+        `${dest} was rolled back because of ${reason.by}`,
+      );
     // The errors of a one-shot run are its result.
-    if (this.#deps.policy.logsLikeConfd) log[isNew ? 'error' : 'debug']({ dest, resource }, message);
+    else if (this.#deps.policy.logsLikeConfd) log[isNew ? 'error' : 'debug']({ dest, resource }, message);
     else if (state === 'Failed') {
       // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.
       const level = isNew || dirty.cause !== undefined ? 'error' : 'debug';

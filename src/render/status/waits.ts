@@ -220,6 +220,7 @@ export class Waits {
     for (const file of files) {
       const result = file.finished?.result;
       if (result?.type !== 'failedInBatch' || file.matchedRevision >= revision) continue;
+      if (result.reason.code === 'GroupBlocked') return true;
       changesets.add(file.sharedChangeset ?? changesetOf(file.resource));
       largest = Math.max(largest, result.batchSize);
     }

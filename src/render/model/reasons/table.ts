@@ -8,7 +8,7 @@ import { FAILED } from './failed.js';
 import { PENDING, type PendingReason } from './pending.js';
 import { WARNINGS } from './warnings.js';
 
-/** Nothing is wrong with the file itself. `by` is the file of its `[[group]]` that can't be changed, because of `cause`. */
+/** Nothing is wrong with the file itself. `by` is the file of its `[[group]]` or batch that can't be changed, because of `cause`. */
 interface GroupReason {
   readonly code: 'GroupBlocked' | 'GroupRolledBack';
   readonly by: string;

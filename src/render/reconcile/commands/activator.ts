@@ -64,6 +64,13 @@ export interface ActivationRequest<Refusal>
   readonly isResumed: boolean;
 }
 
+export interface Activated<Refusal> {
+  readonly reload: Reload;
+  readonly verdict: Verdict<Refusal>;
+  /** Must not be shown. */
+  readonly unredactedOutput: string;
+}
+
 export interface ActivatorDeps {
   readonly services: Services;
   readonly run: RunCommand;
@@ -94,9 +101,7 @@ export class Activator {
     return { name: commandText(command), spec: undefined, service: commandService(run, command, timeoutMs) };
   }
 
-  async activate<Refusal>(
-    request: ActivationRequest<Refusal>,
-  ): Promise<{ readonly reload: Reload; readonly verdict: Verdict<Refusal> }> {
+  async activate<Refusal>(request: ActivationRequest<Refusal>): Promise<Activated<Refusal>> {
     const { clock, sensitivity, listener, stopping } = this.#deps;
     const { reloader, files, purpose } = request;
     const beganAtMs = clock.monotonicMs();
@@ -127,7 +132,7 @@ export class Activator {
       files.map(({ file }) => file),
       reload,
     );
-    return { reload, verdict };
+    return { reload, verdict, unredactedOutput: unredacted.output };
   }
 
   /** Asks the service of files that aren't in effect whether they are now. Returns what has changed. */

@@ -25,8 +25,6 @@ import {
 import {
   type CheckContext,
   type CommandFiles,
-  type Prerequisite,
-  prerequisitesIn,
   reportsHostError,
   runForFiles,
   type Services,
@@ -52,8 +50,8 @@ export interface CheckerDeps {
 /** The reason why files have to be rolled back, and the command that has found it. */
 export interface VerifyFailure {
   readonly reason: Extract<Reason, { code: 'VerifyFailed' }>;
-  /** See `Failure`. */
-  readonly prerequisites: readonly Prerequisite[];
+  /** Must not be shown. */
+  readonly unredactedOutput: string;
   readonly text: string;
   readonly command: PlannedCheck;
 }
@@ -171,7 +169,7 @@ export class Checker {
         rolledBack: false,
         ...(reportsHostError(output) && { mayHeal: true }),
       },
-      prerequisites: prerequisitesIn(output),
+      unredactedOutput: output,
       text: commandText(command.command),
       command,
     });

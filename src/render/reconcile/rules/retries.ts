@@ -1,10 +1,11 @@
 /**
  * Decides when failed changes are tried again. A batch consists of *changesets*: a `[[group]]`, or a single file. One that
- * fails doesn't tell which changeset is at fault, or whether one is missing. So:
+ * fails doesn't prove which changeset is at fault, or whether one is missing. So:
  *
  * 1. New changes are tried without the failed changesets, so that a broken file delays no other.
  * 2. If they fail too, all failed changesets are tried together at once. That applies a certificate and its key.
- * 3. A batch that fails is followed by its halves, down to single changesets.
+ * 3. A batch that fails is followed by two parts of it, down to single changesets. If the error points to some
+ *    changesets (`suspects.ts`), the others only count as blocked, and go first. Otherwise, the parts are its halves.
  * 4. Content that has been found to be at fault is tried again only if something else has changed, or if an operator
  *    asks for it. Other failures are repeated with a backoff, also if the content only lacks something on the host.
  *
@@ -23,6 +24,11 @@ const SLOW_BACKOFF: Backoff = { ...RETRY_BACKOFF, maxMs: REJECTION_BACKOFF.maxMs
 export const REST_FACTOR = 10;
 /** After this many failures in a row, nearly everything is broken: bisecting slows down, or ends if it is disruptive. */
 const MAX_FAST_FAILURES = 64;
+/**
+ * For how many failures in a row the suspects are set aside, by cause. An error usually names only one file, so halves are
+ * cheaper if many are broken. Failed reloads get fewer attempts, because callers wait through their backoff.
+ */
+const MAX_GUESSES: Partial<Record<Failure['cause'], number>> = { content: 8, rejection: 4, command: 4 };
 
 export interface Retries {
   /** By changeset, in the order in which they have failed. */
@@ -106,17 +112,18 @@ export function changesetsOf(
 export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Failure, at: Moment): Retries {
   const { batch } = attempt;
   const { cause } = failure;
-  const failed = withFailed(known.failed, attempt, failure);
   const tried = changesetsOf(attempt.changes);
   // The check of a staged file doesn't show that the verification works.
   const isClear = cause !== 'unknown' && failure.reason.code !== 'CheckFailed';
   const endsOutage = isClear && [...known.failed.values()].some(({ isUndecided }) => isUndecided);
   // The previous files may fail only because they lack the first version of a pair, of which the other half is undecided.
-  const mayNeedOthers = [...failed].some(
+  const mayNeedOthers = [...known.failed].some(
     ([changeset, { isUndecided }]) => !tried.has(changeset) && (cause !== 'unknown' || isUndecided),
   );
   const failures = batch === undefined ? 0 : endsOutage ? known.clearFailures : known.failures + 1;
   const clearFailures = batch === undefined ? 0 : known.clearFailures + (isClear ? 1 : 0);
+  const mayGuess = failures < (MAX_GUESSES[cause] ?? 0);
+  const failed = withFailed(known.failed, attempt, mayGuess ? failure : { ...failure, suspects: [] });
 
   const jitter = { float: () => at.random };
   const restMs = cause === 'command' ? 0 : REST_FACTOR * attempt.durationMs;
@@ -147,15 +154,23 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
     others.length === 0 &&
     failed.get(changeset)?.batchSize === 1 &&
     known.failed.get(changeset)?.isRepeated !== true;
-  const halves = halvesOf([...failed.keys()].filter((changeset) => tried.has(changeset)))
+  const isBlocked = (changeset: string): boolean =>
+    mayGuess && failed.get(changeset)?.reason.code === 'GroupBlocked';
+  const parts = split(
+    [...failed.keys()].filter((changeset) => tried.has(changeset)),
+    isBlocked,
+  )
     .filter((changesets) => !isDecided(changesets))
-    .map((changesets) => ({ changesets, dueAtMs }));
+    .map((changesets) => ({
+      changesets,
+      dueAtMs: cause === 'content' && changesets.every(isBlocked) ? at.nowMs : dueAtMs,
+    }));
   // A new change doesn't delay the queue, or a file that keeps changing would starve the others.
   const isPaced = !known.isCombinedDue && batch !== undefined;
   const others = withoutBatch(known.queue, attempt).map((other) =>
     isPaced ? { ...other, dueAtMs: Math.max(other.dueAtMs, dueAtMs) } : other,
   );
-  const next = { ...retries, queue: [...others, ...halves] };
+  const next = { ...retries, queue: [...others, ...parts] };
   return withRepetitions(endsOutage ? afterOutage(next, dueAtMs) : next, repeatAtMs);
 }
 
@@ -238,6 +253,15 @@ function idOf(changesets: readonly string[]): string {
   return JSON.stringify(changesets.toSorted());
 }
 
+/** The parts in which a failed batch is tried again (rule 3). */
+function split(
+  changesets: readonly string[],
+  isBlocked: (changeset: string) => boolean,
+): readonly (readonly string[])[] {
+  const parts = [changesets.filter(isBlocked), changesets.filter((changeset) => !isBlocked(changeset))];
+  return parts.every((part) => part.length > 0) ? parts : halvesOf(changesets);
+}
+
 /** The newer half comes first, and is the larger one: files that belong together tend to change one after another. */
 function halvesOf(changesets: readonly string[]): readonly (readonly string[])[] {
   const middle = Math.floor(changesets.length / 2);
@@ -247,18 +271,21 @@ function halvesOf(changesets: readonly string[]): readonly (readonly string[])[]
 function withFailed(
   known: Retries['failed'],
   { changes, batch }: BatchAttempt,
-  { reason, cause }: Failure,
+  { reason, cause, suspects }: Failure,
 ): Retries['failed'] {
   const failed = new Map(known);
   const changesets = changesetsOf(changes);
   const isAtFault = (cause === 'content' || cause === 'rejection') && !mayHeal(reason);
+  const suspected = new Set(suspects);
+  const by = changes.find(({ dest }) => suspected.has(dest))?.dest;
   for (const [changeset, { dests, digest }] of changesets) {
     const before =
       batch !== undefined && known.get(changeset)?.digest === digest ? known.get(changeset) : undefined;
+    const isBlocked = by !== undefined && !dests.some((dest) => suspected.has(dest));
     const now: FailedChangeset = {
       dests,
       digest,
-      reason,
+      reason: isBlocked ? { code: 'GroupBlocked', by, cause: reason } : reason,
       batchSize: changesets.size,
       isRepeated: !isAtFault,
       isUndecided: cause === 'unknown',

@@ -13,15 +13,16 @@ import {
 import { prerequisitesIn, probeKey, type ServiceSpec } from '../../service/index.js';
 import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.js';
 import {
+  type Activated,
   type ActivationRequest,
   type LoadedFile,
   type Reloader,
   titleOf,
-  type Verdict,
 } from '../commands/activator.js';
 import type { GroupFiles } from '../group-files.js';
 import type { GroupParts } from '../group-parts.js';
 import { judgeProbe } from '../rules/failed-probes.js';
+import { findSuspects } from '../rules/suspects.js';
 import { SLICE } from '../work-queue.js';
 import { atomicSetsOf, describeChange, type Prepared } from './prepare.js';
 import { keep } from './record.js';
@@ -42,7 +43,9 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
   if (settings.reload !== 'now') return;
   // If the activation throws, nothing shows whether the service has read the files.
   batch.isNotified = true;
-  const { reload, refusal } = await service.whileLoading(() => activateChanges(batch, group, prepared));
+  const { reload, refusal, unredactedOutput } = await service.whileLoading(() =>
+    activateChanges(batch, group, prepared),
+  );
   const { status, notified, reason: outcome, output, mayHeal, hasFailedProbe } = reload.result;
   if (refusal !== undefined) {
     batch.isNotified = notified;
@@ -67,7 +70,9 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
   const command = reload.isService ? undefined : { command: reload.reloader, outcome };
   const reason = judgeProbe(failure.reason, changes, reload.result.hasPassedProbeBefore === true);
   const prerequisites = mayHeal && !hasFailedProbe ? prerequisitesIn(output) : [];
-  keepOrRollBack(batch, group, { ...failure, reason, command, prerequisites });
+  // The output of a probe is a response, whose paths say nothing about the files.
+  const suspects = hasFailedProbe ? [] : findSuspects(unredactedOutput, changes);
+  keepOrRollBack(batch, group, { ...failure, reason, command, prerequisites, suspects });
 }
 
 /**
@@ -107,7 +112,7 @@ async function activateChanges(
   batch: Batch,
   group: LoadParts,
   prepared: Prepared | undefined,
-): Promise<{ readonly reload: Reload; readonly refusal: BatchFailure | undefined }> {
+): Promise<Activated<BatchFailure> & { readonly refusal: BatchFailure | undefined }> {
   const { service } = group;
   const { changes } = batch;
   const reloader = service.reloaderFor(changes);
@@ -141,10 +146,11 @@ async function activateChanges(
     preparation: prepared,
     check: prepared?.defersCheck ? () => runVerifyCommands(changes, group, 'deferred') : undefined,
   } as const;
-  const { reload, verdict } = await activate(request, batch, group, due, base);
+  const activated = await activate(request, batch, group, due, base);
+  const { reload, verdict } = activated;
   // A file that nothing has examined must not stay in place until the next process starts.
-  if (verdict === 'unchecked') return { reload, refusal: reload.isInterrupted ? TRY_AGAIN : undefined };
-  return { reload, refusal: verdict === 'passed' ? undefined : verdict.refusal };
+  if (verdict === 'unchecked') return { ...activated, refusal: reload.isInterrupted ? TRY_AGAIN : undefined };
+  return { ...activated, refusal: verdict === 'passed' ? undefined : verdict.refusal };
 }
 
 /** Returns undefined if the files fail their checks, so that the service isn't reloaded. */
@@ -191,7 +197,7 @@ async function activate(
   { managedFiles, records, service, activator, disk }: LoadParts,
   due: readonly ManagedFile[],
   baseGeneration: string | undefined,
-): Promise<{ readonly reload: Reload; readonly verdict: Verdict<BatchFailure> }> {
+): Promise<Activated<BatchFailure>> {
   const { reloader, files } = request;
   const named = new Set(files.map(({ file }) => file));
   const observed = [...named, ...alsoLoaded(managedFiles, reloader.spec).filter((file) => !named.has(file))];

@@ -4,10 +4,12 @@ import { inRole, type Resource } from '../../confdir/index.js';
 import { type ManagedFile, refreshAll, scan } from '../../desired/index.js';
 import { tryReadDestination } from '../../disk/index.js';
 import { isEdited, type Reason } from '../../model/index.js';
+import { prerequisitesIn } from '../../service/index.js';
 import { type Batch, BatchError, type BatchFailure, TRY_AGAIN } from '../batch.js';
 import type { Change } from '../change.js';
 import { type FileInPlace, isDeferrable } from '../commands/check-plan.js';
 import type { GroupParts } from '../group-parts.js';
+import { findSuspects } from '../rules/suspects.js';
 import type { Prepared } from './prepare.js';
 
 export type VerifyParts = Pick<GroupParts, 'checker' | 'records' | 'disk' | 'stopping'>;
@@ -43,10 +45,11 @@ export async function runVerifyCommands(
   records.write(updates);
   if (edit !== undefined) return { reason: edit, cause: 'unknown' };
   if (failure === undefined) return undefined;
-  const { reason, text: command, prerequisites } = failure;
+  const { reason, text: command, unredactedOutput } = failure;
   return {
     reason,
-    prerequisites,
+    prerequisites: prerequisitesIn(unredactedOutput),
+    suspects: findSuspects(unredactedOutput, changes),
     // A command that was killed or has timed out hasn't judged the files.
     cause: reason.exit.type === 'exited' ? 'content' : 'unknown',
     verification: failure,

@@ -47,6 +47,11 @@ const ABSOLUTE_PATH = /(?<=["'])\/[^"']+(?=["'])|(?<=^|[\s([])\/[^\s"'()[\],:;]+
 /** As nginx and HAProxy report it. */
 const UNRESOLVED_HOST = /(?:host not found in [a-z ]*"|could not resolve address ')([\w.-]+)/;
 
+/** The absolute paths in a line of a program's output. */
+export function pathsIn(line: string): readonly string[] {
+  return [...new Set(line.slice(0, MAX_LINE_CHARACTERS).match(ABSOLUTE_PATH))];
+}
+
 /** The paths and host names in a program's errors about missing ones. Some may exist, such as the file that has the error. */
 export function prerequisitesIn(output: string): readonly Prerequisite[] {
   return errorLines(output)
@@ -54,8 +59,7 @@ export function prerequisitesIn(output: string): readonly Prerequisite[] {
     .flatMap((line): Prerequisite[] => {
       const host = UNRESOLVED_HOST.exec(line)?.[1];
       if (host !== undefined) return [{ host }];
-      const paths = /No such file or directory/i.test(line) ? line.match(ABSOLUTE_PATH) : null;
-      return [...new Set(paths)].map((path) => ({ path }));
+      return /No such file or directory/i.test(line) ? pathsIn(line).map((path) => ({ path })) : [];
     })
     .slice(0, MAX_PREREQUISITES);
 }
