@@ -1,12 +1,13 @@
 import { flag } from '../../lib/flags/index.js';
 import { chooseIndicators } from '../output/layout.js';
 import { textOrJson } from '../output/printer.js';
+import { abbreviateList } from '../progress.js';
 import { badArguments, command } from './command.js';
 import { matchFiles } from './files/selection.js';
 import { responseJson } from './files/status.js';
 import { statusText } from './files/status-text.js';
 import { explain, mostSevere } from './files/why.js';
-import { type AskedDaemon, showOverview } from './hosts/overview.js';
+import { type AskedDaemon, type HostStatus, showOverview } from './hosts/overview.js';
 import {
   findProblems,
   type IsShown,
@@ -14,6 +15,7 @@ import {
   problemsJson,
   problemsText,
   shownBy,
+  textOf,
 } from './hosts/problems.js';
 import { isOnDaemon, select } from './hosts/selection.js';
 import { LOCAL_FLAG } from './scope.js';
@@ -72,8 +74,17 @@ export const why = command({
       const output = own?.output ?? (isJson ? {} : '');
       if (typeof output !== 'string') return { output: { ...output, ...problemsJson(problems) } };
       const text = problemsText(problems, own?.isShown ?? shownBy(undefined), connection);
-      const none = `no ${own ? 'other ' : ''}host reports a problem${argument === undefined ? '' : ` with ${argument}`}\n`;
+      const none =
+        describeStopped(selection.hosts) ??
+        `no ${own ? 'other ' : ''}host reports a problem${argument === undefined ? '' : ` with ${argument}`}\n`;
       return { output: joinParagraphs([output, text || (isAlone || !isComplete ? '' : none)]) };
     });
   },
 });
+
+/** Stopped hosts report no problems, whatever their state. Undefined unless all of these hosts are stopped. */
+function describeStopped(hosts: readonly HostStatus[]): string | undefined {
+  if (hosts.length === 0 || hosts.some(({ state }) => state !== 'stopped')) return undefined;
+  const names = abbreviateList(hosts.map(({ host }) => host.name));
+  return textOf([`confetd is stopped on ${names}, so no file is updated there`]);
+}

@@ -1,5 +1,5 @@
-// A client sends each request to any one of its endpoints, but every endpoint has its own files. So the `render`
-// commands ask each endpoint separately.
+// A client sends each request to any one of its endpoints, but every endpoint has its own files. So the commands
+// that concern files ask each endpoint separately.
 
 import type { Client } from '../../../client/index.js';
 import { codeOf, messageOf } from '../../../lib/index.js';

@@ -1,5 +1,6 @@
 // The troubles of the store's members: a lost majority, members that are down, and certificates that expire.
 
+import type { Client } from '../../../client/index.js';
 import {
   describeDownMembers,
   describeLostMajority,
@@ -7,9 +8,10 @@ import {
   type Host,
   isHostOf,
 } from '../../../fleet/index.js';
+import { codeOf } from '../../../lib/index.js';
 import { DAY_MS, EXPIRES_SOON_MS } from '../../../lib/net/index.js';
 import { plural } from '../../../lib/text/index.js';
-import type { ClusterViewResponse } from '../../../proto/generated/cluster_view.js';
+import { type ClusterViewResponse, ClusterViewService } from '../../../proto/generated/cluster_view.js';
 import type { Member } from '../../../proto/generated/etcd_rpc.js';
 import { readClusterView } from '../cluster/majority.js';
 import type { Invocation } from '../command.js';
@@ -30,13 +32,29 @@ export interface Members {
 }
 
 /** Needs no majority, and never rejects. Undefined if the store doesn't respond, or is etcd. */
-export async function readMembers(store: Invocation): Promise<Members | undefined> {
-  const view = await readClusterView(store);
+export async function readMembers(
+  store: Invocation,
+  endpoints = store.globals.endpoints,
+): Promise<Members | undefined> {
+  const view = await readClusterView(store, endpoints);
   if (view === undefined) return undefined;
-  const { members } = await store
-    .createClient(store.globals.endpoints, TIMEOUT_MS)
-    .then((client) => client.memberList(false))
-    .catch(() => ({ members: [] }));
+  return await store
+    .createClient(endpoints, TIMEOUT_MS)
+    .then((client) => completeView(store, client, view))
+    .catch(() => ({ view, others: [], unstarted: [] }));
+}
+
+/** For a store that responds. Undefined only if it is etcd, so that a failed request can't hide a member that is down. */
+export async function requireMembers(store: Invocation, client: Client): Promise<Members | undefined> {
+  const view = await client.call(ClusterViewService.get, {}, 'read').catch((error: unknown) => {
+    if (codeOf(error) === 'unimplemented') return undefined;
+    throw error;
+  });
+  return view && (await completeView(store, client, view));
+}
+
+async function completeView(store: Invocation, client: Client, view: ClusterViewResponse): Promise<Members> {
+  const { members } = await client.memberList(false).catch(() => ({ members: [] }));
   const isAsked = ({ ID, name }: Member): boolean =>
     view.certificateExpiry > 0 &&
     name !== view.name &&

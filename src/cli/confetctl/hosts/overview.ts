@@ -28,7 +28,7 @@ import { askEndpoints, printSections, type Section, showEndpoints } from '../fil
 import { findScope, findStore } from '../scope.js';
 import { type Connection, storeConnection } from '../suggestions.js';
 import { readHostsAndLag } from './lag.js';
-import { type Members, memberTroubles, readMembers } from './member-troubles.js';
+import { type Members, memberTroubles, readMembers, requireMembers } from './member-troubles.js';
 import { NO_HOSTS, printIgnored, reader, reportsDenied } from './reports.js';
 import { checkStoreSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
 import { type Trouble, troublesJson, troublesText } from './troubles.js';
@@ -52,6 +52,7 @@ interface Reports {
   readonly hosts: readonly HostStatus[];
   readonly ignored: readonly IgnoredRecord[];
   readonly space: StoreSpace;
+  readonly members?: Members | undefined;
   /** Why the hosts couldn't be read; undefined if they were. */
   readonly error: unknown;
 }
@@ -96,13 +97,12 @@ export async function showOverview(
   const scope = await findScope(invocation, options);
   const format = invocation.globals['write-out'];
   const store = scope.store ?? invocation;
-  const members = options.local ? undefined : readMembers(store);
-  const findTroubles = async (daemon: AskedDaemon | undefined, { hosts }: Reports) => {
-    const found = await members;
-    if (found === undefined) return [];
-    return memberTroubles(found, {
+  const connection = storeConnection(store);
+  const findTroubles = (daemon: AskedDaemon | undefined, { hosts, members }: Reports) => {
+    if (members === undefined) return [];
+    return memberTroubles(members, {
       hosts: hosts.map(({ host }) => host),
-      store: storeConnection(store),
+      store: connection,
       daemon: daemon?.connection,
       nowMs: invocation.deps.clock.wallMs(),
     });
@@ -110,8 +110,7 @@ export async function showOverview(
   const section = async (daemon: AskedDaemon | undefined, reports: Reports): Promise<Section> => {
     const { space, ignored, error } = reports;
     const isComplete = error === undefined;
-    const troubles = troublesOf(reports, await findTroubles(daemon, reports));
-    const connection = storeConnection(store);
+    const troubles = troublesOf(reports, findTroubles(daemon, reports), daemon !== undefined);
     const hosts = daemon === undefined ? reports.hosts : withOwnStatus(reports.hosts, daemon.status);
     const { output, check } = await show({ daemon, hosts, isComplete, space, troubles, connection });
     return {
@@ -129,18 +128,28 @@ export async function showOverview(
     const daemon = scope.daemon ?? invocation;
     return await showEndpoints(daemon, async (client, status, connection) => {
       const asked = { client, status, connection };
-      return section(asked, options.local ? NO_REPORTS : await readOnlyHost(daemon, asked, options));
+      if (options.local) return section(asked, NO_REPORTS);
+      const [reports, members] = await Promise.all([
+        readOnlyHost(daemon, asked, options),
+        readMembers(store),
+      ]);
+      return section(asked, { ...reports, members });
     });
   }
-  const [answer, reports] = await Promise.all([
-    scope.daemon && firstAnswer(scope.daemon),
-    readStore(scope.store, scope.daemon && STORE_TIMEOUT_MS, options, members),
-  ]);
-  if (
-    answer === undefined &&
-    reports.hosts.length === 0 &&
-    (await findTroubles(undefined, reports)).length === 0
-  )
+  const results = scope.daemon === undefined ? [] : await askDaemons(scope.daemon);
+  const answer = results.find((result) => result.is === 'done');
+  // An endpoint that hangs would use up the short time that the store is given.
+  const failed = results.filter(({ is }) => is === 'failed').map(({ endpoint }) => endpoint);
+  const { endpoints } = store.globals;
+  const reports = await (answer === undefined
+    ? readStore(store, options, endpoints)
+    : readStore(
+        store,
+        options,
+        endpoints.filter((one) => !failed.includes(one)),
+        STORE_TIMEOUT_MS,
+      ));
+  if (answer === undefined && reports.hosts.length === 0 && findTroubles(undefined, reports).length === 0)
     throw reports.error ?? failure(reports.space.isFull ? STORE_FULL_TEXT : NO_HOSTS);
   const { endpoint = scope.store.globals.endpoints.join(), host = '' } = answer ?? {};
   const value = await section(answer?.value, reports);
@@ -148,50 +157,55 @@ export async function showOverview(
 }
 
 /** The first lines of the output. */
-function troublesOf({ space, error }: Reports, ofMembers: readonly Trouble[]): readonly Trouble[] {
+function troublesOf(
+  { space, error }: Reports,
+  ofMembers: readonly Trouble[],
+  hasDaemon: boolean,
+): readonly Trouble[] {
   const troubles = [...ofMembers];
   const lacksMajority = ofMembers.some(({ code }) => code === 'NoMajority');
+  const effect = hasDaemon ? ', so only this host is shown, as with --local' : '';
   if (error !== undefined)
     troubles.push({
       level: 'error',
       code: 'HostsUnknown',
-      message: `the hosts' reports can't be read, so only this host is shown, as with --local${lacksMajority ? '' : `: ${messageOf(error)}`}`,
+      message: `the hosts' reports can't be read${effect}${lacksMajority ? '' : `: ${messageOf(error)}`}`,
     });
   if (space.isFull) troubles.push({ level: 'error', code: 'StoreFull', message: STORE_FULL_TEXT });
   return troubles;
 }
 
-async function firstAnswer(daemon: Invocation) {
-  const results = await askEndpoints<AskedDaemon>(daemon, async (client, status, connection) => ({
+function askDaemons(daemon: Invocation) {
+  return askEndpoints<AskedDaemon>(daemon, async (client, status, connection) => ({
     client,
     status,
     connection,
   }));
-  return results.find((result) => result.is === 'done');
 }
 
 async function readStore(
   store: Invocation,
-  timeoutMs: number | undefined,
   options: Options,
-  members: Promise<Members | undefined> | undefined,
+  endpoints: readonly string[],
+  timeoutMs?: number,
 ): Promise<Reports> {
+  const firstAttempt = readMembers(store, endpoints);
   try {
-    const { endpoints } = store.globals;
     const client = await store.createClient(endpoints, timeoutMs);
     const [{ fleet, lagging }, space] = await Promise.all([
       readHostsAndLag(client, store.deps.clock),
       checkStoreSpace(client, endpoints),
     ]);
-    const down = downMembers((await members)?.view);
+    const members = (await firstAttempt) ?? (await requireMembers(store, client));
+    const down = downMembers(members?.view);
     const expired = down.length === 0 ? [] : await readExpiredMembers(reader(client), fleet.hosts);
     const hosts = [
       ...fleet.hosts.map((host) => withPresence(host, down)),
       ...expired.filter((host) => down.some((member) => isHostOf(member, host))),
     ];
-    return { ...(await readRecords(store, client, { ...fleet, hosts }, options, lagging)), space };
+    return { ...(await readRecords(store, client, { ...fleet, hosts }, options, lagging)), space, members };
   } catch (error) {
-    return { ...NO_REPORTS, error };
+    return { ...NO_REPORTS, members: await firstAttempt, error };
   }
 }
 

@@ -1,8 +1,11 @@
 // `status`, `why` and `forget`, against a real member that has no history service.
 
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import type { sendUnaryData, UntypedServiceImplementation } from '@grpc/grpc-js';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Mutex } from '../../../../../src/lib/index.js';
+import { ClusterViewResponse, ClusterViewService } from '../../../../../src/proto/generated/cluster_view.js';
 import {
   AlarmResponse,
   AlarmType,
@@ -34,7 +37,11 @@ const LEASE = 7n;
 const FILES = ['/a', '/b', '/c', '/d'];
 
 /** By default, hosts have four files that read /web, and are at revision 5. With `own`, the server renders files too. */
-async function fleet(hosts: readonly FakeHost[], own?: RenderStatusResponse) {
+async function fleet(
+  hosts: readonly FakeHost[],
+  own?: RenderStatusResponse,
+  view?: () => ClusterViewResponse,
+) {
   const { clock, member, api } = await fleetStore();
   const mutex = new Mutex();
   const run = <Result>(task: () => Promise<Result>) => mutex.run(() => clock.until(task()));
@@ -90,11 +97,12 @@ async function fleet(hosts: readonly FakeHost[], own?: RenderStatusResponse) {
   const server = await serve([
     [RenderService, render],
     [KVService, kv],
+    [ClusterViewService, view === undefined ? {} : { get: handler(async () => view()) }],
     [MaintenanceService, maintenance],
   ]);
   onTestFinished(() => server.stop());
   const ctl = (...args: readonly string[]) => confetctl(['--endpoints', server.endpoint, ...args]);
-  return { ctl, set, store };
+  return { ctl, set, store, endpoint: server.endpoint };
 }
 
 const broken = (dest = '/a', message = 'bad') => [reportedFile(dest, 'failed', 'CheckFailed', message)];
@@ -224,7 +232,42 @@ DIFFERENT: the hosts have 2 configurations
   });
 });
 
+describe('members that are down', () => {
+  const view = (...connected: readonly boolean[]) =>
+    ClusterViewResponse.fromPartial({
+      name: 'm1',
+      members: connected.map((isConnected, index) => ({ name: `m${index + 1}`, isConnected })),
+    });
+  const busy = (): never => {
+    throw new Error('busy');
+  };
+
+  test.each([
+    ['MemberDown', vi.fn(() => view(true, true, false)).mockImplementationOnce(busy), /member m3 is down/],
+    ['an error', busy, /busy/],
+  ])('a failed request for the members ends in %s, not in success', async (_name, respond, text) => {
+    const { ctl } = await fleet([{ name: 'm1' }], undefined, respond);
+    const { exitCode, stdout, stderr } = await ctl('status');
+    expect([exitCode, stdout + stderr]).toEqual([1, expect.stringMatching(text)]);
+  });
+
+  test('a member without files doesn’t claim to show its host', async () => {
+    const { ctl, store } = await fleet([], undefined, () => view(true, false, false));
+    store.hangs = true;
+    const { stdout } = await ctl('status', '--command-timeout=500ms');
+    expect(stdout).toMatch(/no majority.*reports can't be read\n/s);
+  });
+});
+
 describe('why', () => {
+  test('doesn’t call a stopped host free of problems', async () => {
+    const { ctl } = await fleet([
+      { name: 'm1' },
+      { name: 'm2', presence: 'stopped', problemFiles: broken() },
+    ]);
+    expect((await ctl('why', 'm2')).stdout).toBe('confetd is stopped on m2, so no file is updated there\n');
+  });
+
   test('groups hosts, and shows a failure before the files that it blocks', async () => {
     const reason = { code: 'RolloutHalted', message: 'halted', rollout: 'web', host: 'm3' };
     const halted = [reportedFile('/a', 'blocked', '', '', { reason })];
@@ -334,6 +377,16 @@ describe('asked at a host', () => {
       fields.push(Object.keys(json));
     }
     expect(fields[0]).toEqual(fields[1]);
+  });
+
+  test('an endpoint that hangs doesn’t hide the hosts', async () => {
+    const { endpoint } = await fleet([{ name: 'm1' }, { name: 'm2' }], own());
+    const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
+    onTestFinished(() => void silent.close());
+    await once(silent, 'listening');
+    const { port } = silent.address() as AddressInfo;
+    const { stdout } = await confetctl(['status', `--endpoints=127.0.0.1:${port},${endpoint}`]);
+    expect(stdout).toContain('2 hosts: 2 up to date');
   });
 
   test('the host is shown although the store doesn’t answer', async () => {
