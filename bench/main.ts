@@ -25,6 +25,7 @@ import { change } from './scenarios/render/change.js';
 import { onetime } from './scenarios/render/onetime.js';
 import { render } from './scenarios/render/render.js';
 import { scale } from './scenarios/render/scale.js';
+import { sites } from './scenarios/render/sites.js';
 import { waits } from './scenarios/render/waits.js';
 import { tls } from './scenarios/tls.js';
 import { users } from './scenarios/users.js';
@@ -46,6 +47,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   rollouts: async (bench) => (await import('./scenarios/rollouts.js')).rollouts(bench),
   render,
   scale,
+  sites,
   waits,
   hooks,
   fleet,

@@ -87,6 +87,14 @@ The remaining rows measure only confetd. They show whether other templates delay
 
 For the last rows, we restart the daemon and change a key as soon as the store responds, while the daemon is still comparing its files with the keys.`,
   },
+  sites: {
+    title: 'One site among a thousand',
+    about: `We run [the example with many sites](../examples/many-sites/README.md) with nginx, and give each site its own certificate. The processor time is that of the daemon with its store. It leaves out nginx and \`nginx -t\`, which always read all sites. A *change* is measured from a put until six seconds after the reload, and a *check* is \`confetctl apply --dry-run\`. Rows with the unit × divide the two rows above them.
+
+For the broken site, one transaction changes 128 sites, and gives one an invalid parameter. We count the reload signals that nginx gets until six seconds after the other 127 are in place.
+
+The last rows are from a cluster of three, without nginx. All members render the file that changes, and one has 3,000 more. We compare that member with the mean of the other two, including the reports that they publish.`,
+  },
   waits: {
     title: 'Waiting for one file among thousands',
     about:
