@@ -1,27 +1,65 @@
-import { inRole, SCRIPT_ROLE } from '../confdir/index.js';
+import { inRole, type Resource, SCRIPT_ROLE } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
-import { tryReadDestination } from '../disk/index.js';
+import { sha256, tryReadDestination } from '../disk/index.js';
 import type { FileChange, FileUses } from '../service/index.js';
 import type { GroupParts } from './group-parts.js';
 import { SLICE } from './work-queue.js';
 
-/** Asks a service how it uses files that are in place. Undefined if its configuration can't be examined now. */
+type Deps = Pick<GroupParts, 'service' | 'disk' | 'policy' | 'stopping'>;
+
+/** The role that each resource had when its file was last read, and the digest of that content. */
+export type KnownRoles = WeakMap<Resource, { readonly sha256: string; readonly role: string | undefined }>;
+
+/** Like {@link findUses}, but reads only the files that may be unused or uncompiled. There are usually none. */
+export async function findUnused(
+  managed: readonly ManagedFile[],
+  deps: Deps,
+  roles: KnownRoles,
+): Promise<Omit<FileUses, 'readDirectly'> | undefined> {
+  const service = deps.service.reloader?.service;
+  if (!canExamine(managed, deps) || service?.findPossiblyUnused === undefined) return findUses(managed, deps);
+  const dests = await service.findPossiblyUnused(
+    managed.map(({ dest, resource, destination }) => {
+      const known = roles.get(resource);
+      return { dest, role: known?.sha256 === destination.disk?.sha256 ? known?.role : undefined };
+    }),
+  );
+  const candidates = dests && new Set(dests);
+  return findUses(
+    managed.filter(({ dest }) => candidates?.has(dest) ?? true),
+    deps,
+    roles,
+  );
+}
+
+/**
+ * Asks a service how it uses files that are in place, and adds their roles to `roles`. Undefined if its configuration can't
+ * be examined now.
+ */
 export async function findUses(
   managed: readonly ManagedFile[],
-  { service, disk, policy, stopping }: Pick<GroupParts, 'service' | 'disk' | 'policy' | 'stopping'>,
+  deps: Deps,
+  roles?: KnownRoles,
 ): Promise<FileUses | undefined> {
-  // The driver of a recipe doesn't know what its service includes.
-  if (managed[0]?.resource.service?.driver === undefined || !policy.runsCommands) return {};
+  if (!canExamine(managed, deps)) return {};
+  const { service, disk, stopping } = deps;
   const files: FileChange[] = [];
   for (const [index, { dest, resource, destination }] of managed.entries()) {
     if (index % SLICE === SLICE - 1) await disk.clock.yield();
     const content = (await tryReadDestination(dest, disk.files))?.content;
     if (stopping.aborted) return undefined;
     // A file that is there but can't be read must not pass for a removed one.
-    if (content !== undefined || destination.disk?.sha256 === '')
-      files.push({ dest, role: inRole(resource, [content]).role, before: content, after: content });
+    if (content === undefined && destination.disk?.sha256 !== '') continue;
+    const { role } = inRole(resource, [content]);
+    if (content !== undefined) roles?.set(resource, { sha256: sha256(content), role });
+    files.push({ dest, role, before: content, after: content });
   }
   return service.reloader?.service.findUses?.(files);
+}
+
+/** The driver of a recipe doesn't know what its service includes. */
+function canExamine([first]: readonly ManagedFile[], { policy }: Deps): boolean {
+  return first?.resource.service?.driver !== undefined && policy.runsCommands;
 }
 
 /** Whether the recipe or the resource says that a file is a script which the service compiles only when it runs. */

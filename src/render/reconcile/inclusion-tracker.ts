@@ -2,7 +2,7 @@ import { inRole, type Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import type { FileUses, ShadowedFiles } from '../service/index.js';
 import type { Batch } from './batch.js';
-import { findUses, hasScriptRole } from './file-uses.js';
+import { findUnused, hasScriptRole, type KnownRoles } from './file-uses.js';
 import type { GroupFiles } from './group-files.js';
 import type { GroupParts } from './group-parts.js';
 import type { GroupService } from './group-service.js';
@@ -42,6 +42,7 @@ export class InclusionTracker {
   readonly #lookedForIn = new WeakMap<ManagedFile, string>();
   /** The files that the service's driver has found to be uncompiled scripts. */
   readonly #scripts = new WeakSet<ManagedFile>();
+  readonly #roles: KnownRoles = new WeakMap();
 
   constructor(managedFiles: GroupFiles, service: GroupService, deps: Deps) {
     this.#managedFiles = managedFiles;
@@ -115,7 +116,7 @@ export class InclusionTracker {
   }
 
   #findUses(files: readonly ManagedFile[]): Promise<FileUses | undefined> {
-    return findUses(files, { ...this.#deps, service: this.#service });
+    return findUnused(files, { ...this.#deps, service: this.#service }, this.#roles);
   }
 
   /** Undefined if the configuration can't be examined now. */

@@ -3,7 +3,7 @@
  * `supervisor/service.ts` for the supervised command.
  */
 import type { DrainObservation, DrainRequest } from './drain/types.js';
-import type { FileUses } from './drivers/driver.js';
+import type { FileRole, FileUses } from './drivers/driver.js';
 import type { Plan } from './plan/plan.js';
 import type { ProbeBaseline } from './proof/change-probes.js';
 import type { ProofPoll } from './proof/strategy.js';
@@ -66,6 +66,11 @@ export interface Service {
   readWarnings?(output: string, source: WarningSource): readonly ServiceWarning[] | undefined;
   /** Like `Preparation.uses`, for files that are in place. Undefined if the configuration can't be read in time. */
   findUses?(files: readonly FileChange[]): Promise<FileUses | undefined>;
+  /**
+   * Returns the destinations that {@link findUses} may find to be `unused` or `uncompiled`, without reading unchanged
+   * files. Undefined if any of them may be.
+   */
+  findPossiblyUnused?(files: readonly FileRole[]): Promise<readonly string[] | undefined>;
 }
 
 /** What the caller contributes to an activation. The service is locked while it calls the two functions. */

@@ -11,7 +11,7 @@ import { StartInspector } from './check/inspector.js';
 import { canRestart } from './control/reload.js';
 import { DrainObserver } from './drain/observer.js';
 import type { DrainObservation, DrainRequest } from './drain/types.js';
-import type { Analysis, Driver, FileUses } from './drivers/driver.js';
+import type { Analysis, AnalyzedChange, Driver, FileRole, FileUses } from './drivers/driver.js';
 import { type CreateDriver, createDriver } from './drivers/select.js';
 import { ServiceObserver, type Subject } from './observation/observer.js';
 import { OldWorkers } from './observation/old-workers.js';
@@ -294,14 +294,15 @@ class ManagedService implements Service {
   }
 
   findUses(files: readonly FileChange[]): Promise<FileUses | undefined> {
-    const analyze = async (signal: AbortSignal): Promise<FileUses> => {
-      const located = await this.#locate();
-      const lookup = await this.#observer.find(this.#subject(located), signal);
-      const main = lookup.state === 'running' ? lookup.main : undefined;
-      const change = { spec: this.#observer.withUnit(located), files, main, mayUpdate: false };
-      return this.#driver.analyze(change, signal);
-    };
-    return this.#locks.of(this.#spec).run(() => this.#inspect(analyze));
+    return this.#examine((service, signal) =>
+      this.#driver.analyze({ ...service, files, mayUpdate: false }, signal),
+    );
+  }
+
+  findPossiblyUnused(files: readonly FileRole[]): Promise<readonly string[] | undefined> {
+    return this.#examine(async (service, signal) =>
+      this.#driver.findPossiblyUnused?.(service, files, signal),
+    );
   }
 
   recheck(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, NotInEffect>> {
@@ -529,6 +530,19 @@ class ManagedService implements Service {
     if (logFile === undefined || lookup.state !== 'running' || (await files.size(logFile)) > 0)
       return logFile;
     return (await processes.errorFile(lookup.main.pid)) ?? logFile;
+  }
+
+  /** Has `read` inspect the configuration of the current process, while no change is being applied. */
+  #examine<T>(
+    read: (service: Pick<AnalyzedChange, 'spec' | 'main'>, signal: AbortSignal) => Promise<T>,
+  ): Promise<T | undefined> {
+    const examine = async (signal: AbortSignal): Promise<T> => {
+      const located = await this.#locate();
+      const lookup = await this.#observer.find(this.#subject(located), signal);
+      const main = lookup.state === 'running' ? lookup.main : undefined;
+      return read({ spec: this.#observer.withUnit(located), main }, signal);
+    };
+    return this.#locks.of(this.#spec).run(() => this.#inspect(examine));
   }
 
   /** Resolves with undefined on an error or a timeout, so that neither blocks a change or a status request. */

@@ -46,6 +46,12 @@ export interface Driver extends LoadBalancer {
    * and starts no program of the service. What it can't read or doesn't understand is left out, for the service to judge.
    */
   analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis>;
+  /** See `Service.findPossiblyUnused`. */
+  findPossiblyUnused?(
+    service: Pick<AnalyzedChange, 'spec' | 'main'>,
+    files: readonly FileRole[],
+    signal: AbortSignal,
+  ): Promise<readonly string[]>;
   /** See `Service.keyPairs`. `main` is also undefined if the process hasn't been seen yet. */
   keyPairs?(change: Omit<AnalyzedChange, 'mayUpdate'>, signal: AbortSignal): Promise<readonly KeyPair[]>;
   /** See `Service.readiness`. Only for a load balancer that checks its servers. */
@@ -85,6 +91,9 @@ export interface AnalyzedChange {
   /** Whether to plan a runtime update. A rollback or a resumed change can't use one. */
   readonly mayUpdate: boolean;
 }
+
+/** A file in place. Its `role` is undefined if that isn't known without reading the file. */
+export type FileRole = Pick<FileChange, 'dest' | 'role'>;
 
 /** The destinations that a service doesn't read as part of its configuration. */
 export interface FileUses {

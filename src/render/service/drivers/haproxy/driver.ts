@@ -24,7 +24,7 @@ import {
 } from './configuration/listeners.js';
 import { findReloadLosses } from './configuration/reload-losses.js';
 import type { Variables } from './configuration/tokenizer.js';
-import { findDirectlyReadFiles, findUnusedFiles } from './configuration/unused.js';
+import { findDirectlyReadFiles, findPossiblyUnused, findUnusedFiles } from './configuration/unused.js';
 import { UpdatePlanner } from './planner.js';
 import { ServerReadiness } from './readiness.js';
 import { HostNames } from './runtime/certificates.js';
@@ -197,6 +197,10 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     async findShadowed({ spec, main }, dests, signal) {
       const configuration = await reader.read(await findInvocation(spec, main), []);
       return findShadowed(configuration, dests, { files, hostNames, signal });
+    },
+
+    async findPossiblyUnused({ spec, main }, inPlace) {
+      return findPossiblyUnused(inPlace, await reader.read(await findInvocation(spec, main), []), files);
     },
 
     async readiness(query, signal) {

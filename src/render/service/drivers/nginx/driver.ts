@@ -22,7 +22,7 @@ import {
   findOverlappingSockets,
   quote,
 } from './startup-settings.js';
-import { findUses } from './uses.js';
+import { findPossiblyUnused, findUses } from './uses.js';
 import { readNginxWarnings } from './warnings.js';
 import { configuredWorkers, demandOf, workerSlotCounter } from './worker-slots.js';
 
@@ -152,6 +152,12 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
       const configuration = await readConfiguration(config, snapshot, contents);
       const reader = () => findWorkers(spec).catch(() => undefined);
       return findKeyPairs(configuration, [...contents.keys()], snapshot, reader);
+    },
+    async findPossiblyUnused({ spec, main }, files, signal) {
+      if (main !== undefined) instance.remember(main);
+      const { config } = await instance.invocation(spec, main);
+      const snapshot = new Snapshot(os, cache, signal);
+      return findPossiblyUnused(files, await readConfiguration(config, snapshot, new Map()), snapshot);
     },
     locate: (spec, main) => instance.locate(spec, main).catch(() => spec),
     workerUser: (spec) => instance.workerUser(spec),

@@ -1,7 +1,7 @@
 // What nginx does with the changed files that it doesn't include: pages, scripts, data, or configuration that is left out.
 import { basename } from 'node:path';
 import type { FileChange } from '../../types.js';
-import type { FileUses } from '../driver.js';
+import type { FileRole, FileUses } from '../driver.js';
 import type { Configuration } from './configuration.js';
 import { resolveFrom, type Snapshot } from './files.js';
 
@@ -20,8 +20,8 @@ export async function findUses(
   const others = files.filter(({ dest }) => !configuration.included.has(dest));
   const [unused, uncompiled] = [new Set<string>(), new Set<string>()];
   let namedBy: Awaited<ReturnType<typeof findNames>> | undefined;
-  for (const { dest, role = 'fragment', after } of others) {
-    if (after === undefined || (role !== 'fragment' && role !== 'main')) continue;
+  for (const { dest, role, after } of others) {
+    if (after === undefined || isData(role)) continue;
     namedBy ??= await findNames(configuration, snapshot);
     const directives = namedBy(dest);
     if (isUncompiled(dest, directives)) uncompiled.add(dest);
@@ -29,6 +29,25 @@ export async function findUses(
       unused.add(dest);
   }
   return { unused, uncompiled, readDirectly: new Set(others.map(({ dest }) => dest)) };
+}
+
+/** Leaves out data, and the files that `configuration` includes by their own path or through a link. */
+export async function findPossiblyUnused(
+  files: readonly FileRole[],
+  { paths }: Configuration,
+  snapshot: Snapshot,
+): Promise<readonly string[]> {
+  const others = files.filter(({ dest, role }) => !isData(role) && !paths.has(dest)).map(({ dest }) => dest);
+  if (others.length === 0) return [];
+  for (const dest of others) await snapshot.addDestination(dest);
+  const linked = new Set<string | undefined>();
+  for (const path of paths) linked.add(await snapshot.destinationAt(path));
+  return others.filter((dest) => !linked.has(dest));
+}
+
+/** Whether a role is that of certificates, passwords or other files that are neither configuration nor scripts. */
+function isData(role = 'fragment'): boolean {
+  return role !== 'fragment' && role !== 'main';
 }
 
 /** Returns a function that lists the directives which may name a destination. */

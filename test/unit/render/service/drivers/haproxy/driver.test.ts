@@ -193,6 +193,13 @@ test('a file that HAProxy doesn’t read has no addresses, and is reported', asy
   expect((await rig.analyze(files, undefined)).unused).toEqual(new Set());
 });
 
+test('only a .cfg file that isn’t part of the configuration is possibly unused', async () => {
+  const files = [CONFIG, '/etc/other.cfg', '/etc/a.pem', '/etc/a.map'].map((dest) => ({ dest }));
+  for (const { dest } of files) host.texts.set(dest, 'defaults\n');
+  const found = rig.driver.findPossiblyUnused?.({ spec: haproxySpec, main }, files, forever);
+  expect(await host.finish(Promise.resolve(found))).toEqual(['/etc/other.cfg']);
+});
+
 test('a Unix socket that another process listens on is a conflict', async () => {
   const files = change('frontend f\n bind :80\n', 'frontend f\n bind :80,"unix@/run/other.sock"\n');
   const findConflict = async (path: string) => {

@@ -147,6 +147,18 @@ test.each([
   });
 });
 
+test('neither an included file nor a known certificate is possibly unused', async () => {
+  const files = [
+    { dest: SITE },
+    { dest: '/etc/nginx/a.pem', role: 'certificate' },
+    { dest: '/etc/nginx/b.pem' },
+    { dest: '/etc/nginx/gzip.conf', role: 'fragment' },
+  ];
+  for (const { dest } of files) host.texts.set(dest, '');
+  const found = driver.findPossiblyUnused?.({ spec: SPEC, main: startMaster() }, files, forever);
+  expect(await host.finish(Promise.resolve(found))).toEqual(['/etc/nginx/b.pem', '/etc/nginx/gzip.conf']);
+});
+
 test('a file with nothing but comments may belong to a module, so it isn’t unused', async () => {
   const files = [change('/etc/nginx/modsecurity/local.conf', '', '# No rules; yet.\n\n')];
   expect((await analyze(files, startMaster())).unused).toEqual(new Set());
