@@ -174,7 +174,7 @@ function comparison(bench: Bench, what: string, few: string, many: string) {
   const ratio = figure(`${what}, processor time: ${many}, of ${few}`, '×');
   return {
     isWanted: bench.wants(ratio),
-    async run(measure: (round: number) => Promise<readonly number[]>): Promise<void> {
+    run: async (measure: (round: number) => Promise<readonly number[]>): Promise<void> => {
       const { report, rounds } = bench;
       // Round 0 is a warm-up, which the report ignores.
       for (let round = 0; round <= rounds; round++) {
