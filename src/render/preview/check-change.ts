@@ -1,31 +1,34 @@
 // A file on disk may lag behind its keys, usually because its service has rejected the new version. The check of a change
 // treats such files as the daemon does (see `reconcile/rules/retries.ts`): they stay as they are, unless the change only
-// works together with them.
+// works together with them. Finding such files takes a render of each, so only a change that doesn't pass alone pays for it.
 
 import { changesetOf, groupKeyOf } from '../reconcile/index.js';
-import type { CheckRequest, Verdict } from './checks.js';
+import { type CheckRequest, type Verdict, without } from './checks.js';
 import type { Previewer, PreviewFile } from './previewer.js';
 
 export interface ChangeCheck extends Omit<CheckRequest, 'files' | 'previous' | 'isChecked'> {
-  /** All files of the services concerned, as they are rendered with the proposed keys. */
+  /** The files that may read the proposed keys, and the rest of their `[[group]]`s, rendered with those keys. */
   readonly files: readonly PreviewFile[];
   /** The files that the proposed keys change. */
   readonly changed: readonly PreviewFile[];
+  /** Renders the `untouched` files, and returns those that could be installed. */
+  readonly renderUntouched: () => Promise<readonly PreviewFile[]>;
 }
 
 /** Returns a verdict for each changed file that has a check. */
 export async function checkChange(
   previewer: Previewer,
-  { files, changed, ...request }: ChangeCheck,
+  { files, changed, renderUntouched, ...request }: ChangeCheck,
 ): Promise<ReadonlyMap<string, Verdict>> {
-  const previous = files.map(asOnDisk);
   const check = async (batch: readonly PreviewFile[]) => {
+    const previous = [...new Set([...files, ...batch])].map(asOnDisk);
     const dests = new Set(batch.map(({ resource }) => resource.dest));
     const others = previous.filter(({ resource, content }) => content && !dests.has(resource.dest));
     const proposal: CheckRequest = {
       ...request,
       files: [...batch, ...others],
       previous,
+      untouched: without(request.untouched ?? [], batch),
       isChecked: ({ resource }) => dests.has(resource.dest),
     };
     const found = new Map(await previewer.check(proposal));
@@ -34,13 +37,18 @@ export async function checkChange(
     return found;
   };
 
-  const own = new Set(changed);
-  const lagging = files.filter((file) => !own.has(file) && isLagging(file));
-  const halves = await previewer.otherHalves(changed, lagging);
-  const changesets = new Set([...changed, ...halves].map(({ resource }) => changesetOf(resource)));
+  const laggingNearby = without(files, changed).filter(isLagging);
+  const changesets = new Set(changed.map(({ resource }) => changesetOf(resource)));
   const isInseparable = ({ resource }: PreviewFile) => changesets.has(changesetOf(resource));
+  const alone = [...changed, ...laggingNearby.filter(isInseparable)];
+  const verdictsAlone = await check(alone);
+  if ([...verdictsAlone.values()].every(({ result }) => result === 'passed')) return verdictsAlone;
+
+  const lagging = [...laggingNearby, ...(await renderUntouched()).filter(isLagging)];
+  for (const { resource } of await previewer.otherHalves(changed, lagging))
+    changesets.add(changesetOf(resource));
   const batch = [...changed, ...lagging.filter(isInseparable)];
-  const verdicts = await check(batch);
+  const verdicts = batch.length === alone.length ? verdictsAlone : await check(batch);
 
   const unpassed = batch.filter(
     ({ resource }) => (verdicts.get(resource.dest)?.result ?? 'passed') !== 'passed',

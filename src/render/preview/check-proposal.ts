@@ -13,10 +13,12 @@ import {
   inSubtrees,
   type Snapshot,
   type Subtree,
+  SubtreeSet,
 } from '../backends/index.js';
 import { BLIND_CHECK, type Resource } from '../confdir/index.js';
 import { discardInPreview, sharingGroups } from '../desired/index.js';
 import type { RenderOptions } from '../model/index.js';
+import { changesetOf } from '../reconcile/index.js';
 import { checkChange } from './check-change.js';
 import type { Verdict } from './checks.js';
 import { byDest, type Previewer, type PreviewFile, problemOf } from './previewer.js';
@@ -48,6 +50,9 @@ export interface CheckProposalDeps {
   readonly options: Partial<Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>>;
 }
 
+/** Groups are ignored, so that each file is reported with its own problem only. */
+const EACH_ALONE = { disk: true, ignoreGroups: true };
+
 /**
  * Renders the files that depend on `keys` with the proposed values, and runs the checks of those that would change. A file
  * whose keys the caller may not read isn't rendered, and no output that could quote it is shown.
@@ -71,7 +76,7 @@ export async function checkProposedKeys(
       hidden: unknown.hidden,
       unreadKeys: namesOutside(outdated, written),
     };
-  // The other files of the same services are rendered too, because the change may complete one that was rejected.
+  // The other files of the same services count too, because the change may complete one that was rejected.
   const groups = new Set(affected.flatMap(sharingGroups));
   const related = declared.filter((resource) => sharingGroups(resource).some((group) => groups.has(group)));
   const snapshot = await load(combinedSubtrees(related));
@@ -83,17 +88,17 @@ export async function checkProposedKeys(
     ({ resources }) => new Set(resources.map(({ dest }) => dest)),
   );
   // An item may come and go by a key that its template doesn't read.
-  const mayChange = (one: Resource) =>
-    dependsOnKeys(one) || oldDests?.has(one.dest) !== newDests?.has(one.dest);
+  const comesOrGoes = ({ dest }: Resource) => oldDests?.has(dest) !== newDests?.has(dest);
+  const mayChange = (one: Resource) => dependsOnKeys(one) || comesOrGoes(one);
   const isReadable = await mayRead(all.map(({ subtrees }) => subtrees));
   const hidden = all.filter((_resource, index) => isReadable[index] !== true);
   const hiddenDests = new Set(hidden.map(({ dest }) => dest));
   const isShown = ({ dest }: Resource) => !hiddenDests.has(dest);
-  // Groups are ignored, so that each file is reported with its own problem only.
-  const oldFiles = byDest(
-    withoutUnwrittenItems(await before.render(isShown, { disk: true, ignoreGroups: true }), after.resources),
-  );
-  const newFiles = byDest(await after.render(isShown, { disk: true, ignoreGroups: true }));
+  const touched = new Set([...concernedBy(keys, all), ...all.filter(comesOrGoes)].map(changesetOf));
+  const isTouched = (one: Resource) => isShown(one) && touched.has(changesetOf(one));
+  const isUntouched = (one: Resource) => isShown(one) && !isTouched(one);
+  const oldFiles = byDest(withoutUnwrittenItems(await before.render(isTouched, EACH_ALONE), after.resources));
+  const newFiles = byDest(await after.render(isTouched, EACH_ALONE));
   const replaced = await findReplacedFiles(oldFiles, newFiles, keys, provenance);
 
   const changed = all.flatMap((resource) => {
@@ -113,7 +118,7 @@ export async function checkProposedKeys(
   const removed = [...oldFiles.values()]
     .filter(({ resource }) => !newFiles.has(resource.dest) && pruning.has(resource.item?.of))
     .map((file) => ({ ...file, content: undefined }));
-  const files = [...[...newFiles.values()].filter((file) => problemOf(file) === undefined), ...removed];
+  const files = [...[...newFiles.values()].filter(isInstallable), ...removed];
   // As in the daemon's status, a `for_each` stands for all of its items: the files of earlier ones may still be on the disk.
   const isDeclaredReadable = await mayRead(related.map(({ subtrees }) => subtrees));
   const verdicts = options.syncOnly
@@ -121,13 +126,17 @@ export async function checkProposedKeys(
     : await checkChange(previewer, {
         files,
         changed: files.filter(({ resource }) => checkedDests.has(resource.dest)),
+        untouched: after.resources
+          .filter(isUntouched)
+          .map((resource) => ({ resource, isSensitive: after.isSensitive(resource) })),
+        renderUntouched: async () => (await after.render(isUntouched, EACH_ALONE)).filter(isInstallable),
         // Which services read an outdated file is unknown, so any output may quote it.
         secret: (await hasSecrets(outdated, mayRead))
           ? all
           : [
               ...hidden,
               ...related.filter((_resource, index) => isDeclaredReadable[index] !== true),
-              ...[...newFiles.values()].filter((one) => one.isSensitive).map((one) => one.resource),
+              ...after.resources.filter((one) => after.isSensitive(one)),
             ],
         redact: discardInPreview,
         skipsMissingPrograms: options.skipsUnavailable === true,
@@ -158,6 +167,19 @@ export async function checkProposedKeys(
     host: '',
     hidden: hidden.filter(mayChange).length + unknown.hidden,
   };
+}
+
+/** The files that may read one of the keys, or whose `for_each` item has one. */
+function concernedBy(keys: readonly ProposedKey[], files: readonly Resource[]): readonly Resource[] {
+  const subtreesOf = ({ subtrees, prefix, item }: Resource) =>
+    item === undefined ? subtrees : [...subtrees, prefix + item.key];
+  const all = new SubtreeSet(files.flatMap(subtreesOf));
+  const withKey = new Set(keys.flatMap(({ key }) => all.containing(cleanKey(key))));
+  return files.filter((file) => subtreesOf(file).some((subtree) => withKey.has(subtree)));
+}
+
+function isInstallable(file: PreviewFile): boolean {
+  return problemOf(file) === undefined;
 }
 
 /** The items of a `for_each` may share their subtrees, but one that is broken must not prevent changes of the others. */

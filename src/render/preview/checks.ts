@@ -3,6 +3,7 @@ import { type CommandResult, describeExit } from '../../lib/subprocess/index.js'
 import { withoutVolatile } from '../../lib/text/index.js';
 import { inRole, type Resource } from '../confdir/index.js';
 import { type Redact, sharingGroups } from '../desired/index.js';
+import { tryReadDestination } from '../disk/index.js';
 import { describeReason } from '../model/index.js';
 import {
   checkFailure,
@@ -33,12 +34,17 @@ export type Verdict =
 /** A file as it would be; without content, it would be removed. */
 export type ProposedFile = Pick<PreviewFile, 'resource' | 'content' | 'isSensitive'>;
 
+/** A file that a change leaves as it is on disk. */
+export type UntouchedFile = Omit<ProposedFile, 'content'>;
+
 export interface CheckRequest {
   /** All files that the commands see instead of those on the host. */
   readonly files: readonly ProposedFile[];
   /** The same before the change. A warning that the service has with these isn't new. */
   readonly previous: readonly ProposedFile[];
-  /** Selects those whose commands are run. */
+  /** The other files of the same services. */
+  readonly untouched?: readonly UntouchedFile[];
+  /** Selects the files whose commands are run. */
   readonly isChecked: (file: ProposedFile) => boolean;
   /** Further files that no output may quote. */
   readonly secret: readonly Resource[];
@@ -51,11 +57,15 @@ export interface CheckRequest {
 type FileContent = Pick<ProposedFile, 'resource' | 'content'>;
 
 /** The destinations of the files whose lines and settings may be shown. */
-export function publicDests({ files, secret }: Pick<CheckRequest, 'files' | 'secret'>): ReadonlySet<string> {
+export function publicDests({
+  files,
+  untouched = [],
+  secret,
+}: Pick<CheckRequest, 'files' | 'untouched' | 'secret'>): ReadonlySet<string> {
   const dests = new Set(secret.map(({ dest }) => dest));
   const names = new Set(secret.map(({ name }) => name));
   return new Set(
-    files.flatMap(({ resource: { dest, name, item }, isSensitive }) =>
+    [...files, ...untouched].flatMap(({ resource: { dest, name, item }, isSensitive }) =>
       isSensitive || dests.has(dest) || names.has(item?.of ?? name) ? [] : dest,
     ),
   );
@@ -63,11 +73,16 @@ export function publicDests({ files, secret }: Pick<CheckRequest, 'files' | 'sec
 
 /** Runs `check_cmd` and `verify_cmd` in a sandbox. Returns a verdict for each destination that has such a command. */
 export async function checkFiles(
-  { sandbox, accounts, services }: { readonly sandbox: Sandbox } & Pick<RenderDeps, 'accounts' | 'services'>,
+  deps: { readonly sandbox: Sandbox } & Pick<RenderDeps, 'accounts' | 'files' | 'services'>,
   request: CheckRequest,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Verdict>> {
-  const { files, isChecked, secret, revision } = request;
+  const { sandbox, accounts, services } = deps;
+  const { files, untouched = [], isChecked, secret, revision } = request;
+  const run = async (placed: readonly ProposedFile[], commands: readonly SandboxCommand[]) =>
+    sandbox(await withOwners(placed, accounts), commands, signal, async () =>
+      withOwners(await readFromDisk(without(untouched, placed), deps.files), accounts),
+    );
   const verdicts = new Map<string, Verdict>();
   const planned = planProposal(
     files.filter(isChecked).map((file) => ({ ...file, resource: inRole(file.resource, [file.content]) })),
@@ -76,7 +91,7 @@ export async function checkFiles(
   if (planned.length === 0) return verdicts;
   const commands = await withContexts(planned, services);
   const runnable = commands.filter((command) => 'command' in command);
-  const ran = runnable.length === 0 ? [] : await sandbox(await withOwners(files, accounts), runnable, signal);
+  const ran = runnable.length === 0 ? [] : await run(files, runnable);
   let next = 0;
   const results = commands.map((command) => ('command' in command ? ran[next++] : command));
   const sensitive = files.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource);
@@ -89,9 +104,7 @@ export async function checkFiles(
   const shown = publicDests(request);
   let repeats = 0;
   const repeat = async (command: SandboxCommand, emptied: readonly ProposedFile[]) =>
-    ++repeats > MAX_REPEATS
-      ? undefined
-      : (await sandbox(await withOwners(emptied, accounts), [command], signal))[0];
+    ++repeats > MAX_REPEATS ? undefined : (await run(emptied, [command]))[0];
   const passed: PassedCheck[] = [];
   for (const [index, command] of planned.entries()) {
     const result = results[index] ?? { type: 'unfinished', reason: 'it has no result' };
@@ -99,7 +112,7 @@ export async function checkFiles(
     const redact = redactorOf(command.files);
     const repeated =
       redact !== unredacted && prepared !== undefined && 'command' in prepared
-        ? await repeatWithoutSecrets(result, files, secrets, (emptied) => repeat(prepared, emptied))
+        ? await repeatWithoutSecrets(result, request, secrets, (emptied) => repeat(prepared, emptied))
         : undefined;
     const verdict = verdictOf(command, repeated ?? result, repeated ? unredacted : redact, shown, request);
     if (result.type === 'ran' && result.ok && prepared !== undefined && 'command' in prepared)
@@ -111,8 +124,7 @@ export async function checkFiles(
       verdicts.set(dest, unread.has(dest) || severity(earlier) > severity(verdict) ? earlier : verdict);
     }
   }
-  const runBefore = async (again: readonly SandboxCommand[]) =>
-    sandbox(await withOwners(request.previous, accounts), again, signal);
+  const runBefore = (again: readonly SandboxCommand[]) => run(request.previous, again);
   for (const { resource, text } of await findNewWarnings(passed, services, runBefore)) {
     const verdict = verdicts.get(resource.dest);
     if (verdict?.result !== 'passed') continue;
@@ -130,6 +142,28 @@ export async function checkFiles(
   return verdicts;
 }
 
+/** Those of the `files` whose destinations aren't among the `excluded`. */
+export function without<File extends UntouchedFile>(
+  files: readonly File[],
+  excluded: readonly UntouchedFile[],
+): readonly File[] {
+  const dests = new Set(excluded.map(({ resource }) => resource.dest));
+  return files.filter(({ resource }) => !dests.has(resource.dest));
+}
+
+/** Leaves out the files that are missing or unreadable. */
+async function readFromDisk(
+  files: readonly UntouchedFile[],
+  disk: RenderDeps['files'],
+): Promise<readonly ProposedFile[]> {
+  const found: ProposedFile[] = [];
+  for (const file of files) {
+    const content = (await tryReadDestination(file.resource.dest, disk))?.content;
+    if (content !== undefined) found.push({ ...file, content });
+  }
+  return found;
+}
+
 /** Each repetition takes a sandbox of its own, so the output of further failures stays redacted. */
 const MAX_REPEATS = 3;
 
@@ -141,7 +175,7 @@ const unredacted: Redact = (text) => text;
  */
 async function repeatWithoutSecrets(
   result: SandboxResult,
-  files: readonly ProposedFile[],
+  { files, untouched = [] }: CheckRequest,
   secrets: readonly Resource[],
   run: (files: readonly ProposedFile[]) => Promise<SandboxResult | undefined>,
 ): Promise<SandboxResult | undefined> {
@@ -151,8 +185,10 @@ async function repeatWithoutSecrets(
   const emptied = new Map(
     secrets.map((resource) => [resource.dest, { resource, content: Buffer.alloc(0), isSensitive: true }]),
   );
-  const others = files.filter(({ resource }) => !emptied.has(resource.dest));
-  if (result.isOnCopies || locatedIn(others, result.output) === undefined) return undefined;
+  const isPublic = ({ resource }: UntouchedFile) => !emptied.has(resource.dest);
+  const others = files.filter(isPublic);
+  if (result.isOnCopies || locatedIn([...others, ...untouched.filter(isPublic)], result.output) === undefined)
+    return undefined;
   const repeated = await run([...others, ...emptied.values()]);
   if (repeated?.type !== 'ran' || repeated.ok || repeated.isOnCopies) return undefined;
   return withoutVolatile(repeated.output) === withoutVolatile(result.output) ? repeated : undefined;
@@ -228,7 +264,7 @@ function verdictOf(
 }
 
 /** The file of which the output names a line. Later lines come first, because warnings precede the error. */
-function locatedIn(files: readonly FileContent[], output: string): Resource | undefined {
+function locatedIn(files: readonly Pick<ProposedFile, 'resource'>[], output: string): Resource | undefined {
   for (const line of lastLines(output).split('\n').reverse())
     for (const { resource } of files)
       if (firstPosition(line, [{ path: resource.dest, dest: resource.dest }]) !== undefined) return resource;

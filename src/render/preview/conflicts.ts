@@ -7,12 +7,12 @@ import { type CheckRequest, publicDests, type Verdict } from './checks.js';
 /** Returns a failure for each file that the running service of this host is known to reject, whatever its check says. */
 export async function checkConflicts(
   services: RenderDeps['services'],
-  { files, previous, isChecked, secret, redact }: CheckRequest,
+  { files, previous, untouched = [], isChecked, secret, redact }: CheckRequest,
 ): Promise<ReadonlyMap<string, Verdict>> {
   const checked = files.filter(isChecked);
   const contents = new Map(previous.map(({ resource, content }) => [resource.dest, content]));
   const specs = new Map(checked.map(({ resource: { service } }) => [service?.id, service]));
-  const shown = publicDests({ files, secret });
+  const shown = publicDests({ files, untouched, secret });
   const verdicts = new Map<string, Verdict>();
   for (const spec of specs.values()) {
     if (spec === undefined || spec.isSupervised === true) continue;

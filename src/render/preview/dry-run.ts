@@ -140,6 +140,10 @@ export class DryRun {
     };
   }
 
+  isSensitive(resource: Resource): boolean {
+    return this.#parts.sensitivity.isSensitive(resource);
+  }
+
   /** Reports how many files are about to be previewed. */
   announce(count: number): void {
     this.#parts.reporter.activity({ type: 'files', count });

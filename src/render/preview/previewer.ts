@@ -148,6 +148,11 @@ export class RevisionPreview {
     return this.#run.revision;
   }
 
+  /** Like `PreviewFile.isSensitive`, without rendering the file. */
+  isSensitive(resource: Resource): boolean {
+    return this.#run.isSensitive(resource);
+  }
+
   /**
    * Renders the destinations that `isSelected` selects, in the order of the resources. Fails only if the template files
    * can't be read.

@@ -10,12 +10,13 @@ import type { Sandbox, SandboxOptions } from './types.js';
  * root outside of namespaces. Never rejects.
  */
 export function hostSandbox(deps: CopiesDeps, options: SandboxOptions, isDisposable = false): Sandbox {
-  return async (files, commands, signal) => {
+  return async (files, commands, signal, readUntouched) => {
     try {
       const attempt = await runInNamespaces(deps, files, commands, options, signal);
       if ('results' in attempt) return attempt.results;
       if (isDisposable) return await runAtDestinations(deps, files, commands, signal);
-      return await runOnCopies(deps, files, commands, attempt.unavailable, signal);
+      const all = [...files, ...((await readUntouched?.()) ?? [])];
+      return await runOnCopies(deps, all, commands, attempt.unavailable, signal);
     } catch (error) {
       return commands.map(() => ({
         type: 'skipped',

@@ -45,11 +45,15 @@ export interface SandboxOptions {
   readonly emulatesRoot: boolean;
 }
 
-/** Runs commands, one at a time, on files that aren't written to their destinations. Returns a result for each. */
+/**
+ * Runs commands, one at a time, on files that aren't written to their destinations. Returns a result for each.
+ * `readUntouched` returns the other files of the services, for a sandbox that can't show them in place.
+ */
 export type Sandbox = (
   files: readonly SandboxFile[],
   commands: readonly SandboxCommand[],
   signal: AbortSignal,
+  readUntouched?: () => Promise<readonly SandboxFile[]>,
 ) => Promise<readonly SandboxResult[]>;
 
 /** The standard input of the helper process, as JSON. */

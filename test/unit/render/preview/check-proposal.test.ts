@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import {
   PreviewedFile_Effect as Effect,
   FileCheck_Result as Result,
@@ -6,15 +6,17 @@ import {
 import { LayeredSource } from '../../../../src/render/backends/layered/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { type CheckProposalDeps, checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
+import { DryRun } from '../../../../src/render/preview/dry-run.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
 import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbox/types.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
-/** Each command fails, quoting all files, if its first file contains `bad`. */
+/** Each command fails, quoting all files, if its first file contains `bad`. Without `showsDisk`, the sandbox copies all files. */
 function setUp(
   resources: readonly Resource[],
   deps: Partial<CheckProposalDeps> = {},
   outputOf = (contents: readonly string[]) => ({ output: contents.join(' ') }),
+  showsDisk = false,
 ) {
   const rig = new Rig({ source: sourceOf({ '/web/a': '1', '/db': 'password' }, 7) })
     .template('site', 'site $/missing')
@@ -22,7 +24,8 @@ function setUp(
     .template('db', 'db $/db');
   rig.files.put('/out/db', 'db password');
   const seen: SandboxFile[] = [];
-  const sandbox: Sandbox = async (files, commands) => {
+  const sandbox: Sandbox = async (placed, commands, _signal, readUntouched) => {
+    const files = showsDisk ? placed : [...placed, ...((await readUntouched?.()) ?? [])];
     seen.push(...files);
     return commands.map(({ dests, command }) => {
       const ok = command === 'true' || !files.find(({ dest }) => dest === dests[0])?.content?.includes('bad');
@@ -63,6 +66,33 @@ test('checks the files that would change, beside the other files of their servic
   expect((await check('bad')).files).toMatchObject([
     { check: { result: Result.FAILED, detail: expect.stringContaining('web bad') } },
   ]);
+});
+
+test.each([
+  ['neither renders nor reads the other files', true, 1],
+  ['on copies reads the other files, but renders none', false, 21],
+])('a check that passes %s', async (_, showsDisk, count) => {
+  const others = Array.from({ length: 20 }, (_, index) => ({
+    ...DB,
+    name: `db${index}`,
+    dest: `/out/db${index}`,
+  }));
+  const { check, seen, rig } = setUp([WEB, ...others], {}, undefined, showsDisk);
+  for (const { dest } of others) rig.files.put(dest, 'edited');
+  const render = vi.spyOn(DryRun.prototype, 'preview');
+  const read = vi.spyOn(rig.files, 'read');
+  expect((await check('2')).files).toMatchObject([{ check: { result: Result.PASSED } }]);
+  expect(render.mock.calls.map(([{ name }]) => name)).toEqual(['web', 'web']);
+  render.mockRestore();
+  expect(read.mock.calls.filter(([path]) => path.startsWith('/out/db'))).toHaveLength(count - 1);
+  expect(seen.slice(1).map(({ content }) => String(content))).toEqual(Array(count - 1).fill('edited'));
+});
+
+test('a change that fails alone is tried with a file that lags behind its edited template', async () => {
+  const { check, seen, rig } = setUp([WEB, DB], {}, undefined, true);
+  rig.template('db', 'new $/db');
+  await check('bad');
+  expect(seen.map(({ content }) => String(content))).toEqual(['web bad', 'web bad', 'new password']);
 });
 
 test('a rejected file fails the check of another one only if they are in one [[group]]', async () => {
