@@ -16,6 +16,7 @@ import { stateName } from '../../src/proto/index.js';
 import { EtcdV3Source } from '../../src/render/backends/etcdv3/source.js';
 import { Renderer } from '../../src/render/daemon.js';
 import { HookSet } from '../../src/render/hooks/hook-set.js';
+import { briefOf } from '../../test/support/brief-status.js';
 import { hook } from '../../test/unit/render/hooks/rig.js';
 import { Rig, resource } from '../../test/unit/render/scenarios/support/rig.js';
 import { SPEC } from '../../test/unit/render/scenarios/support/simulated-service.js';
@@ -86,6 +87,7 @@ export class SimulatedHost {
     const changed = (): void => this.#reports.changed();
     const render = {
       status: async () => this.#status(),
+      briefStatus: async () => briefOf(this.#status()),
       wait: (...args: Parameters<Renderer['wait']>) => this.#renderer.wait(...args),
       reread: () => this.#renderer.repeatLookups().then(() => true),
       pause: (dest: string, forMs: number) => this.#renderer.pause(dest, forMs),

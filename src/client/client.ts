@@ -196,6 +196,12 @@ export class Client {
     return await this.call(RenderService.status, {}, 'read');
   }
 
+  /** The keys that the daemon's sensitive files and hooks may read. */
+  async sensitiveSubtrees(): Promise<readonly string[]> {
+    const { RenderService } = await import('../proto/generated/render.js');
+    return (await this.call(RenderService.status, { onlySensitiveSubtrees: true }, 'read')).sensitiveSubtrees;
+  }
+
   /** Says which host of the fleet the daemon is. See `RenderHostRequest`. */
   async renderHost(records = false): Promise<RenderHostResponse> {
     const { RenderService } = await import('../proto/generated/render.js');

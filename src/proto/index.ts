@@ -32,6 +32,7 @@ export {
 } from './next-steps.js';
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
 export {
+  type BriefStatus,
   describeTrigger,
   isProblem,
   MAX_WAIT_KEYS,

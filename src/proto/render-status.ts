@@ -1,7 +1,13 @@
 // The names of states and reasons, which confetctl, the hosts' reports, the metrics and the web page have in common.
 
 import { TRIGGER_TEXT } from '../lib/text/index.js';
-import { RenderReconcile_Trigger, type Status, Status_State } from './generated/render.js';
+import {
+  RenderReconcile_Trigger,
+  type RenderStatusResponse,
+  type ResourceStatus,
+  type Status,
+  Status_State,
+} from './generated/render.js';
 
 /** The maximum number of `keys` in a `RenderWaitRequest`. */
 export const MAX_WAIT_KEYS = 1_000;
@@ -41,3 +47,14 @@ export function warningLabel(warning: { readonly isExpected?: boolean | undefine
 
 /** What a failed wait knows of the version that a file had before. See docs/reference/exit-codes.md. */
 export type PreviousFile = 'serving' | 'in_place' | 'missing' | 'unconfirmed';
+
+/**
+ * A renderer's status for frequent callers. Files with nothing to report are only counted, and edits by hand are known
+ * only from the last scan of the disk. Without `resources`, the type can't be taken for the whole status.
+ */
+export interface BriefStatus extends Omit<RenderStatusResponse, 'resources'> {
+  /** The files that aren't up to date, or have a warning. */
+  readonly notableFiles: readonly ResourceStatus[];
+  /** The number of all files. */
+  readonly fileCount: number;
+}

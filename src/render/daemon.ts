@@ -1,6 +1,7 @@
 import { ConfetdError, coalesced, mapConcurrently, messageOf } from '../lib/index.js';
 import { unlessAborted, withDeadline, withTimeout } from '../lib/io/index.js';
 import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
+import type { BriefStatus } from '../proto/index.js';
 import { cleanKey, Mirror, type Source } from './backends/index.js';
 import {
   type Configuration,
@@ -339,9 +340,21 @@ export class Renderer {
     await this.#checkServices(this.#controller.serviceGroups, (group) => this.#recheckInclusion(group));
   }
 
+  /** Like {@link checkHealth}, but leaves it to the next poll to find out which files the services include. */
+  async checkProcesses(): Promise<void> {
+    await this.#checkServices(this.#controller.serviceGroups, async () => {});
+  }
+
   status(): RenderStatusResponse {
-    const sensitiveSubtrees = this.#parts.sensitivity.subtrees(this.#loader.configuration ?? NO_DEFINITIONS);
-    return { ...this.#progress.status(), sensitiveSubtrees };
+    return { ...this.#progress.status(), sensitiveSubtrees: this.#sensitiveSubtrees() };
+  }
+
+  briefStatus(): BriefStatus {
+    return { ...this.#progress.briefStatus(), sensitiveSubtrees: this.#sensitiveSubtrees() };
+  }
+
+  #sensitiveSubtrees(): string[] {
+    return this.#parts.sensitivity.subtrees(this.#loader.configuration ?? NO_DEFINITIONS);
   }
 
   get configErrors(): Loader['errors'] {
@@ -356,8 +369,8 @@ export class Renderer {
     );
   }
 
-  /** Summarizes `status`, which is the result of {@link status} with the hooks added. */
-  summary(status: RenderStatusResponse): RenderSummary {
+  /** Summarizes `status`, which is the result of {@link briefStatus} with the hooks added. */
+  summary(status: BriefStatus): RenderSummary {
     const controller = this.#controller;
     const nowMs = this.#deps.clock.monotonicMs();
     return {

@@ -6,6 +6,7 @@ import {
   type RenderWaitResponse,
   RenderWhyResponse,
 } from '../proto/generated/render.js';
+import type { BriefStatus } from '../proto/index.js';
 import type { Source, SourcePosition } from './backends/index.js';
 import { type ConfigDirectory, type Configuration, NO_DEFINITIONS, type Problem } from './confdir/index.js';
 import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
@@ -129,12 +130,18 @@ export class RendererSession {
 
   async status(): Promise<RenderStatusResponse> {
     await this.#examine();
-    return this.#knownStatus();
+    return this.#completed(this.renderer.status());
+  }
+
+  /** Unlike `status`, doesn't scan the disk. */
+  async briefStatus(): Promise<BriefStatus> {
+    await this.renderer.checkProcesses();
+    return this.#completed(this.renderer.briefStatus());
   }
 
   /** Unlike `status`, examines no file and no service. */
   summary(): RenderSummary {
-    return this.renderer.summary(this.#knownStatus());
+    return this.renderer.summary(this.#completed(this.renderer.briefStatus()));
   }
 
   /** Like {@link Renderer.why}. With `reveal`, `resource` may name a hook, whose last output is then returned. */
@@ -231,9 +238,10 @@ export class RendererSession {
     await Promise.all([this.renderer.checkDrift(), this.renderer.checkHealth()]);
   }
 
-  #knownStatus(): RenderStatusResponse {
+  /** Adds the hooks and the configuration's digest to a status of the files. */
+  #completed<Files extends RenderStatusResponse | BriefStatus>(files: Files): Files {
     const { renderer, hooks } = this;
-    const status = withHooks(renderer.status(), hooks.reports(), renderer.configErrors);
+    const status = withHooks(files, hooks.reports(), renderer.configErrors);
     return { ...status, configDigest: this.#reloader.digest };
   }
 

@@ -1,6 +1,6 @@
 import { type Log, unlessAborted } from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import type { BriefStatus } from '../../proto/index.js';
 import { withPrefix } from '../api.js';
 import { HostReporter, type HostReporterOptions } from '../hosts/reporter.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
@@ -10,7 +10,7 @@ import type { FleetStore, LocalMember } from './store.js';
 export interface FleetReportsOptions extends Omit<HostReporterOptions, 'memberId'> {
   readonly store: FleetStore;
   readonly member: LocalMember | undefined;
-  readonly render: { status(): Promise<RenderStatusResponse> };
+  readonly render: { briefStatus(): Promise<BriefStatus> };
   readonly log: Log;
 }
 
@@ -71,7 +71,7 @@ export class FleetReports {
     if (signal.aborted) return;
     this.#reporter = new HostReporter(
       { ...this.#options, memberId },
-      { ...deps, status: () => render.status(), log },
+      { ...deps, status: () => render.briefStatus(), log },
     );
   }
 }

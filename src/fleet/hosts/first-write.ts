@@ -4,7 +4,7 @@
 
 import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import type { BriefStatus } from '../../proto/index.js';
 import { type FleetApi, isUnreachable, singleKey, toEntry, withPrefix } from '../api.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
 import { isAheadOfStore } from './details.js';
@@ -13,7 +13,7 @@ import type { NameClaim } from './name-claim.js';
 
 export interface FirstWriteDeps {
   readonly api: Pick<FleetApi, 'range'>;
-  readonly status: () => Promise<RenderStatusResponse>;
+  readonly status: () => Promise<BriefStatus>;
   readonly clock: Clock;
 }
 
@@ -63,12 +63,12 @@ async function looksRestored(claim: NameClaim, api: FirstWriteDeps['api']): Prom
   return own.presence !== 'stopped' || (await count(ALIVE_PREFIX)) === 0;
 }
 
-function hasCompared({ filesKnown, hooks }: RenderStatusResponse): boolean {
+function hasCompared({ filesKnown, hooks }: BriefStatus): boolean {
   return filesKnown && hooks.every(({ status }) => status?.reason?.code !== 'HookWaiting');
 }
 
-function isAhead({ resources, sourceRevision }: RenderStatusResponse): boolean {
-  return resources.some(
+function isAhead({ notableFiles, sourceRevision }: BriefStatus): boolean {
+  return notableFiles.some(
     (file) => isAheadOfStore(file) || (file.status?.appliedRevision ?? 0) > sourceRevision,
   );
 }

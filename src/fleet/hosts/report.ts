@@ -1,4 +1,4 @@
-import { STATES } from '../../proto/index.js';
+import { type BriefStatus, STATES } from '../../proto/index.js';
 import { buildDetails, type HostDetails } from './details.js';
 import { buildResources, type HostResources } from './resources.js';
 import type { ReportedStatus } from './status.js';
@@ -37,4 +37,10 @@ export function buildReport(status: ReportedStatus): HostReport {
     details,
     resources: buildResources(status),
   };
+}
+
+/** Gives the same report as the whole status, because files without a reason or a warning are only counted. */
+export function buildReportFromBrief(status: BriefStatus): HostReport {
+  const report = buildReport({ ...status, resources: status.notableFiles });
+  return { ...report, summary: { ...report.summary, files: status.fileCount } };
 }

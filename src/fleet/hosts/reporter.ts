@@ -1,12 +1,12 @@
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { sleep, unlessAborted, withTimeout } from '../../lib/io/index.js';
 import { RenderStatusResponse } from '../../proto/generated/render.js';
-import { isProblem, stateName } from '../../proto/index.js';
+import { type BriefStatus, isProblem, stateName } from '../../proto/index.js';
 import { isUnreachable } from '../api.js';
 import { PERMISSION_HINT } from '../keys.js';
 import { awaitFirstWrite, RESTORE_DELAY_MS } from './first-write.js';
 import { NameClaim, type NameClaimDeps } from './name-claim.js';
-import { buildReport } from './report.js';
+import { buildReportFromBrief } from './report.js';
 import { RecordWriter } from './writer.js';
 
 export interface HostReporterOptions {
@@ -21,7 +21,7 @@ export interface HostReporterOptions {
 
 export interface HostReporterDeps extends NameClaimDeps {
   /** Returns the status of the host's renderer. Rejects while that isn't running. */
-  readonly status: () => Promise<RenderStatusResponse>;
+  readonly status: () => Promise<BriefStatus>;
 }
 
 /** Minimum time between two reads of the status. */
@@ -49,7 +49,7 @@ export class HostReporter {
   /** Aborted when the status may differ from the last one that was read. */
   #changed = new AbortController();
   /** The renderer's last status, and its problems as of the last write. */
-  #status = RenderStatusResponse.fromPartial({});
+  #status: BriefStatus = { ...RenderStatusResponse.fromPartial({}), notableFiles: [], fileCount: 0 };
   #writtenProblems: ReadonlySet<string> = new Set();
   /** Set while the status is transient: the time until which it isn't written, by the monotonic clock. */
   #deferredUntilMs: number | undefined;
@@ -158,7 +158,7 @@ export class HostReporter {
     this.#deferredUntilMs = undefined;
     const { version, memberId } = this.#options;
     const source = { version, digest: status.configDigest, member: memberId?.toString(16) };
-    if (!(await this.#writer.write(buildReport(status), source))) return false;
+    if (!(await this.#writer.write(buildReportFromBrief(status), source))) return false;
     this.#writtenProblems = problems;
     if (this.#warning !== undefined) this.#deps.log.info({}, 'this host reports to the cluster again');
     this.#warning = undefined;
@@ -166,12 +166,12 @@ export class HostReporter {
   }
 
   /** A renderer that isn't running is an error of the source: the files are as they were, and don't follow the keys. */
-  async #readStatus(): Promise<{ readonly status: RenderStatusResponse; readonly isTransient: boolean }> {
+  async #readStatus(): Promise<{ readonly status: BriefStatus; readonly isTransient: boolean }> {
     const status = await this.#deps
       .status()
       .catch((error: unknown) => ({ ...this.#status, sourceError: messageOf(error) }));
     this.#status = status;
-    const isPending = [...status.resources, ...status.hooks].some(
+    const isPending = [...status.notableFiles, ...status.hooks].some(
       (one) => stateName(one.status) === 'pending',
     );
     return { status, isTransient: isPending || !status.filesKnown || status.sourceError !== '' };
@@ -190,7 +190,7 @@ export class HostReporter {
 }
 
 /** Identifies the errors, and the files and hooks that have failed or are blocked or paused. */
-function problemsOf({ resources, hooks, configErrors }: RenderStatusResponse): ReadonlySet<string> {
-  const problems = [...resources, ...hooks].filter(({ status }) => isProblem(stateName(status)));
+function problemsOf({ notableFiles, hooks, configErrors }: BriefStatus): ReadonlySet<string> {
+  const problems = [...notableFiles, ...hooks].filter(({ status }) => isProblem(stateName(status)));
   return new Set([...configErrors, ...problems.map(({ name, status }) => `${status?.reason?.code} ${name}`)]);
 }

@@ -38,6 +38,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     server,
     {
       status: () => renderer.status(),
+      briefStatus: () => renderer.briefStatus(),
       wait: (...args) => renderer.wait(...args),
       reread: (timeoutMs) => renderer.reread(timeoutMs),
       pause: (...args) => renderer.pause(...args),
@@ -126,7 +127,10 @@ function missingVariablesError(): ConfetdError {
 /** Creates the components that coordinate with other hosts: rollouts, hooks, reports, requests and followers. */
 function createFleetComponents(
   server: DaemonServer,
-  render: Pick<RendererClient, 'status' | 'wait' | 'reread' | keyof Controls | 'verdict' | 'drainState'>,
+  render: Pick<
+    RendererClient,
+    'status' | 'briefStatus' | 'wait' | 'reread' | keyof Controls | 'verdict' | 'drainState'
+  >,
   { flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;

@@ -774,6 +774,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"dests","number":1,"type":"string","repeated":true},
   ],
   "confetdpb.RenderStatusRequest": [
+    {"name":"only_sensitive_subtrees","jsonName":"onlySensitiveSubtrees","number":1,"type":"bool","oneof":"_only_sensitive_subtrees"},
   ],
   "confetdpb.RenderStatusResponse": [
     {"name":"resources","number":1,"type":"message","typeName":"confetdpb.ResourceStatus","repeated":true},

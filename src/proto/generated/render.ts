@@ -499,6 +499,8 @@ export interface RenderRetryResponse {
 }
 
 export interface RenderStatusRequest {
+  /** Leaves all fields of the response empty except `sensitive_subtrees`, and examines no file. */
+  onlySensitiveSubtrees?: boolean | undefined;
 }
 
 export interface RenderStatusResponse {
@@ -3777,11 +3779,14 @@ export const RenderRetryResponse: MessageFns<RenderRetryResponse> = {
 };
 
 function createBaseRenderStatusRequest(): RenderStatusRequest {
-  return {};
+  return { onlySensitiveSubtrees: undefined };
 }
 
 export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
-  encode(_: RenderStatusRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
+  encode(message: RenderStatusRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.onlySensitiveSubtrees !== undefined) {
+      writer.uint32(8).bool(message.onlySensitiveSubtrees);
+    }
     return writer;
   },
 
@@ -3798,6 +3803,12 @@ export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.onlySensitiveSubtrees = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3811,8 +3822,9 @@ export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
   create<I extends Exact<DeepPartial<RenderStatusRequest>, I>>(base?: I): RenderStatusRequest {
     return RenderStatusRequest.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<RenderStatusRequest>, I>>(_: I): RenderStatusRequest {
+  fromPartial<I extends Exact<DeepPartial<RenderStatusRequest>, I>>(object: I): RenderStatusRequest {
     const message = createBaseRenderStatusRequest();
+    message.onlySensitiveSubtrees = object.onlySensitiveSubtrees ?? undefined;
     return message;
   },
 };

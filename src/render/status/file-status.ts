@@ -5,7 +5,7 @@ import {
   RunningCommand_Kind,
 } from '../../proto/generated/render.js';
 import type { ManagedFile } from '../desired/index.js';
-import { reasonOfFile, type Situation, stateOf } from '../model/index.js';
+import { reasonOfFile, type Situation, type Status, stateOf } from '../model/index.js';
 import { factsOf, type Schedule } from '../reconcile/index.js';
 import { changeWarnings, type WarningOptions } from './change-warnings.js';
 import { type ConfigFailure, withConfigFailure } from './config-failure.js';
@@ -25,20 +25,13 @@ export interface StatusInput extends Schedule {
 /** The status of a file, as shown by `status`. */
 export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): ResourceStatus {
   const { resource, history, dest } = file;
-  const { revision, configFailure, sensitive, options, health, loop, retryAtMs, dueReload } = input;
+  const { revision, configFailure, sensitive, options, retryAtMs, dueReload } = input;
   const { applied, check, reload, service } = file.record.value;
-  const reason = reasonOfFile(factsOf(file, input));
-  const warnings = [
-    ...file.warnings,
-    dueReload !== undefined || stateOf(reason) === 'Pending' ? loop : undefined,
-    ...changeWarnings(file, health, options),
-  ];
   // No key that the file reads has changed since its render, so the file matches the newest revision.
   const isCurrent =
     file.finished !== undefined && (file.reason ?? file.pendingRevision) === undefined && !file.isSuperseded;
   const status = {
-    reason,
-    warnings: warnings.filter((warning) => warning !== undefined),
+    ...findingsOf(file, input, options),
     appliedRevision: isCurrent ? revision : file.matchedRevision || (applied?.revision ?? 0),
     retryAt:
       retryAtMs === undefined ? undefined : clock.wallMs() + Math.max(0, retryAtMs - clock.monotonicMs()),
@@ -65,6 +58,27 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
         ? undefined
         : history.failedCause,
   };
+}
+
+/** Whether the status of a file has a reason or a warning, apart from errors in its configuration. */
+export function isNotable(file: ManagedFile, schedule: Schedule, options: WarningOptions): boolean {
+  const { reason, warnings } = findingsOf(file, schedule, options);
+  return reason !== undefined || warnings.length > 0;
+}
+
+function findingsOf(
+  file: ManagedFile,
+  schedule: Schedule,
+  options: WarningOptions,
+): Pick<Status, 'reason' | 'warnings'> {
+  const { health, loop, dueReload } = schedule;
+  const reason = reasonOfFile(factsOf(file, schedule));
+  const warnings = [
+    ...file.warnings,
+    dueReload !== undefined || stateOf(reason) === 'Pending' ? loop : undefined,
+    ...changeWarnings(file, health, options),
+  ];
+  return { reason, warnings: warnings.filter((warning) => warning !== undefined) };
 }
 
 function runningCommand({ running, resource }: ManagedFile, clock: Clock): RunningCommand | undefined {

@@ -30,11 +30,11 @@ import { encodeExit, encodeStatus } from './encode.js';
 import { encodeProblem, type Notice } from './problems.js';
 
 /** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
-export function withHooks(
-  files: RenderStatusResponse,
+export function withHooks<Files extends Omit<RenderStatusResponse, 'resources'>>(
+  files: Files,
   reports: readonly HookReport[],
   errors: readonly ConfigError[] = [],
-): RenderStatusResponse {
+): Files {
   const failures = reports.map(({ hook }) => configFailureOfHook(hook, errors));
   const told = toldBy(failures);
   const status = {

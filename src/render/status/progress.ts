@@ -4,6 +4,7 @@ import type {
   RenderWaitResponse,
   ResourceStatus,
 } from '../../proto/generated/render.js';
+import type { BriefStatus } from '../../proto/index.js';
 import type { Mirror } from '../backends/index.js';
 import {
   type ConfigError,
@@ -32,7 +33,7 @@ import {
 import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { changeWarnings } from './change-warnings.js';
 import { type ConfigFailure, configFailureOfFile, isLoadError, toldBy } from './config-failure.js';
-import { statusOf } from './file-status.js';
+import { isNotable, statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
 import { previousFileOf } from './previous-file.js';
 import { encodeProblem, encodeProblems, type Notice } from './problems.js';
@@ -135,12 +136,27 @@ export class Progress {
   }
 
   status(): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
+    return this.#statusWith(() => true);
+  }
+
+  briefStatus(): Omit<BriefStatus, 'sensitiveSubtrees'> {
+    const { controller, options } = this.#deps;
+    const { resources, ...rest } = this.#statusWith((file) =>
+      isNotable(file, controller.scheduleOf(file), options),
+    );
+    return { ...rest, notableFiles: resources, fileCount: [...controller.files].length };
+  }
+
+  /** Lists the selected files, and those that an error in the configuration holds back. */
+  #statusWith(isSelected: (file: ManagedFile) => boolean): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
     const { controller, feed, loader, reporter } = this.#deps;
     const { errors, warnings } = loader;
     const held = this.#heldBack(controller.files, errors);
     const told = toldBy([...held.values()]);
     return {
-      resources: [...controller.files].map((file) => this.#statusOf(file, held.get(file.dest))),
+      resources: [...controller.files]
+        .filter((file) => held.has(file.dest) || isSelected(file))
+        .map((file) => this.#statusOf(file, held.get(file.dest))),
       ...feed.state.fields,
       configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
       configErrorCount: errors.length,

@@ -1,5 +1,5 @@
-import { type RenderStatusResponse, Status_State } from '../../proto/generated/render.js';
-import { STATES, stateName, stateText } from '../../proto/index.js';
+import { Status_State } from '../../proto/generated/render.js';
+import { type BriefStatus, STATES, stateName, stateText } from '../../proto/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import { wasTried } from './milestones.js';
 
@@ -16,15 +16,16 @@ export interface RenderSummary {
   readonly awaitsReloads: boolean;
 }
 
-export function summaryText(status: RenderStatusResponse): string {
-  const { resources, hooks, configErrorCount, filesKnown, source, sourceState } = status;
-  const states = resources.map(({ status }) => stateName(status));
+export function summaryText(status: BriefStatus): string {
+  const { notableFiles, fileCount, hooks, configErrorCount, filesKnown, source, sourceState } = status;
+  const states = notableFiles.map(({ status }) => stateName(status));
   const files =
     STATES.flatMap((state) => {
-      const count = states.filter((other) => other === state).length;
+      const unlisted = state === 'up_to_date' ? fileCount - notableFiles.length : 0;
+      const count = unlisted + states.filter((other) => other === state).length;
       return count === 0 ? [] : `${count} ${stateText(state)}`;
     }).join(', ') || 'none';
-  const withWarnings = resources.filter(({ status }) => (status?.warnings.length ?? 0) > 0).length;
+  const withWarnings = notableFiles.filter(({ status }) => (status?.warnings.length ?? 0) > 0).length;
   const failedHooks = hooks.filter(({ status }) => status?.state === Status_State.FAILED).length;
   const blockedHooks = hooks.filter(({ status }) => status?.state === Status_State.BLOCKED).length;
   const parts = [

@@ -105,7 +105,7 @@ export function renderPaths(
     '/health': method({
       permission: 'none',
       run: async () => {
-        const { sourceError } = await publicStatus(render, () => redactsErrors).status();
+        const { sourceError } = await sourceStatus(render, redactsErrors);
         return sourceError === '' ? { healthy: true } : { healthy: false, reason: sourceError };
       },
     }),
@@ -140,36 +140,39 @@ export function renderReadiness(
   render: Pick<RenderControl, 'status'>,
   clock: Clock,
 ): Method<unknown, RenderStatusResponse | string> {
-  const poller = new StatusPoller(
-    publicStatus(render, () => true),
-    clock,
-  );
+  const poller = new StatusPoller({ status: () => render.status().then(redactErrors, throwRedacted) }, clock);
   return method({ permission: 'none', run: () => poller.fresh() });
 }
 
-/**
- * Wraps the renderer's status for health checks, which need no user. Errors are redacted while `redactsErrors` returns
- * true.
- */
-export function publicStatus(
-  render: Pick<RenderControl, 'status'>,
-  redactsErrors: () => boolean,
-): Pick<RenderControl, 'status'> {
-  return {
-    status: () =>
-      render.status().then(
-        (status) => (redactsErrors() ? redactErrors(status) : status),
-        (error: unknown) => {
-          throw redactsErrors() ? new ConfetdError('unavailable', redact(messageOf(error))) : error;
-        },
-      ),
-  };
+export type SourceStatus = Pick<
+  RenderStatusResponse,
+  'source' | 'sourceState' | 'sourceWhere' | 'sourceRevision' | 'sourceError'
+>;
+
+/** The state of the renderer's source, for health checks, which need no user. */
+export async function sourceStatus(
+  render: Pick<RenderControl, 'briefStatus'>,
+  redactsErrors: boolean,
+): Promise<SourceStatus> {
+  if (!redactsErrors) return await render.briefStatus();
+  const status = await render.briefStatus().catch(throwRedacted);
+  return { ...status, sourceError: redactSourceError(status) };
+}
+
+function throwRedacted(error: unknown): never {
+  throw new ConfetdError('unavailable', redact(messageOf(error)));
+}
+
+function redactSourceError({
+  sourceAuthError,
+  sourceError,
+}: Pick<RenderStatusResponse, 'sourceAuthError' | 'sourceError'>): string {
+  return (sourceAuthError === '' ? '' : `${sourceAuthError}: `) + redact(sourceError);
 }
 
 const REDACTED = 'see confetctl status';
 
 function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
-  const { sourceAuthError, sourceError } = status;
   return {
     ...status,
     resources: status.resources.map((resource) => ({
@@ -183,7 +186,7 @@ function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
       status: hook.status && redactStatus(hook.status, REDACTED),
     })),
     configErrors: status.configErrors.map(redact),
-    sourceError: (sourceAuthError === '' ? '' : `${sourceAuthError}: `) + redact(sourceError),
+    sourceError: redactSourceError(status),
   };
 }
 

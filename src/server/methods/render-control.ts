@@ -8,6 +8,7 @@ import type {
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../../proto/generated/render.js';
+import type { BriefStatus } from '../../proto/index.js';
 import type { Origin } from '../authorization/visibility.js';
 
 export interface Explanation extends RenderWhyResponse {
@@ -17,7 +18,9 @@ export interface Explanation extends RenderWhyResponse {
 
 /** The interface of the daemon's renderer for the API; the renderer itself runs in a worker thread. */
 export interface RenderControl {
+  /** Examines all files and services first. */
   status(): Promise<RenderStatusResponse>;
+  briefStatus(): Promise<BriefStatus>;
   /** The daemon's place in the fleet. With `readStatus`, the only host adds the records that it derives from that status. */
   host(readStatus?: () => Promise<RenderStatusResponse>): Promise<RenderHostResponse>;
   /**

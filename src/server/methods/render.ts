@@ -1,7 +1,12 @@
 import { ConfetdError, codeOf, etcdError, RESERVED_DIRECTORY } from '../../lib/index.js';
 import { accountName } from '../../lib/linux/index.js';
 import { byteText } from '../../lib/text/index.js';
-import type { RenderPreviewRequest, RenderService, RenderWaitRequest } from '../../proto/generated/render.js';
+import {
+  type RenderPreviewRequest,
+  type RenderService,
+  RenderStatusResponse,
+  type RenderWaitRequest,
+} from '../../proto/generated/render.js';
 import { MAX_WAIT_KEYS } from '../../proto/index.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
 import type { RenderAuthorizer } from '../authorization/render-authorizer.js';
@@ -46,8 +51,12 @@ export function renderMethods(
   return {
     status: authorizer.method({
       permission: 'user',
-      run: async (_request, principal, caller) => {
+      run: async ({ onlySensitiveSubtrees }, principal, caller) => {
         const viewer = await identify(principal, caller);
+        if (onlySensitiveSubtrees) {
+          const { sensitiveSubtrees } = await render.briefStatus();
+          return RenderStatusResponse.fromPartial({ sensitiveSubtrees });
+        }
         const status = await render.status();
         return seesAllQuotes(viewer) ? status : (await redactorFor(viewer)).status(status);
       },
@@ -87,7 +96,7 @@ export function renderMethods(
         };
         const result = await render.wait(revision, limitMs, change, isRevealed);
         if (seesAllQuotes(viewer) || result.problems.length + result.notices.length === 0) return result;
-        return (await redactorFor(viewer)).wait(result, (await render.status()).hooks, includesEarlier);
+        return (await redactorFor(viewer)).wait(result, (await render.briefStatus()).hooks, includesEarlier);
       },
     }),
     refresh: authorizer.method({
@@ -219,7 +228,7 @@ function checkProposal({ keys, revision }: RenderPreviewRequest): void {
 
 /** Returns the subtrees that a hook or a file's template may read; none if there is no such hook or file. */
 async function fileSubtrees(render: RenderControl, dest: string): Promise<readonly string[]> {
-  const hook = (await render.status()).hooks.find(({ name }) => name === dest);
+  const hook = (await render.briefStatus()).hooks.find(({ name }) => name === dest);
   if (hook !== undefined) return hook.subtrees;
   try {
     return (await render.why(dest, '', 0)).subtrees;

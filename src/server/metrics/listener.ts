@@ -1,6 +1,5 @@
 import { ConfetdError, formatServerAddress, messageOf, systemCode } from '../../lib/index.js';
 import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { MemberService } from '../../store/index.js';
 import { PATH_FORMATTERS, type PathFormatters, pathRoutes } from '../http/path-routes.js';
 import { json, text } from '../http/response.js';
@@ -14,8 +13,9 @@ import {
   metrics,
   type PathMethods,
   type PathResults,
-  publicStatus,
   renderReadiness,
+  type SourceStatus,
+  sourceStatus,
 } from '../methods/http-paths.js';
 import { method } from '../methods/method.js';
 import type { RenderControl } from '../methods/render-control.js';
@@ -164,7 +164,7 @@ function createMethods({
   const redactsErrors = () => hasAdminGroup === true || (member?.authRules.isEnabled ?? hasStoreCredentials);
   const health = method({
     permission: 'none',
-    run: () => checkBackend(publicStatus(render, redactsErrors), clock),
+    run: () => checkBackend(sourceStatus(render, redactsErrors()), clock),
   });
   return {
     ...always,
@@ -189,9 +189,9 @@ interface BackendHealth {
   readonly details: Readonly<Record<string, string>>;
 }
 
-async function checkBackend(render: Pick<RenderControl, 'status'>, clock: Clock): Promise<BackendHealth> {
+async function checkBackend(request: Promise<SourceStatus>, clock: Clock): Promise<BackendHealth> {
   const startMs = clock.monotonicMs();
-  const { status, message } = await requestStatus(render, clock);
+  const { status, message } = await awaitStatus(request, clock);
   const source = status?.source ?? '';
   // The key source is `idle` if no resource needs any keys, which counts as healthy.
   const healthy = status !== undefined && ['connected', 'idle'].includes(status.sourceState);
@@ -208,12 +208,12 @@ async function checkBackend(render: Pick<RenderControl, 'status'>, clock: Clock)
 }
 
 /** The renderer's status, or the reason why there is none. */
-async function requestStatus(
-  render: Pick<RenderControl, 'status'>,
+async function awaitStatus(
+  request: Promise<SourceStatus>,
   clock: Clock,
-): Promise<{ readonly status?: RenderStatusResponse; readonly message: string }> {
+): Promise<{ readonly status?: SourceStatus; readonly message: string }> {
   try {
-    const status = await withTimeout(clock, STATUS_TIMEOUT_MS, render.status());
+    const status = await withTimeout(clock, STATUS_TIMEOUT_MS, request);
     if (status !== undefined) return { status, message: '' };
     return { message: `the renderer did not respond within ${STATUS_TIMEOUT_MS / 1000} s` };
   } catch (error) {

@@ -185,7 +185,10 @@ export class RenderingHost {
     const { name, waitCheck } = this.#options;
     if (waitCheck === undefined) return undefined;
     const status = async () => (await started).status();
-    const reporter = new HostReporter({ name, version: 'sim', ttlMs: REPORT_TTL_MS }, { ...ports, status });
+    const reporter = new HostReporter(
+      { name, version: 'sim', ttlMs: REPORT_TTL_MS },
+      { ...ports, status: async () => (await started).briefStatus() },
+    );
     const handlers = requestHandlers({
       status,
       wait: async (...args) => (await started).wait(...args),

@@ -1,14 +1,13 @@
-import { expect, test } from 'vitest';
-import { type Hook, NO_DEFINITIONS } from '../../../src/render/confdir/index.js';
+import { expect, test, vi } from 'vitest';
+import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/report.js';
+import { type Configuration, type Hook, NO_DEFINITIONS } from '../../../src/render/confdir/index.js';
 import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
 import { RendererSession, type SessionDeps } from '../../../src/render/session.js';
+import { briefOf } from '../../support/brief-status.js';
 import { hook } from './hooks/rig.js';
-import { Rig } from './scenarios/support/rig.js';
+import { Rig, resource, sourceOf } from './scenarios/support/rig.js';
 
-/** Shuts an empty session down while it reads a conf.d with a new hook, and while a caller waits for a key of that hook. */
-async function shutDownDuringLoad() {
-  const rig = new Rig();
-  let hooks = Promise.resolve<readonly Hook[]>([]);
+async function startSession(rig: Rig, read: () => Promise<Partial<Configuration>>) {
   const deps: SessionDeps = {
     ...rig.deps,
     send: async () => undefined,
@@ -18,7 +17,7 @@ async function shutDownDuringLoad() {
       digest: async () => '',
       watch: async () => ({ close: async () => {} }),
       parseCopies: () => [],
-      read: async () => ({ ...NO_DEFINITIONS, hooks: await hooks, problems: [] }),
+      read: async () => ({ ...NO_DEFINITIONS, problems: [], ...(await read()) }),
     },
   };
   const session = new RendererSession(rig.source, deps, {
@@ -27,6 +26,13 @@ async function shutDownDuringLoad() {
     intervalMs: 0,
   });
   await session.start();
+  return session;
+}
+
+/** Shuts an empty session down while it reads a conf.d with a new hook, and while a caller waits for a key of that hook. */
+async function shutDownDuringLoad() {
+  let hooks = Promise.resolve<readonly Hook[]>([]);
+  const session = await startSession(new Rig(), async () => ({ hooks: await hooks }));
   let endRead = (): void => {};
   hooks = new Promise((resolve) => {
     endRead = () => resolve([hook('new', ['/jobs'])]);
@@ -48,4 +54,28 @@ test('no hook starts after a shutdown', async () => {
 test("a wait doesn't succeed if a shutdown keeps a changed conf.d from being loaded", async () => {
   const { waited } = await shutDownDuringLoad();
   expect(await waited).toMatchObject({ timedOut: true });
+});
+
+test('the brief status only counts the files that are up to date, and leaves the disk to the whole status', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) })
+    .template('good', '$/a')
+    .template('edited', '$/a')
+    .template('bad', '$/missing');
+  const resources = ['good', 'edited', 'bad'].map((name) => resource(name));
+  const session = await startSession(rig, async () => ({ resources }));
+  rig.source.sendSnapshot();
+  await session.renderer.idle();
+  rig.files.put('/out/edited', 'by hand');
+
+  const accesses = [vi.spyOn(rig.files, 'version'), vi.spyOn(rig.files, 'read')];
+  expect(await session.briefStatus()).toMatchObject({ fileCount: 3, notableFiles: [{ name: 'bad' }] });
+  expect(session.summary().text).toContain('2 up to date');
+  for (const access of accesses) expect(access).not.toHaveBeenCalled();
+
+  const whole = await session.status();
+  const brief = await session.briefStatus();
+  expect(brief.notableFiles).toHaveLength(2);
+  expect(brief).toEqual(briefOf(whole));
+  expect(buildReportFromBrief(brief)).toEqual(buildReport(whole));
+  await session.shutdown(0);
 });

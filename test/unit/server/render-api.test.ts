@@ -5,6 +5,7 @@ import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { RenderService } from '../../../src/proto/generated/render.js';
 import { RenderApi } from '../../../src/server/render-api.js';
+import { briefOf } from '../../support/brief-status.js';
 
 test('a daemon without a member serves its renderer, and nothing else', async () => {
   const clock = new NodeClock();
@@ -13,6 +14,9 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
   const api = new RenderApi({
     hasStoreCredentials: false,
     render: {
+      async briefStatus() {
+        return briefOf(await this.status());
+      },
       status: () =>
         Promise.resolve({
           resources: [],

@@ -32,12 +32,12 @@ export async function maskedSubtrees(
   hosts: readonly HostWithResources[] | undefined,
 ): Promise<readonly string[]> {
   const local = await client
-    .renderStatus()
+    .sensitiveSubtrees()
     .catch(undefinedFor('unimplemented'))
     .catch(undefinedFor('permission_denied'));
   if (hosts === undefined && (local === undefined || (await client.memberList()).members.length > 1))
     return [''];
-  return [...new Set([...(local?.sensitiveSubtrees ?? []), ...sensitiveSubtrees(hosts ?? [])])];
+  return [...new Set([...(local ?? []), ...sensitiveSubtrees(hosts ?? [])])];
 }
 
 function undefinedFor(code: 'unimplemented' | 'permission_denied'): (error: unknown) => undefined {

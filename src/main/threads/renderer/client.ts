@@ -17,6 +17,7 @@ import {
   type RenderPreviewResponse,
   type RenderStatusResponse,
 } from '../../../proto/generated/render.js';
+import type { BriefStatus } from '../../../proto/index.js';
 import type { SourcePosition } from '../../../render/backends/index.js';
 import { formatProblem } from '../../../render/confdir/index.js';
 import type { RenderSummary } from '../../../render/index.js';
@@ -161,7 +162,15 @@ export class RendererClient implements RenderControl {
   }
 
   async status(): Promise<RenderStatusResponse> {
-    const status = await this.#requireConnection().call('status');
+    return this.#withDaemon(await this.#requireConnection().call('status'));
+  }
+
+  async briefStatus(): Promise<BriefStatus> {
+    return this.#withDaemon(await this.#requireConnection().call('briefStatus'));
+  }
+
+  /** Adds what the daemon has to say about itself. */
+  #withDaemon<Status extends RenderStatusResponse | BriefStatus>(status: Status): Status {
     const { warnings, staleLists, reportedAs, flags } = this.#options;
     return {
       ...status,
@@ -203,24 +212,24 @@ export class RendererClient implements RenderControl {
     log.info({ ...requester, keys: names, count: keys.length }, 'checking proposed keys');
     for (let attempt = 1; ; attempt++) {
       // Keys must remain writable while the renderer is down: they may be the reason.
-      const resources = this.#downReason === undefined ? (await this.status()).resources : [];
-      const outdated = resources.filter(({ status }) => status?.reason?.usesLastValid);
+      const notable = this.#downReason === undefined ? (await this.briefStatus()).notableFiles : [];
+      const outdated = notable.filter(({ status }) => status?.reason?.usesLastValid);
       const response = await this.#checks.check(proposed, outdated, mayRead);
       const hasFailed = response.files.some(({ check }) => check?.result === FileCheck_Result.FAILED);
       if (
         !hasFailed ||
         attempt === MAX_CHECKS ||
-        !(await this.#hasRolledBackSince(resources).catch(() => false))
+        !(await this.#hasRolledBackSince(notable).catch(() => false))
       )
         return { ...response, host: reportedAs?.() || fleetHostName(flags.name) };
     }
   }
 
   /** Whether the daemon has had a bad file in place for a moment. A check at that time may have failed because of it. */
-  async #hasRolledBackSince(before: RenderStatusResponse['resources']): Promise<boolean> {
+  async #hasRolledBackSince(before: BriefStatus['notableFiles']): Promise<boolean> {
     await withTimeout(this.#options.clock, ROLLBACK_WAIT_MS, this.endOfReloads());
     const failures = new Map(before.map((file) => [file.dest, file.failures]));
-    return (await this.status()).resources.some(
+    return (await this.briefStatus()).notableFiles.some(
       (file) => file.status?.reason?.rolledBack === true && file.failures !== failures.get(file.dest),
     );
   }

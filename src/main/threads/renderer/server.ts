@@ -41,6 +41,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       return (await started).problems;
     },
     status: async () => (await session()).status(),
+    briefStatus: async () => (await session()).briefStatus(),
     summary: async () => (await session()).summary(),
     reload: async () => (await session()).reload(),
     wait: async (...args) => (await session()).wait(...args),

@@ -4,6 +4,7 @@ import { FleetStore } from '../../../../src/fleet/daemon/store.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { MemberListResponse } from '../../../../src/proto/generated/etcd_rpc.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
+import { briefOf } from '../../../support/brief-status.js';
 import { put, textAt } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
 
@@ -27,7 +28,7 @@ async function singleMember() {
       ttlMs: 3_600_000,
       store: new FleetStore({ member: local, source: { type: 'embedded' }, clock, log: silentLog }),
       member: local,
-      render: { status: async () => RenderStatusResponse.fromPartial({ filesKnown: true }) },
+      render: { briefStatus: async () => briefOf(RenderStatusResponse.fromPartial({ filesKnown: true })) },
       log: silentLog,
     });
     reports.changed();

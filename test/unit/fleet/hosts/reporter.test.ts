@@ -12,6 +12,7 @@ import {
   type Status,
 } from '../../../../src/proto/generated/render.js';
 import { Prng } from '../../../../src/store/raft/prng.js';
+import { briefOf } from '../../../support/brief-status.js';
 import { blocked, failed, pending, upToDate } from '../../../support/file-status.js';
 import { put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
@@ -50,7 +51,7 @@ function start(name: string, { ttlMs = 3_600_000, machine, status, api }: HostOp
       api: { ...connection.api, ...api?.(connection.api) },
       async status() {
         if (renderer.isDown) throw new Error('the renderer is not running');
-        return RenderStatusResponse.fromPartial(renderer.status);
+        return briefOf(RenderStatusResponse.fromPartial(renderer.status));
       },
       leases: new ProcessLeases({ pid, host: machine ?? 100 + pid, isRunning: () => false }, 0),
       clock: store.clock,

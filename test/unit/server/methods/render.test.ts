@@ -19,6 +19,7 @@ import { MemberGate } from '../../../../src/server/methods/method.js';
 import { type RenderMethods, renderMethods } from '../../../../src/server/methods/render.js';
 import type { RenderControl } from '../../../../src/server/methods/render-control.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../../src/store/auth/types.js';
+import { briefOf } from '../../../support/brief-status.js';
 import { failed } from '../../../support/file-status.js';
 import { HIDDEN_FROM_USER, ROOT_ONLY } from '../../../support/messages.js';
 import { FakeMember } from '../fake-member.js';
@@ -26,6 +27,9 @@ import { FakeMember } from '../fake-member.js';
 const FILES = { '/etc/web': ['/web'], '/etc/db': ['/db'], '/etc/all': [''], '/etc/none': [] };
 let paused: string[];
 const render: RenderControl = {
+  async briefStatus() {
+    return briefOf(await this.status());
+  },
   async status() {
     const resources = Object.entries(FILES).map(([dest, subtrees]) =>
       ResourceStatus.fromPartial({ dest, subtrees }),

@@ -49,6 +49,7 @@ beforeEach(async () => {
     registry: new Registry(),
     render: {
       status: unused,
+      briefStatus: unused,
       wait: unused,
       why: unused,
       pause: unused,

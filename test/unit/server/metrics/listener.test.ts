@@ -11,6 +11,7 @@ import {
   openMetricsListeners,
 } from '../../../../src/server/metrics/listener.js';
 import { Registry } from '../../../../src/server/metrics/registry.js';
+import { briefOf } from '../../../support/brief-status.js';
 import { failed, pending, upToDate } from '../../../support/file-status.js';
 import { KEYS_NOT_LOADED, PORT_IN_USE } from '../../../support/messages.js';
 import { FakeMember } from '../../server/fake-member.js';
@@ -24,6 +25,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
   const unused = () => Promise.reject(new Error('not used'));
   return {
     status: async () => RenderStatusResponse.fromPartial(await status()),
+    briefStatus: async () => briefOf(RenderStatusResponse.fromPartial(await status())),
     wait: unused,
     why: unused,
     host: unused,

@@ -13,6 +13,7 @@ function setup() {
   registerRenderMetrics(
     registry,
     {
+      briefStatus: () => Promise.reject(new Error('not used')),
       status: () => {
         requests++;
         return status();

@@ -161,6 +161,7 @@ describe('Render', () => {
     const waits: [number, number][] = [];
     const other = await Harness.start({
       render: {
+        briefStatus: () => Promise.reject(new Error('not used')),
         status: async () => RenderStatusResponse.fromPartial({ source: 'embedded', sourceRevision: 12 }),
         why: () => Promise.reject(new Error('not used')),
         wait: async (revision, timeoutMs) => {
