@@ -379,3 +379,10 @@ export interface CheckContext extends CommandContext {
   /** The variables that not every account can read. Their values are hidden in the output. */
   readonly secrets: Readonly<Record<string, string>>;
 }
+
+/** The changed file that is responsible for a setting. */
+export interface SettingOrigin {
+  readonly dest: string;
+  /** Set if the value may be written in another file, which `dest` includes or takes a variable from. */
+  readonly isIndirect?: true | undefined;
+}

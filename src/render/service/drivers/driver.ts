@@ -5,9 +5,15 @@ import type { Running } from '../process/find.js';
 import type { ProofStrategy } from '../proof/strategy.js';
 import type { Readiness, ReadinessQuery } from '../readiness.js';
 import type { Address, FileAddress } from '../recipe/addresses.js';
-import type { SettingOrigin } from '../report/quotes.js';
 import type { StepResult } from '../report/steps.js';
-import type { FileChange, KeyPair, ServiceSpec, ServiceWarning, ShadowedFiles } from '../types.js';
+import type {
+  FileChange,
+  KeyPair,
+  ServiceSpec,
+  ServiceWarning,
+  SettingOrigin,
+  ShadowedFiles,
+} from '../types.js';
 
 /**
  * What confetd knows about one kind of service: how to read its configuration, and how to verify a reload. `nginx/` and

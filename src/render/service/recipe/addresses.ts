@@ -1,8 +1,7 @@
 import { isIP, isIPv6 } from 'node:net';
 import { withoutBrackets } from '../../../lib/index.js';
 import type { Listener } from '../os/operating-system.js';
-import type { SettingOrigin } from '../report/quotes.js';
-import type { FileChange, ServiceSpec } from '../types.js';
+import type { FileChange, ServiceSpec, SettingOrigin } from '../types.js';
 import { findMatches, findMatchesInEach } from './regex-search.js';
 import { loadingOf } from './roles.js';
 

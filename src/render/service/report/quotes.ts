@@ -2,7 +2,7 @@
  * Marks the parts of a message that quote a service or its files. Those may be secret, and only the caller knows whether
  * they are, so every message of a result has to pass through {@link redactQuotes} before it is shown or saved.
  */
-import type { NotInEffect, ServiceResult } from '../types.js';
+import type { NotInEffect, ServiceResult, SettingOrigin } from '../types.js';
 
 /** Unicode reserves U+FDD0 to U+FDD2 for internal use, so they don't occur in ordinary text. */
 const MARKS = /[\uFDD0-\uFDD2]/g;
@@ -18,13 +18,6 @@ type Redact = (quote: string, source?: string, dest?: string) => string;
 export function quoted(text: string, source?: string): string {
   const parts = source === undefined ? [text] : [source, text];
   return `\uFDD0${parts.map((part) => part.replace(MARKS, '\uFFFD')).join('\uFDD2')}\uFDD1`;
-}
-
-/** The changed file that is responsible for a setting. */
-export interface SettingOrigin {
-  readonly dest: string;
-  /** Set if the value may be written in another file, which `dest` includes or takes a variable from. */
-  readonly isIndirect?: true | undefined;
 }
 
 /** Marks the value of a setting as a quote. */

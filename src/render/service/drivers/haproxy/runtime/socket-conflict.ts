@@ -1,6 +1,7 @@
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
 import { socketsOfTree } from '../../../process/tree.js';
-import { quotedSetting, type SettingOrigin } from '../../../report/quotes.js';
+import { quotedSetting } from '../../../report/quotes.js';
+import type { SettingOrigin } from '../../../types.js';
 
 /** The flags of a listening socket in /proc/net/unix. */
 const LISTENING_FLAGS = '00010000';
