@@ -107,6 +107,7 @@ export { isHostOf, removedMembers } from './requests/counted.js';
 export {
   hostMatcher,
   isHostPattern,
+  listedHosts,
   patternFor,
   unmatchedGlobs,
   withoutHosts,

@@ -54,6 +54,14 @@ export function patternFor(hosts: readonly string[]): string {
   return [...new Set(hosts)].map((host) => host.replace(/[*?[\\!@]/g, '\\$&').replace(/[,\s]/g, '?')).join();
 }
 
+/** The hosts that `*` or a result of {@link patternFor} selects. Other globs select none, so none has to be compiled. */
+export function listedHosts(pattern: string, hosts: readonly string[]): readonly string[] {
+  if (pattern === '*') return hosts;
+  const listed = new Set(globsOf(pattern));
+  const isListed = (name: string): boolean => listed.has(patternFor([name]));
+  return hosts.filter((host) => isListed(host) || isListed(host.replace(NAME_SUFFIX, '')));
+}
+
 /** Narrows a pattern, so that it leaves out these hosts. */
 export function withoutHosts(pattern: string, hosts: readonly string[]): string {
   return [pattern, ...hosts.map((host) => `!${patternFor([host])}`)].filter((part) => part !== '').join();

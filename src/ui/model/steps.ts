@@ -1,7 +1,7 @@
 // Translates the next steps of a cause into what the page's buttons do. Steps arrive in the reports of other hosts,
 // which aren't trusted, so a button's label is made from the command and never from the step's text.
 
-import { hostMatcher, isHostPattern } from '../../fleet/index.js';
+import { listedHosts } from '../../fleet/index.js';
 import type { Step } from '../../proto/index.js';
 import { countDests } from './problems.js';
 import { capitalize, formatList, shortPath } from './text.js';
@@ -41,8 +41,8 @@ export function controlsOf(steps: StepGroup, running: readonly string[]): readon
   return steps.flatMap((step) => {
     const { operands = [], hosts: pattern } = step;
     const action = actionOf(step);
-    if (action === undefined || operands.length > 1 || !pattern || !isHostPattern(pattern)) return [];
-    const hosts = running.filter(hostMatcher(pattern));
+    if (action === undefined || operands.length > 1 || !pattern) return [];
+    const hosts = listedHosts(pattern, running);
     return hosts.length === 0 ? [] : { action, dest: operands[0] ?? '', hosts };
   });
 }

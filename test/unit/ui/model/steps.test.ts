@@ -45,3 +45,8 @@ test.each([
 ])('a step with %j has no button', (fields) => {
   expect(controlsOf([step(fields)], RUNNING)).toEqual([]);
 });
+
+test('a button names a second host of the same name, which the request reaches too', () => {
+  const [control] = controlsOf([step({ hosts: 'a,my?host' })], ['a', 'a~2', 'ab', 'my host']);
+  expect(control?.hosts).toEqual(['a', 'a~2', 'my host']);
+});
