@@ -23,7 +23,7 @@ export const PROCESS = 'process-';
 const FollowerSchema = v.object({
   /** Such as `deploy@lb1`. */
   by: AuthorSchema,
-  /** Its --prefix and --prune. */
+  /** The follower's --prefix and --prune. */
   prefix: v.string(),
   prunes: v.boolean(),
 });

@@ -72,7 +72,7 @@ const WaitAnswerSchema = v.object({
   hooks: v.optional(v.array(v.string())),
   /** As in `RenderWaitResponse`. */
   latencyMs: v.optional(v.number()),
-  /** That of the change's files (see `RenderedFile`); `reloaded` if they differ. */
+  /** How the change's files took effect (see `RenderedFile`); `reloaded` if they differ. */
   activation: v.optional(v.picklist(['updated', 'reloaded'])),
   /** `true` if nothing on the host reads any key of the change. Otherwise, the keys that are unread as a `KeyBitmap`. */
   unread: v.optional(v.union([v.literal(true), v.string()])),

@@ -142,7 +142,7 @@ export async function checkFiles(
   return verdicts;
 }
 
-/** Those of the `files` whose destinations aren't among the `excluded`. */
+/** The `files` whose destinations aren't among the `excluded`. */
 export function without<File extends UntouchedFile>(
   files: readonly File[],
   excluded: readonly UntouchedFile[],

@@ -189,7 +189,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await Promise.all([copy(a, 'certs/a', a), copy(a, 'certs/b', b), copy(a, 'certs/c', c)]);
     const { stderr: advice } = await a.run(printed(created, 'confetd-setup ./a'));
 
-    // That was the only restart of `a`, so no put may fail from here on.
+    // The host `a` doesn't restart again, so no put may fail from here on.
     await a.write('/root/writer', WRITER);
     await a.sh('systemd-run --unit writer --same-dir sh writer');
 

@@ -208,7 +208,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     const others = page.getByRole('navigation', { name: 'The same file on other hosts' });
     expect(await others.getByRole('link').count()).toBe(16);
     expect(await others.getByRole('link', { name: 'web4 failed' }).count()).toBe(1);
-    await page.getByText(`confetctl why ${failedFiles[0]?.dest}`).waitFor();
+    await page.getByText(`confetctl why --local ${failedFiles[0]?.dest}`).waitFor();
     await page.getByText('The file, its template and its history are available only on web3.').waitFor();
     await expectAccessible(page, 'remote-file');
     await page.goto(`${daemon.url}/ui#file=web3/etc/unknown`);

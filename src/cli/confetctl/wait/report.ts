@@ -46,7 +46,7 @@ export interface HostResult {
   readonly state: string;
   readonly message: string;
   readonly answer?: Answer | undefined;
-  /** Those that a drain still waits for. */
+  /** The connections that a drain still waits for. */
   readonly connections?: number | undefined;
 }
 

@@ -135,7 +135,7 @@ function RemoteFile({ view, dest }: HostFileProps) {
             The file, its template and its history are available only on {name}. If that host is a member, its
             own page shows them. Or run there:
           </p>
-          <Commands lines={[`confetctl why ${shellOperand(dest)}`]} />
+          <Commands lines={[`confetctl why --local ${shellOperand(dest)}`]} />
         </section>
       </aside>
     </div>
