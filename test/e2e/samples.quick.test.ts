@@ -139,8 +139,8 @@ describe('the samples', () => {
   test('status shows the files as up to date, and a restart writes nothing', async () => {
     const expectUpToDate = async (): Promise<void> => {
       const { stdout } = await daemon.confetctl('status', '--local', '-w', 'json');
-      // Two files and the hook.
-      expect(stdout.match(/"state":"up_to_date"/g)).toHaveLength(3);
+      const upToDate = { state: 'up_to_date' };
+      expect(JSON.parse(stdout)).toMatchObject({ resources: [upToDate, upToDate], hooks: [upToDate] });
     };
     await expectUpToDate();
     expect((await daemon.stop()).code).toBe(0);

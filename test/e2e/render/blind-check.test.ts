@@ -75,7 +75,7 @@ describe('a check_cmd without {{.src}}', () => {
     const daemon = await start();
     await daemon.confetctl('put', '--wait', '/v', 'bad');
     const { code, stderr } = await daemon.confetctl('put', '--wait', '/v', 'good');
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/render\s+retry/)]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/confetctl retry/)]);
     expect(read('seen')).not.toContain('good');
     await daemon.confetctl('retry', join(directory, 'a.out'));
     await waitForFile(join(directory, 'a.out'), (text) => text === 'good');
