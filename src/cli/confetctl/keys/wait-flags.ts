@@ -144,7 +144,7 @@ async function preparePlainWait(
 ): Promise<WaitForChange> {
   const own = local ? await endpointHost(invocation) : await hostAt(await invocation.client());
   if (own !== undefined && (local || (own.isOnly && hosts === ''))) {
-    const { awaitChange, judgeDaemon } = await import('../wait/daemon.js');
+    const { awaitChange, judgeDaemon } = await import('../wait/one-daemon.js');
     return async (report, change) =>
       judgeDaemon(invocation, report, await awaitChange(invocation, own.name, change, timeoutMs), strictness);
   }

@@ -11,7 +11,7 @@ import { awaitHosts } from '../hosts/wait.js';
 import { DRAIN_TIMEOUT_MS, HOST_FLAGS, validateHostFlags } from '../keys/wait-flags.js';
 import { withReport } from '../report.js';
 import { findScope, findStore } from '../scope.js';
-import { awaitRevision, judgeDaemon } from './daemon.js';
+import { awaitRevision, judgeDaemon } from './one-daemon.js';
 
 export const waitForHosts = command({
   synopsis: '[REVISION] [--confdir DIR] [--drain=ADDRESSES] [--hosts GLOBS | --local] [flags]',

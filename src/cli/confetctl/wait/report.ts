@@ -1,4 +1,4 @@
-// The report of every wait and drain. `daemon.ts` gets the result from one daemon's API, and `hosts/wait.ts` from any
+// The report of every wait and drain. `one-daemon.ts` gets the result from one daemon's API, and `hosts/wait.ts` from any
 // number of hosts through the store. A plain `put --wait` loads this file, so it imports nothing that sends requests.
 
 import {
