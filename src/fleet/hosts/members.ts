@@ -1,4 +1,4 @@
-// What confetctl and the page conclude from a member's connections, which show a crash sooner than the hosts' leases do.
+// What confetctl and the page learn from a member's connections, which show a crash sooner than the hosts' leases do.
 
 import type { ClusterViewResponse, MemberState } from '../../proto/generated/cluster_view.js';
 import { isHostOf } from '../requests/counted.js';

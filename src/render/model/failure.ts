@@ -17,7 +17,7 @@ export interface Failure {
   /** What the files may lack. Unlike the reason, this isn't redacted, and must not be shown. */
   readonly prerequisites?: readonly Prerequisite[];
   /** The destinations that the error points to. */
-  readonly suspects?: readonly string[];
+  readonly likelyCauses?: readonly string[];
 }
 
 /** Thrown by a step that knows why a file can't be updated. */

@@ -5,7 +5,7 @@
  * 1. New changes are tried without the failed changesets, so that a broken file delays no other.
  * 2. If they fail too, all failed changesets are tried together at once. That applies a certificate and its key.
  * 3. A batch that fails is followed by two parts of it, down to single changesets. If the error points to some
- *    changesets (`suspects.ts`), the others only count as blocked, and go first. Otherwise, the parts are its halves.
+ *    changesets (`likely-causes.ts`), the others only count as blocked, and go first. Otherwise, the parts are its halves.
  * 4. Content that has been found to be at fault is tried again only if something else has changed, or if an operator
  *    asks for it. Other failures are repeated with a backoff, also if the content only lacks something on the host.
  *
@@ -25,7 +25,7 @@ export const REST_FACTOR = 10;
 /** After this many failures in a row, nearly everything is broken: bisecting slows down, or ends if it is disruptive. */
 const MAX_FAST_FAILURES = 64;
 /**
- * For how many failures in a row the suspects are set aside, by cause. An error usually names only one file, so halves are
+ * For how many failures in a row the likely causes are set aside. An error usually names only one file, so halves are
  * cheaper if many are broken. Failed reloads get fewer attempts, because callers wait through their backoff.
  */
 const MAX_GUESSES: Partial<Record<Failure['cause'], number>> = { content: 8, rejection: 4, command: 4 };
@@ -123,7 +123,7 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   const failures = batch === undefined ? 0 : endsOutage ? known.clearFailures : known.failures + 1;
   const clearFailures = batch === undefined ? 0 : known.clearFailures + (isClear ? 1 : 0);
   const mayGuess = failures < (MAX_GUESSES[cause] ?? 0);
-  const failed = withFailed(known.failed, attempt, mayGuess ? failure : { ...failure, suspects: [] });
+  const failed = withFailed(known.failed, attempt, mayGuess ? failure : { ...failure, likelyCauses: [] });
 
   const jitter = { float: () => at.random };
   const restMs = cause === 'command' ? 0 : REST_FACTOR * attempt.durationMs;
@@ -271,17 +271,17 @@ function halvesOf(changesets: readonly string[]): readonly (readonly string[])[]
 function withFailed(
   known: Retries['failed'],
   { changes, batch }: BatchAttempt,
-  { reason, cause, suspects }: Failure,
+  { reason, cause, likelyCauses }: Failure,
 ): Retries['failed'] {
   const failed = new Map(known);
   const changesets = changesetsOf(changes);
   const isAtFault = (cause === 'content' || cause === 'rejection') && !mayHeal(reason);
-  const suspected = new Set(suspects);
-  const by = changes.find(({ dest }) => suspected.has(dest))?.dest;
+  const likelyDests = new Set(likelyCauses);
+  const by = changes.find(({ dest }) => likelyDests.has(dest))?.dest;
   for (const [changeset, { dests, digest }] of changesets) {
     const before =
       batch !== undefined && known.get(changeset)?.digest === digest ? known.get(changeset) : undefined;
-    const isBlocked = by !== undefined && !dests.some((dest) => suspected.has(dest));
+    const isBlocked = by !== undefined && !dests.some((dest) => likelyDests.has(dest));
     const now: FailedChangeset = {
       dests,
       digest,

@@ -22,7 +22,7 @@ import {
 import type { GroupFiles } from '../group-files.js';
 import type { GroupParts } from '../group-parts.js';
 import { judgeProbe } from '../rules/failed-probes.js';
-import { findSuspects } from '../rules/suspects.js';
+import { findLikelyCauses } from '../rules/likely-causes.js';
 import { SLICE } from '../work-queue.js';
 import { atomicSetsOf, describeChange, type Prepared } from './prepare.js';
 import { keep } from './record.js';
@@ -71,8 +71,8 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
   const reason = judgeProbe(failure.reason, changes, reload.result.hasPassedProbeBefore === true);
   const prerequisites = mayHeal && !hasFailedProbe ? prerequisitesIn(output) : [];
   // The output of a probe is a response, whose paths say nothing about the files.
-  const suspects = hasFailedProbe ? [] : findSuspects(unredactedOutput, changes);
-  keepOrRollBack(batch, group, { ...failure, reason, command, prerequisites, suspects });
+  const likelyCauses = hasFailedProbe ? [] : findLikelyCauses(unredactedOutput, changes);
+  keepOrRollBack(batch, group, { ...failure, reason, command, prerequisites, likelyCauses });
 }
 
 /**

@@ -9,7 +9,7 @@ import { type Batch, BatchError, type BatchFailure, TRY_AGAIN } from '../batch.j
 import type { Change } from '../change.js';
 import { type FileInPlace, isDeferrable } from '../commands/check-plan.js';
 import type { GroupParts } from '../group-parts.js';
-import { findSuspects } from '../rules/suspects.js';
+import { findLikelyCauses } from '../rules/likely-causes.js';
 import type { Prepared } from './prepare.js';
 
 export type VerifyParts = Pick<GroupParts, 'checker' | 'records' | 'disk' | 'stopping'>;
@@ -49,7 +49,7 @@ export async function runVerifyCommands(
   return {
     reason,
     prerequisites: prerequisitesIn(unredactedOutput),
-    suspects: findSuspects(unredactedOutput, changes),
+    likelyCauses: findLikelyCauses(unredactedOutput, changes),
     // A command that was killed or has timed out hasn't judged the files.
     cause: reason.exit.type === 'exited' ? 'content' : 'unknown',
     verification: failure,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findSuspects } from '../../../../../src/render/reconcile/rules/suspects.js';
+import { findLikelyCauses } from '../../../../../src/render/reconcile/rules/likely-causes.js';
 
 const files = Object.entries({
   '/d/main': 'include *;',
@@ -15,5 +15,5 @@ it.each([
   ['nginx: [emerg] no memory\nnginx: configuration file /d/main test failed', []],
   ["[ALERT]    (7) : config : parsing [/d/ab:3] : unknown keyword 'x'", ['/d/ab']],
 ])('%j points to %j', (output, expected) => {
-  expect(findSuspects(output, files)).toEqual(expected);
+  expect(findLikelyCauses(output, files)).toEqual(expected);
 });

@@ -16,7 +16,7 @@ interface NewFile {
  * The destination that the first error names, or else the destinations that refer to a path in it, such as a missing
  * certificate. The result contains no text from the output, and so needs no redaction.
  */
-export function findSuspects(output: string, files: readonly NewFile[]): readonly string[] {
+export function findLikelyCauses(output: string, files: readonly NewFile[]): readonly string[] {
   if (files.length < 2) return [];
   const dests = new Set(files.map(({ dest }) => dest));
   const lines = errorLines(output).filter((line) => line.includes('/') && !NGINX_SUMMARY.test(line));
