@@ -1,5 +1,6 @@
 /** Describes the files of a reload group, and what has become of their change, in the terms of `rollout-slots.ts`. */
 import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource, Rollout } from '../../confdir/index.js';
 import {
@@ -114,13 +115,18 @@ export function slotOutcome(results: readonly Result[], reload: Reload | undefin
   return { type: written.length === results.length ? 'passed' : 'unchanged' };
 }
 
-/** Adds to a failure how its keys are undone for all of its files: the first change, and then all changes since. */
+/**
+ * Adds to a failure how its keys are undone: the first change of the files that have likely caused it, and then all changes
+ * of the batch.
+ */
 export function withUndos(outcome: SlotOutcome, managedFiles: GroupFiles): SlotOutcome {
   if (outcome.type !== 'failed') return outcome;
-  const lists = outcome.dests.map((dest) => managedFiles.get(dest)?.history.undo.undos ?? []);
-  const first = combineUndos(lists.flatMap((undos) => undos.slice(0, 1)));
-  const all = lists.some(({ length }) => length > 1) ? combineUndos(lists.flat()) : undefined;
-  return { ...outcome, undos: [first, all].filter((undo) => undo !== undefined) };
+  const files = outcome.dests.flatMap((dest) => managedFiles.get(dest) ?? []);
+  const likelyCauses = files.filter(({ reason }) => reason?.code !== 'GroupBlocked');
+  const first = combineUndos(likelyCauses.flatMap(({ history }) => history.undo.undos.slice(0, 1)));
+  const all = combineUndos(files.flatMap(({ history }) => history.undo.undos));
+  const undos = isDeepStrictEqual(first, all) ? [first] : [first, all];
+  return { ...outcome, undos: undos.filter((undo) => undo !== undefined) };
 }
 
 /** What the files are rendered from now, apart from keys. */

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type {
@@ -72,6 +72,20 @@ it('an unverified change stays in place, and halts the rollout', async () => {
   rig.service.status = 'runs';
   await rig.put({ '/b': '2' });
   expect(slots.ended.slice(1)).toEqual(['passed']);
+});
+
+it.each([
+  ['error in /out/y:1', [['/b'], ['/a', '/b']]],
+  ['error', [['/a', '/b']]],
+])('a batch that fails with "%s" advises the rollbacks %j', async (output, expected) => {
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  const report = vi.spyOn(slots, 'report');
+  const apply = rig.service.apply.bind(rig.service);
+  rig.service.apply = async (...args) => ({ ...(await apply(...args)), output });
+  await rig.put({ '/a': '2', '/b': 'bad' });
+  const [outcome] = report.mock.calls.flatMap(([{ outcome }]) => outcome ?? []);
+  expect(outcome).toMatchObject({ undos: expected.map((keys) => ({ keys })) });
 });
 
 it('a change that is not in effect halts the rollout', async () => {
