@@ -31,6 +31,7 @@ import type {
   ProposedKey,
   RenderHostResponse,
   RenderPreviewResponse,
+  RenderStatusRequest,
   RenderStatusResponse,
   RenderWaitRequest,
   RenderWaitResponse,
@@ -190,16 +191,15 @@ export class Client {
     yield* connection.stream(MaintenanceService.snapshot, {}, signal);
   }
 
-  async renderStatus(): Promise<RenderStatusResponse> {
+  async renderStatus(request: RenderStatusRequest = {}): Promise<RenderStatusResponse> {
     // Imported on demand: the renderer's backends don't need it, and loading takes milliseconds of a one-shot run.
     const { RenderService } = await import('../proto/generated/render.js');
-    return await this.call(RenderService.status, {}, 'read');
+    return await this.call(RenderService.status, request, 'read');
   }
 
   /** The keys that the daemon's sensitive files and hooks may read. */
   async sensitiveSubtrees(): Promise<readonly string[]> {
-    const { RenderService } = await import('../proto/generated/render.js');
-    return (await this.call(RenderService.status, { onlySensitiveSubtrees: true }, 'read')).sensitiveSubtrees;
+    return (await this.renderStatus({ onlySensitiveSubtrees: true })).sensitiveSubtrees;
   }
 
   /** Says which host of the fleet the daemon is. See `RenderHostRequest`. */

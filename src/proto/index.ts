@@ -39,6 +39,7 @@ export {
   type PreviousFile,
   STATES,
   type State,
+  type StatusOptions,
   stateName,
   stateText,
   warningLabel,

@@ -58,3 +58,8 @@ export interface BriefStatus extends Omit<RenderStatusResponse, 'resources'> {
   /** The number of all files. */
   readonly fileCount: number;
 }
+
+export interface StatusOptions {
+  /** Relies on the last scan of the disk, like {@link BriefStatus}. For metrics and health checks, which list every file. */
+  readonly skipsScan?: boolean;
+}

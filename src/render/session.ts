@@ -6,7 +6,7 @@ import {
   type RenderWaitResponse,
   RenderWhyResponse,
 } from '../proto/generated/render.js';
-import type { BriefStatus } from '../proto/index.js';
+import type { BriefStatus, StatusOptions } from '../proto/index.js';
 import type { Source, SourcePosition } from './backends/index.js';
 import { type ConfigDirectory, type Configuration, NO_DEFINITIONS, type Problem } from './confdir/index.js';
 import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
@@ -128,8 +128,8 @@ export class RendererSession {
     return withHookOutcomes({ ...files, timedOut }, outcomes, options.skipsHooks);
   }
 
-  async status(): Promise<RenderStatusResponse> {
-    await this.#examine();
+  async status({ skipsScan }: StatusOptions = {}): Promise<RenderStatusResponse> {
+    await (skipsScan ? this.renderer.checkProcesses() : this.#examine());
     return this.#completed(this.renderer.status());
   }
 

@@ -93,7 +93,7 @@ async function needsCertificateUser(globals: Globals, deps: CliDeps): Promise<bo
   if (globals.cert === '' || globals.user !== '') return false;
   const probe = new Invocation([], undefined, globals, deps);
   try {
-    await (await probe.client()).renderStatus();
+    await (await probe.client()).renderStatus({ brief: true });
     return false;
   } catch (error) {
     return isRemoteEtcdError(error, 'userEmpty');

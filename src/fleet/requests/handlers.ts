@@ -4,7 +4,7 @@ import type {
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../proto/generated/render.js';
-import { stateName } from '../../proto/index.js';
+import { type BriefStatus, stateName } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
 import type { WaitOptions } from '../../render/index.js';
 import {
@@ -20,6 +20,7 @@ import { type AnswerMessage, type FleetAnswer, type FleetRequest, toKeyBitmap } 
 /** The calls of a host's own API that requests stand for. */
 export interface RequestedRenderer {
   status(): Promise<RenderStatusResponse>;
+  briefStatus(): Promise<Pick<BriefStatus, 'configDigest'>>;
   wait(revision: number, timeoutMs: number, options: WaitOptions): Promise<RenderWaitResponse>;
   /** Reads the polled inputs again. Resolves with whether that has succeeded in time. */
   reread(timeoutMs: number): Promise<boolean>;
@@ -116,7 +117,7 @@ async function awaitAllFiles(
   options: WaitOptions = {},
 ): Promise<FleetAnswer<'wait'> | undefined> {
   // The wait covers only a configuration that was loaded before it.
-  if (digest !== undefined && (await renderer.status()).configDigest !== digest) return undefined;
+  if (digest !== undefined && (await renderer.briefStatus()).configDigest !== digest) return undefined;
   const response = await renderer.wait(revision, timeoutMs, { ...options, includesEarlier: true });
   if (response.timedOut) return undefined;
   const status = await renderer.status();

@@ -775,6 +775,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   ],
   "confetdpb.RenderStatusRequest": [
     {"name":"only_sensitive_subtrees","jsonName":"onlySensitiveSubtrees","number":1,"type":"bool","oneof":"_only_sensitive_subtrees"},
+    {"name":"brief","number":2,"type":"bool","oneof":"_brief"},
   ],
   "confetdpb.RenderStatusResponse": [
     {"name":"resources","number":1,"type":"message","typeName":"confetdpb.ResourceStatus","repeated":true},

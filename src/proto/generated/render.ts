@@ -500,7 +500,11 @@ export interface RenderRetryResponse {
 
 export interface RenderStatusRequest {
   /** Leaves all fields of the response empty except `sensitive_subtrees`, and examines no file. */
-  onlySensitiveSubtrees?: boolean | undefined;
+  onlySensitiveSubtrees?:
+    | boolean
+    | undefined;
+  /** Leaves out the files that are up to date and have no warning, and relies on the last scan of the disk. */
+  brief?: boolean | undefined;
 }
 
 export interface RenderStatusResponse {
@@ -3779,13 +3783,16 @@ export const RenderRetryResponse: MessageFns<RenderRetryResponse> = {
 };
 
 function createBaseRenderStatusRequest(): RenderStatusRequest {
-  return { onlySensitiveSubtrees: undefined };
+  return { onlySensitiveSubtrees: undefined, brief: undefined };
 }
 
 export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
   encode(message: RenderStatusRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.onlySensitiveSubtrees !== undefined) {
       writer.uint32(8).bool(message.onlySensitiveSubtrees);
+    }
+    if (message.brief !== undefined) {
+      writer.uint32(16).bool(message.brief);
     }
     return writer;
   },
@@ -3809,6 +3816,12 @@ export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
             message.onlySensitiveSubtrees = reader.bool();
             continue;
           }
+          case 2: {
+            if (tag !== 16) throw wrongWireType(tag);
+
+            message.brief = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3825,6 +3838,7 @@ export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
   fromPartial<I extends Exact<DeepPartial<RenderStatusRequest>, I>>(object: I): RenderStatusRequest {
     const message = createBaseRenderStatusRequest();
     message.onlySensitiveSubtrees = object.onlySensitiveSubtrees ?? undefined;
+    message.brief = object.brief ?? undefined;
     return message;
   },
 };

@@ -140,7 +140,10 @@ export function renderReadiness(
   render: Pick<RenderControl, 'status'>,
   clock: Clock,
 ): Method<unknown, RenderStatusResponse | string> {
-  const poller = new StatusPoller({ status: () => render.status().then(redactErrors, throwRedacted) }, clock);
+  const poller = new StatusPoller(
+    { status: (options) => render.status(options).then(redactErrors, throwRedacted) },
+    clock,
+  );
   return method({ permission: 'none', run: () => poller.fresh() });
 }
 

@@ -46,7 +46,7 @@ export class StatusPoller {
 
   async #request(): Promise<true> {
     try {
-      this.#last = await this.#render.status();
+      this.#last = await this.#render.status({ skipsScan: true });
       this.#failure = '';
     } catch (error) {
       this.#failure = messageOf(error) || 'the renderer does not respond';

@@ -7,7 +7,7 @@ import {
   RenderStatusResponse,
   type RenderWaitRequest,
 } from '../../proto/generated/render.js';
-import { MAX_WAIT_KEYS } from '../../proto/index.js';
+import { type BriefStatus, MAX_WAIT_KEYS } from '../../proto/index.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
 import type { RenderAuthorizer } from '../authorization/render-authorizer.js';
 import { maySee, type Viewer, viewerOf, WHOLE_HOST } from '../authorization/visibility.js';
@@ -51,13 +51,13 @@ export function renderMethods(
   return {
     status: authorizer.method({
       permission: 'user',
-      run: async ({ onlySensitiveSubtrees }, principal, caller) => {
+      run: async ({ onlySensitiveSubtrees, brief }, principal, caller) => {
         const viewer = await identify(principal, caller);
         if (onlySensitiveSubtrees) {
           const { sensitiveSubtrees } = await render.briefStatus();
           return RenderStatusResponse.fromPartial({ sensitiveSubtrees });
         }
-        const status = await render.status();
+        const status = brief ? briefResponse(await render.briefStatus()) : await render.status();
         return seesAllQuotes(viewer) ? status : (await redactorFor(viewer)).status(status);
       },
     }),
@@ -241,4 +241,8 @@ async function fileSubtrees(render: RenderControl, dest: string): Promise<readon
 function checkNotNegative(fields: string, ...values: readonly number[]): void {
   if (values.some((value) => value < 0))
     throw new ConfetdError('invalid_argument', `confetd: ${fields} must not be negative`);
+}
+
+function briefResponse({ notableFiles, ...status }: BriefStatus): RenderStatusResponse {
+  return { ...status, resources: [...notableFiles] };
 }

@@ -191,6 +191,7 @@ export class RenderingHost {
     );
     const handlers = requestHandlers({
       status,
+      briefStatus: async () => (await started).briefStatus(),
       wait: async (...args) => (await started).wait(...args),
       reread: async (timeoutMs) =>
         (await started).refresh(timeoutMs).then(

@@ -70,6 +70,7 @@ test('the brief status only counts the files that are up to date, and leaves the
   const accesses = [vi.spyOn(rig.files, 'version'), vi.spyOn(rig.files, 'read')];
   expect(await session.briefStatus()).toMatchObject({ fileCount: 3, notableFiles: [{ name: 'bad' }] });
   expect(session.summary().text).toContain('2 up to date');
+  expect((await session.status({ skipsScan: true })).resources).toHaveLength(3);
   for (const access of accesses) expect(access).not.toHaveBeenCalled();
 
   const whole = await session.status();

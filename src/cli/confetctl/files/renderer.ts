@@ -109,7 +109,7 @@ async function pollPending(
   await sleep(clock, POLL_INTERVAL_MS / 2, signal);
   while (!signal.aborted) {
     // The list is only displayed; errors are reported by the wait itself.
-    const { resources } = await client.renderStatus().catch(() => ({ resources: [] }));
+    const { resources } = await client.renderStatus({ brief: true }).catch(() => ({ resources: [] }));
     onPending(resources.filter(({ status }) => stateName(status) === 'pending').map(({ dest }) => dest));
     await sleep(clock, POLL_INTERVAL_MS, signal);
   }

@@ -91,7 +91,7 @@ export async function awaitRevision(
   let before = await callRenderer(client.renderStatus());
   while (hasOtherConfig(before) && remainingMs() > 0) {
     await sleep(clock, Math.min(POLL_MS, remainingMs()));
-    before = await client.renderStatus();
+    if (!hasOtherConfig(await client.renderStatus({ brief: true }))) before = await client.renderStatus();
   }
   const newest = await client.renderRefresh(remainingMs());
   const revision = wanted ?? newest;

@@ -17,7 +17,7 @@ import {
   type RenderPreviewResponse,
   type RenderStatusResponse,
 } from '../../../proto/generated/render.js';
-import type { BriefStatus } from '../../../proto/index.js';
+import type { BriefStatus, StatusOptions } from '../../../proto/index.js';
 import type { SourcePosition } from '../../../render/backends/index.js';
 import { formatProblem } from '../../../render/confdir/index.js';
 import type { RenderSummary } from '../../../render/index.js';
@@ -161,8 +161,8 @@ export class RendererClient implements RenderControl {
     return undefined;
   }
 
-  async status(): Promise<RenderStatusResponse> {
-    return this.#withDaemon(await this.#requireConnection().call('status'));
+  async status(options: StatusOptions = {}): Promise<RenderStatusResponse> {
+    return this.#withDaemon(await this.#requireConnection().call('status', options));
   }
 
   async briefStatus(): Promise<BriefStatus> {

@@ -40,7 +40,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       started = start(settings, quarantine);
       return (await started).problems;
     },
-    status: async () => (await session()).status(),
+    status: async (...args) => (await session()).status(...args),
     briefStatus: async () => (await session()).briefStatus(),
     summary: async () => (await session()).summary(),
     reload: async () => (await session()).reload(),

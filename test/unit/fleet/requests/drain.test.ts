@@ -8,6 +8,7 @@ test('a host whose first observation is slow says that it is working', async () 
   const { clock } = await fleetStore();
   const renderer: DrainedRenderer = {
     status: async () => RenderStatusResponse.fromPartial({}),
+    briefStatus: async () => ({ configDigest: '' }),
     reread: async () => true,
     wait: async () => RenderWaitResponse.fromPartial({}),
     drainState: () => sleep(clock, 10_000).then(() => ({ state: 'drained' })),
@@ -34,6 +35,7 @@ test.each([
     let observations = 0;
     const renderer: DrainedRenderer = {
       status: async () => RenderStatusResponse.fromPartial({}),
+      briefStatus: async () => ({ configDigest: '' }),
       reread: async () => true,
       wait: async () => RenderWaitResponse.fromPartial({}),
       drainState: async () => ({ state: 'routed', reason: 'a route', connections: 3 - ++observations }),
@@ -61,6 +63,7 @@ test.each([
     let observations = 0;
     const renderer: DrainedRenderer = {
       status: async () => RenderStatusResponse.fromPartial({}),
+      briefStatus: async () => ({ configDigest: '' }),
       reread: async () => true,
       wait: async () => RenderWaitResponse.fromPartial({}),
       drainState: async () => ({

@@ -17,6 +17,7 @@ function handlers(response: Partial<RenderWaitResponse>, more: Partial<Requested
   return requestHandlers({
     wait: async () => RenderWaitResponse.fromPartial(response),
     status: async () => RenderStatusResponse.fromPartial({}),
+    briefStatus: async () => ({ configDigest: '' }),
     reread: async () => true,
     ...more,
   });
@@ -101,7 +102,10 @@ test('a deployment is answered only if it was loaded before the wait, and still 
     answer(
       { digest: 'new' },
       {},
-      { status: async () => RenderStatusResponse.fromPartial({ configDigest: digests.shift() ?? '' }) },
+      {
+        briefStatus: async () => ({ configDigest: digests.shift() ?? '' }),
+        status: async () => RenderStatusResponse.fromPartial({ configDigest: digests.shift() ?? '' }),
+      },
     );
   expect(await answerWith('old', 'new')).toBeUndefined();
   expect(await answerWith('new', 'newer')).toBeUndefined();

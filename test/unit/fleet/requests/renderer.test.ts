@@ -15,6 +15,7 @@ async function started(more: Parameters<typeof resource>[1] = {}): Promise<Rig> 
 function ask({ renderer }: Rig, request: Partial<FleetRequest<'wait'>>) {
   const handlers = requestHandlers({
     status: async () => renderer.status(),
+    briefStatus: async () => renderer.briefStatus(),
     wait: (...args) => renderer.wait(...args),
     reread: () => renderer.repeatLookups().then(() => true),
   });

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../src/proto/generated/render.js';
 import { formatRenderReadiness } from '../../../../src/server/http/render-readiness.js';
 import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
@@ -94,4 +94,10 @@ test('lists at most a thousand files', async () => {
   const [code, body] = await get('/readyz/render');
   const lines = body.trimEnd().split('\n');
   expect([code, lines.length, lines.at(-2)]).toEqual([503, 1_001, 'and 2000 more']);
+});
+
+test('a health check causes no scan of the disk', async () => {
+  const status = vi.fn(async () => RenderStatusResponse.fromPartial({}));
+  await serving(status).get('/readyz/render');
+  expect(status).toHaveBeenCalledExactlyOnceWith({ skipsScan: true });
 });

@@ -112,6 +112,21 @@ describe('in a cluster with users', () => {
     );
   });
 
+  test('the brief status needs no scan of the disk, and hides the same files', async () => {
+    const whole = await render.status();
+    const { status } = renderMethods(
+      {
+        ...render,
+        status: () => Promise.reject(new Error('not used')),
+        briefStatus: async () => ({ ...briefOf(whole), notableFiles: whole.resources.slice(0, 2) }),
+      },
+      memberRenderAuthorizer(new MemberGate(member, new NodeClock(), 1_000), member),
+    );
+    const response = await status({ brief: true }, as('web'));
+    expect(response).toMatchObject({ resources: [{ dest: '/etc/web' }], hidden: 1 });
+    expect(JSON.stringify(response)).not.toContain('db');
+  });
+
   test('users see the files whose keys they may read', async () => {
     const { resources, hidden, configErrors, warnings } = await methods.status({}, as('web'));
     expect(warnings).toEqual([]);
