@@ -75,10 +75,8 @@ export function itemNameError(
   const names = key.split('/').filter((part, index) => part !== levels[index] || /[*?[\\]/.test(part));
   if (!names.every((name) => ITEM_NAME.test(name) || (!hasCommands && TOKEN.test(name))))
     return 'rename it, using only A-Z, a-z, 0-9 and _.@+=:,- (not - at the start, and not . or .. alone)';
-  const fileNames = dest
-    .split('/')
-    .filter((part) => part.search(PLACEHOLDER) >= 0)
-    .flatMap((part) => fillItem(part, key).split('/'));
+  // The directories before the first placeholder are the operator's own text too.
+  const fileNames = fillItem(dest.slice(dest.lastIndexOf('/', dest.search(PLACEHOLDER)) + 1), key).split('/');
   if ([...names, ...fileNames].some((name) => Buffer.byteLength(name) > MAX_NAME_BYTES))
     return `give it a shorter name, so that its file name has at most ${MAX_NAME_BYTES} bytes`;
   return undefined;

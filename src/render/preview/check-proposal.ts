@@ -13,7 +13,6 @@ import {
   inSubtrees,
   type Snapshot,
   type Subtree,
-  SubtreeSet,
 } from '../backends/index.js';
 import { BLIND_CHECK, type Resource } from '../confdir/index.js';
 import { discardInPreview, sharingGroups } from '../desired/index.js';
@@ -23,15 +22,16 @@ import { checkChange } from './check-change.js';
 import type { Verdict } from './checks.js';
 import { byDest, type Previewer, type PreviewFile, problemOf } from './previewer.js';
 import {
+  comingOrGoing,
   compareFiles,
+  concernedBy,
   MAX_DIFF_CHARACTERS,
   MAX_FILES,
   namesOutside,
   type ProposedKey,
-  seeingDeletions,
   unreadNames,
   withKeys,
-  withoutUnwrittenItems,
+  withoutUnremovedItems,
   withSkippedItems,
   writtenNames,
 } from './proposal.js';
@@ -80,24 +80,21 @@ export async function checkProposedKeys(
   const groups = new Set(affected.flatMap(sharingGroups));
   const related = declared.filter((resource) => sharingGroups(resource).some((group) => groups.has(group)));
   const snapshot = await load(combinedSubtrees(related));
-  const before = await previewer.at(snapshot, related);
-  const after = await previewer.at(withKeys(snapshot, keys), related.map(seeingDeletions));
+  const change = await previewer.ofChange(snapshot, withKeys(snapshot, keys), related);
+  const { before, after } = change;
 
   const all = [...new Map([...before.resources, ...after.resources].map((one) => [one.dest, one])).values()];
-  const [oldDests, newDests] = [before, after].map(
-    ({ resources }) => new Set(resources.map(({ dest }) => dest)),
-  );
   // An item may come and go by a key that its template doesn't read.
-  const comesOrGoes = ({ dest }: Resource) => oldDests?.has(dest) !== newDests?.has(dest);
-  const mayChange = (one: Resource) => dependsOnKeys(one) || comesOrGoes(one);
+  const comesOrGoes = new Set(comingOrGoing(before.resources, after.resources).map(({ dest }) => dest));
+  const mayChange = (one: Resource) => dependsOnKeys(one) || comesOrGoes.has(one.dest);
   const isReadable = await mayRead(all.map(({ subtrees }) => subtrees));
   const hidden = all.filter((_resource, index) => isReadable[index] !== true);
   const hiddenDests = new Set(hidden.map(({ dest }) => dest));
   const isShown = ({ dest }: Resource) => !hiddenDests.has(dest);
-  const touched = new Set([...concernedBy(keys, all), ...all.filter(comesOrGoes)].map(changesetOf));
+  const touched = new Set(concernedBy(keys, change).map(changesetOf));
   const isTouched = (one: Resource) => isShown(one) && touched.has(changesetOf(one));
   const isUntouched = (one: Resource) => isShown(one) && !isTouched(one);
-  const oldFiles = byDest(withoutUnwrittenItems(await before.render(isTouched, EACH_ALONE), after.resources));
+  const oldFiles = byDest(withoutUnremovedItems(await before.render(isTouched, EACH_ALONE), change));
   const newFiles = byDest(await after.render(isTouched, EACH_ALONE));
   const replaced = await findReplacedFiles(oldFiles, newFiles, keys, provenance);
 
@@ -112,11 +109,8 @@ export async function checkProposedKeys(
   const checkedDests = new Set(
     changed.flatMap(({ dest, effect }) => (effect === Effect.UNCHANGED ? [] : dest)),
   );
-  const pruning = new Set<string | undefined>(
-    related.filter(({ forEach }) => forEach?.prune).map(({ name }) => name),
-  );
   const removed = [...oldFiles.values()]
-    .filter(({ resource }) => !newFiles.has(resource.dest) && pruning.has(resource.item?.of))
+    .filter(({ resource }) => change.pruned.has(resource.dest))
     .map((file) => ({ ...file, content: undefined }));
   const files = [...[...newFiles.values()].filter(isInstallable), ...removed];
   // As in the daemon's status, a `for_each` stands for all of its items: the files of earlier ones may still be on the disk.
@@ -167,15 +161,6 @@ export async function checkProposedKeys(
     host: '',
     hidden: hidden.filter(mayChange).length + unknown.hidden,
   };
-}
-
-/** The files that may read one of the keys, or whose `for_each` item has one. */
-function concernedBy(keys: readonly ProposedKey[], files: readonly Resource[]): readonly Resource[] {
-  const subtreesOf = ({ subtrees, prefix, item }: Resource) =>
-    item === undefined ? subtrees : [...subtrees, prefix + item.key];
-  const all = new SubtreeSet(files.flatMap(subtreesOf));
-  const withKey = new Set(keys.flatMap(({ key }) => all.containing(cleanKey(key))));
-  return files.filter((file) => subtreesOf(file).some((subtree) => withKey.has(subtree)));
 }
 
 function isInstallable(file: PreviewFile): boolean {

@@ -61,7 +61,7 @@ export interface PreviewFile {
   readonly isSensitive: boolean;
 }
 
-/** Evaluates files at one revision of the keys as a daemon would, and stops there: nothing is written or recorded. */
+/** Evaluates files as a daemon would, and stops there: nothing is written or recorded. */
 export class DryRun {
   readonly #keys: Mirror;
   readonly #deps: Pick<RenderDeps, 'files' | 'clock' | 'log'>;
@@ -80,27 +80,49 @@ export class DryRun {
     });
   }
 
-  get revision(): number {
-    return this.#keys.revision;
+  /** A copy of the current keys, which {@link advance} leaves as it is. */
+  cloneKeys(): Mirror {
+    return this.#keys.clone();
   }
 
   /** Determines the files of the resources. Must be called first. Fails if the directory of one can't be read. */
   async expand(declared: readonly Resource[]): Promise<Expanded> {
-    const { pauses, expansion, sensitivity } = this.#parts;
+    const { pauses, expansion } = this.#parts;
     await pauses.load();
     expansion.declare(declared);
-    const expanded = await expansion.expand(() => true);
-    for (const resource of expanded.resources) await sensitivity.assess(resource);
-    return expanded;
+    return this.#assessed(await expansion.expand(() => true));
+  }
+
+  /**
+   * Continues with a later snapshot, in which the keys with these `names` have changed. `earlier` are the files until now.
+   * As in a daemon, only the items that come or go cause work, and a file that is to be pruned is `absent`.
+   */
+  async advance(
+    snapshot: Snapshot,
+    names: ReadonlySet<string>,
+    earlier: readonly Resource[],
+  ): Promise<Expanded> {
+    const { expansion } = this.#parts;
+    this.#keys.load(snapshot);
+    expansion.onChange(names);
+    const update = await expansion.update();
+    if (update === undefined) return this.#assessed(await expansion.expand(() => true));
+    const { resources, errors, warnings } = await this.#assessed(update);
+    const replaced = new Set([...update.removed, ...resources.map(({ dest }) => dest)]);
+    return {
+      resources: [...earlier.filter(({ dest }) => !replaced.has(dest)), ...resources],
+      errors,
+      warnings,
+    };
   }
 
   /** Never rejects. With `disk`, the destination is inspected too. */
-  async preview(resource: Resource, disk: boolean): Promise<PreviewFile> {
+  async preview(resource: Resource, disk: boolean, keys = this.#keys): Promise<PreviewFile> {
     const { definitions, pauses, sensitivity, createFile } = this.#parts;
     const { template, error, errorPosition, digest = '' } = await definitions.template(resource);
     const definition = { resource, template, templateError: error, templateDigest: digest };
     const file = createFile(definition);
-    const evaluation = await this.#evaluate(file, disk);
+    const evaluation = await this.#evaluate(file, disk, keys);
     let { desired, observed, reason } = evaluation;
     const blocked = pauses.reason(resource.dest) ?? (isGuard(reason) ? reason : undefined);
     if (desired === undefined && isGuard(reason) && !resource.absent) {
@@ -109,6 +131,7 @@ export class DryRun {
       const unguarded = await this.#evaluate(
         this.#unrecorded({ ...definition, resource: { ...resource, minEntries: 0 } }),
         disk,
+        keys,
       );
       if (unguarded.desired !== undefined) ({ desired, observed, reason } = unguarded);
     }
@@ -149,8 +172,14 @@ export class DryRun {
     this.#parts.reporter.activity({ type: 'files', count });
   }
 
-  #evaluate(file: ManagedFile, disk: boolean): Promise<Evaluation> {
-    const snapshot = { keys: this.#keys, outages: [] };
+  async #assessed(expanded: Expanded): Promise<Expanded> {
+    // All at once, so that the files of one directory share its examination.
+    await Promise.all(expanded.resources.map((resource) => this.#parts.sensitivity.assess(resource)));
+    return expanded;
+  }
+
+  #evaluate(file: ManagedFile, disk: boolean, keys: Mirror): Promise<Evaluation> {
+    const snapshot = { keys, outages: [] };
     return this.#parts.evaluator.evaluate(file, { snapshot, hasKeyChange: false, isRenderOnly: !disk });
   }
 

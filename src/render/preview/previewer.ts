@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { mapConcurrently } from '../../lib/index.js';
-import type { Snapshot } from '../backends/index.js';
+import { cleanKey, type Mirror, type Snapshot } from '../backends/index.js';
 import { type Problem, type Resource, reservedDirectories } from '../confdir/index.js';
 import { discard, discardInPreview, type Expanded, Templates } from '../desired/index.js';
 import type { Activity, Reason } from '../model/index.js';
@@ -8,6 +8,7 @@ import type { RenderDeps } from '../wiring.js';
 import { type CheckRequest, checkFiles, type ProposedFile, type Verdict } from './checks.js';
 import { checkConflicts } from './conflicts.js';
 import { DryRun, type PreviewFile } from './dry-run.js';
+import { changedKeys } from './key-changes.js';
 import { checkKeyPairs, findOtherHalves } from './key-pairs.js';
 import { problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
@@ -49,6 +50,15 @@ export interface Losses extends Pick<RevisionPreview, 'errors' | 'problems'> {
   readonly files: readonly PreviewFile[];
 }
 
+export interface ChangePreview {
+  readonly before: RevisionPreview;
+  readonly after: RevisionPreview;
+  /** The keys that were added or deleted, or have another revision. */
+  readonly names: ReadonlySet<string>;
+  /** The destinations that would be removed with their items. `prune` and `min_entries` can keep a file instead. */
+  readonly pruned: ReadonlySet<string>;
+}
+
 const NOWHERE = { file: '', line: 0, column: 0 };
 
 /** Maximum number of concurrent renders and comparisons. */
@@ -68,18 +78,26 @@ export class Previewer {
 
   /** Expands the resources for a snapshot. Fails if the directory of a destination can't be read. */
   async at(snapshot: Snapshot, declared: readonly Resource[]): Promise<RevisionPreview> {
-    const { confdir, stateDirectory, strict, signal, onActivity } = this.#options;
-    const settings = {
-      stateDirectory,
-      strict,
-      signal,
-      onActivity,
-      templates: this.#templates,
-      reserved: confdir === undefined ? [] : reservedDirectories(confdir, {}),
-    };
-    const redactions = this.#options.isForClient ? discardInPreview : discard;
-    const run = new DryRun(snapshot, this.#deps, { ...settings, redactions });
+    const run = this.#dryRun(snapshot);
     return new RevisionPreview(run, await run.expand(declared));
+  }
+
+  /** Like {@link at}, before and after a change that a running daemon sees. */
+  async ofChange(
+    oldKeys: Snapshot,
+    newKeys: Snapshot,
+    declared: readonly Resource[],
+  ): Promise<ChangePreview> {
+    const run = this.#dryRun(oldKeys);
+    const before = new RevisionPreview(run, await run.expand(declared));
+    const names = new Set(changedKeys(oldKeys, newKeys).map(({ key }) => cleanKey(key)));
+    const { resources, ...problems } = await run.advance(newKeys, names, before.resources);
+    const after = new RevisionPreview(run, {
+      resources: resources.filter(({ absent }) => !absent),
+      ...problems,
+    });
+    const pruned = new Set(resources.filter(({ absent }) => absent).map(({ dest }) => dest));
+    return { before, after, names, pruned };
   }
 
   /** The files that are blocked because they would lose keys, and the errors of items. Needs a state directory. */
@@ -118,6 +136,20 @@ export class Previewer {
     const verdicts = await checkFiles({ ...this.#deps, sandbox }, request, signal);
     return new Map([...verdicts, ...(await checkKeyPairs(this.#deps, request))]);
   }
+
+  #dryRun(snapshot: Snapshot): DryRun {
+    const { confdir, stateDirectory, strict, signal, onActivity } = this.#options;
+    const settings = {
+      stateDirectory,
+      strict,
+      signal,
+      onActivity,
+      templates: this.#templates,
+      reserved: confdir === undefined ? [] : reservedDirectories(confdir, {}),
+    };
+    const redactions = this.#options.isForClient ? discardInPreview : discard;
+    return new DryRun(snapshot, this.#deps, { ...settings, redactions });
+  }
 }
 
 /** The destinations of the resources at one revision of the keys. */
@@ -130,6 +162,7 @@ export class RevisionPreview {
   /** The same errors and warnings, with their positions. */
   readonly problems: readonly Problem[];
   readonly #run: DryRun;
+  readonly #keys: Mirror;
 
   constructor(run: DryRun, { resources, errors, warnings }: Expanded) {
     this.resources = resources;
@@ -142,10 +175,11 @@ export class RevisionPreview {
       ...warnings.map((one): Problem => ({ ...locate(one), severity: 'warning' })),
     ];
     this.#run = run;
+    this.#keys = run.cloneKeys();
   }
 
   get revision(): number {
-    return this.#run.revision;
+    return this.#keys.revision;
   }
 
   /** Like `PreviewFile.isSensitive`, without rendering the file. */
@@ -170,7 +204,7 @@ export class RevisionPreview {
     );
     this.#run.announce(needed.length);
     const files = await mapConcurrently(needed, RENDER_CONCURRENCY, (resource) =>
-      this.#run.preview(resource, options.disk),
+      this.#run.preview(resource, options.disk, this.#keys),
     );
     const results = options.ignoreGroups === true ? files : files.map((file) => blockWithGroup(file, files));
     return results.filter(({ resource }) => isSelected(resource));

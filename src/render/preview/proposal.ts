@@ -10,13 +10,14 @@ import {
   type KeyUpdate,
   type Snapshot,
   type Subtree,
+  SubtreeSet,
   withStoreChanges,
 } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { skippedItem, skippedOfChange } from '../desired/index.js';
 import { REASONS, type Reason } from '../model/index.js';
 import { encodeReason, unifiedDiff } from '../status/index.js';
-import { byDest, type Previewer, type PreviewFile } from './previewer.js';
+import { byDest, type ChangePreview, type Previewer, type PreviewFile } from './previewer.js';
 import { findReplacedFiles, type ReadProvenance, type ReplacedFile } from './replaced-files.js';
 
 /** A key with its proposed value, which is undefined if the key would be deleted. */
@@ -56,14 +57,16 @@ export async function previewProposedKeys(
   const subtrees = combinedSubtrees(affected);
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
   const changed = changedAt > 0 ? await load(subtrees, changedAt) : withKeys(snapshot, keys);
-  const before = await previewer.at(snapshot, affected);
-  const after = await previewer.at(changed, affected.map(seeingDeletions));
+  const change = await previewer.ofChange(snapshot, changed, affected);
+  const { before, after } = change;
+  const concerned = new Set(concernedBy(keys, change).map(({ dest }) => dest));
+  const isConcerned = ({ dest }: Resource) => concerned.has(dest);
   // Groups are ignored, so that each file is reported with its own problem only. Without the disk, every diff would
   // count as private.
   const options = { disk: true, ignoreGroups: true };
-  const rendered = await before.render(() => true, options);
-  const oldFiles = byDest(changedAt > 0 ? rendered : withoutUnwrittenItems(rendered, after.resources));
-  const newFiles = byDest(await after.render(() => true, options));
+  const rendered = await before.render(isConcerned, options);
+  const oldFiles = byDest(changedAt > 0 ? rendered : withoutUnremovedItems(rendered, change));
+  const newFiles = byDest(await after.render(isConcerned, options));
   const replaced = changedAt > 0 ? undefined : await findReplacedFiles(oldFiles, newFiles, keys, provenance);
   const files: PreviewedFile[] = [];
   let more = 0;
@@ -85,21 +88,38 @@ export async function previewProposedKeys(
   };
 }
 
-/** Leaves out the items that a change would delete, and that have no file to remove, as after a failed check. */
-export function withoutUnwrittenItems(
-  files: readonly PreviewFile[],
-  remaining: readonly Resource[],
-): readonly PreviewFile[] {
-  const dests = new Set(remaining.map(({ dest }) => dest));
-  return files.filter(
-    ({ resource, observed }) =>
-      dests.has(resource.dest) || observed === undefined || observed.file !== undefined,
+/** The files that come or go with a change, that may read one of its keys, or whose `for_each` item has one. */
+export function concernedBy(keys: readonly ProposedKey[], change: ChangePreview): readonly Resource[] {
+  const { before, after, names } = change;
+  const subtreesOf = ({ subtrees, prefix, item }: Resource) =>
+    item === undefined ? subtrees : [...subtrees, prefix + item.key];
+  const all = new SubtreeSet(after.resources.flatMap(subtreesOf));
+  const withKey = new Set(
+    [...names, ...keys.map(({ key }) => cleanKey(key))].flatMap((name) => all.containing(name)),
   );
+  return [
+    ...after.resources.filter((file) => subtreesOf(file).some((subtree) => withKey.has(subtree))),
+    ...comingOrGoing(before.resources, after.resources),
+  ];
 }
 
-/** A resource as it treats a change of keys: the daemon sees that, so it may delete the last item. */
-export function seeingDeletions(resource: Resource): Resource {
-  return resource.forEach?.mayBeEmptied === true ? { ...resource, minEntries: 0 } : resource;
+/** The files whose destinations are in only one of the lists. */
+export function comingOrGoing(before: readonly Resource[], after: readonly Resource[]): readonly Resource[] {
+  const files = new Map(before.map((file) => [file.dest, file]));
+  for (const file of after) if (!files.delete(file.dest)) files.set(file.dest, file);
+  return [...files.values()];
+}
+
+/** Leaves out the deleted items whose files would be kept, or which have no file to remove, as after a failed check. */
+export function withoutUnremovedItems(
+  files: readonly PreviewFile[],
+  { after, pruned }: ChangePreview,
+): readonly PreviewFile[] {
+  const remaining = new Set(after.resources.map(({ dest }) => dest));
+  return files.filter(
+    ({ resource: { dest }, observed }) =>
+      remaining.has(dest) || (pruned.has(dest) && (observed === undefined || observed.file !== undefined)),
+  );
 }
 
 /** The names of the keys that would get a value. */

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { PreviewedFile_Effect as Effect } from '../../../../src/proto/generated/render.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
@@ -78,6 +78,42 @@ test('shows the files that an item would add or remove', async () => {
     ['/out/c', Effect.NEW],
     ['/out/a', Effect.REMOVED],
   ]);
+});
+
+const SITES = { glob: '/web/*', root: '/web', subtrees: ['/web/{{name}}'], prune: true };
+
+test.each([
+  ['prune = false', { forEach: { ...SITES, prune: false } }, []],
+  ['min_entries', { forEach: SITES, minEntries: 2 }, [expect.stringContaining('1 of at least 2 items')]],
+])('the file of a deleted item isn’t shown as removed if %s keeps it', async (_, settings, errors) => {
+  const rig = new Rig({ source: sourceOf(KEYS) }).template('site', '#NAME');
+  rig.files.put('/out/a', 'a');
+  const site = resource('site', { dest: '/out/{{name}}', ...settings });
+  expect(await proposal(rig, [site], { key: '/web/a', value: undefined })).toMatchObject({
+    files: [],
+    errors,
+  });
+});
+
+test('the last item can be removed unless min_entries is set', async () => {
+  const rig = new Rig({ source: sourceOf({ '/web/a': '1' }) }).template('site', '#NAME');
+  rig.files.put('/out/a', 'a');
+  const forEach = { ...SITES, mayBeEmptied: true };
+  const site = resource('site', { dest: '/out/{{name}}', forEach, minEntries: 1 });
+  expect(await proposal(rig, [site], { key: '/web/a', value: undefined })).toMatchObject({
+    files: [{ dest: '/out/a', effect: Effect.REMOVED }],
+    errors: [],
+  });
+});
+
+test('the file of another item is located once, and never read', async () => {
+  const rig = new Rig({ source: sourceOf(KEYS) }).template('site', '#NAME');
+  const [resolve, read] = [vi.spyOn(rig.files, 'resolve'), vi.spyOn(rig.files, 'read')];
+  const site = resource('site', { dest: '/out/{{name}}', forEach: SITES });
+  const { files } = await proposal(rig, [site], { key: '/web/c', value: '3' });
+  expect(files).toMatchObject([{ dest: '/out/c', effect: Effect.NEW }]);
+  expect(resolve.mock.calls.filter(([path]) => path === '/out/a')).toHaveLength(1);
+  expect(read).not.toHaveBeenCalledWith('/out/a');
 });
 
 test('finds the files whose keys are selected by text, as with the file, env and consul backends', async () => {
