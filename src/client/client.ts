@@ -191,10 +191,15 @@ export class Client {
     yield* connection.stream(MaintenanceService.snapshot, {}, signal);
   }
 
-  async renderStatus(request: RenderStatusRequest = {}): Promise<RenderStatusResponse> {
+  /** A daemon that is busy with thousands of files may answer late, so a wait passes its remaining time as `waitMs`. */
+  async renderStatus(request: RenderStatusRequest = {}, waitMs = 0): Promise<RenderStatusResponse> {
     // Imported on demand: the renderer's backends don't need it, and loading takes milliseconds of a one-shot run.
     const { RenderService } = await import('../proto/generated/render.js');
-    return await this.call(RenderService.status, request, 'read');
+    const { requestTimeoutMs } = this.#pool.options;
+    // A daemon that can't be reached gets no extra time.
+    await this.#pool.ready(requestTimeoutMs);
+    const timeoutMs = Math.ceil(Math.max(waitMs, requestTimeoutMs));
+    return await this.call(RenderService.status, request, 'read', { timeoutMs });
   }
 
   /** The keys that the daemon's sensitive files and hooks may read. */

@@ -185,6 +185,20 @@ describe('calls', () => {
     expect(hosts).toEqual(['a']);
   });
 
+  test('during a wait, the status may take longer than other requests', async () => {
+    const callbacks: sendUnaryData<RenderStatusResponse>[] = [];
+    const status = (_call: unknown, callback: (typeof callbacks)[number]) => void callbacks.push(callback);
+    const server = await serve([[RenderService, { status }]]);
+    closeLater(server);
+    const connect = (endpoint: string) => createClient([endpoint], { requestTimeoutMs: 1_000 });
+    const answer = connect(server.endpoint).renderStatus({}, 60_000);
+    await expect.poll(() => callbacks).toHaveLength(1);
+    await expect(connect(UNREACHABLE).renderStatus({}, 600_000)).rejects.toThrow();
+    await expect(connect(server.endpoint).renderStatus()).rejects.toThrow();
+    callbacks[0]?.(null, RenderStatusResponse.fromPartial({ source: 'late' }));
+    expect((await answer).source).toBe('late');
+  });
+
   test('an abort cancels a call', async () => {
     const server = await kvServer({ kv: () => 'hang' });
     const abort = new AbortController();

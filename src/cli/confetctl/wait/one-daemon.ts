@@ -3,7 +3,11 @@
 import { formatDuration, messageOf } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
-import type { RenderStatusResponse, RenderWaitResponse } from '../../../proto/generated/render.js';
+import type {
+  RenderStatusRequest,
+  RenderStatusResponse,
+  RenderWaitResponse,
+} from '../../../proto/generated/render.js';
 import { stateName } from '../../../proto/index.js';
 import {
   outcomeOfChange,
@@ -84,19 +88,20 @@ export async function awaitRevision(
   const client = await invocation.client();
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   const remainingMs = () => deadlineMs - clock.monotonicMs();
+  const readStatus = (request: RenderStatusRequest = {}) => client.renderStatus(request, remainingMs());
   const hasOtherConfig = ({ configDigest }: RenderStatusResponse) =>
     digest !== undefined && configDigest !== digest;
 
   // The wait covers only a configuration that was loaded before it.
-  let before = await callRenderer(client.renderStatus());
+  let before = await callRenderer(readStatus());
   while (hasOtherConfig(before) && remainingMs() > 0) {
     await sleep(clock, Math.min(POLL_MS, remainingMs()));
-    if (!hasOtherConfig(await client.renderStatus({ brief: true }))) before = await client.renderStatus();
+    if (!hasOtherConfig(await readStatus({ brief: true }))) before = await readStatus();
   }
   const newest = await client.renderRefresh(remainingMs());
   const revision = wanted ?? newest;
   const response = await awaitRender(invocation, client, revision, remainingMs());
-  const after = await client.renderStatus();
+  const after = await readStatus();
 
   const answer = {
     ...answerOf(response, outcomeOfRevision(revision, response, after)),
