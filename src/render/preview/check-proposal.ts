@@ -17,7 +17,6 @@ import {
 import { BLIND_CHECK, type Resource } from '../confdir/index.js';
 import { discardInPreview, sharingGroups } from '../desired/index.js';
 import type { RenderOptions } from '../model/index.js';
-import { changesetOf } from '../reconcile/index.js';
 import { checkChange } from './check-change.js';
 import type { Verdict } from './checks.js';
 import { byDest, type Previewer, type PreviewFile, problemOf } from './previewer.js';
@@ -91,8 +90,8 @@ export async function checkProposedKeys(
   const hidden = all.filter((_resource, index) => isReadable[index] !== true);
   const hiddenDests = new Set(hidden.map(({ dest }) => dest));
   const isShown = ({ dest }: Resource) => !hiddenDests.has(dest);
-  const touched = new Set(concernedBy(keys, change).map(changesetOf));
-  const isTouched = (one: Resource) => isShown(one) && touched.has(changesetOf(one));
+  const isConcerned = concernedBy(keys, change);
+  const isTouched = (one: Resource) => isShown(one) && isConcerned(one);
   const isUntouched = (one: Resource) => isShown(one) && !isTouched(one);
   const oldFiles = byDest(withoutUnremovedItems(await before.render(isTouched, EACH_ALONE), change));
   const newFiles = byDest(await after.render(isTouched, EACH_ALONE));
@@ -113,6 +112,8 @@ export async function checkProposedKeys(
     .filter(({ resource }) => change.pruned.has(resource.dest))
     .map((file) => ({ ...file, content: undefined }));
   const files = [...[...newFiles.values()].filter(isInstallable), ...removed];
+  // The file of a deleted item may be kept, and a check then reads it like any other.
+  const remaining = all.filter(({ dest }) => !change.pruned.has(dest));
   // As in the daemon's status, a `for_each` stands for all of its items: the files of earlier ones may still be on the disk.
   const isDeclaredReadable = await mayRead(related.map(({ subtrees }) => subtrees));
   const verdicts = options.syncOnly
@@ -120,8 +121,8 @@ export async function checkProposedKeys(
     : await checkChange(previewer, {
         files,
         changed: files.filter(({ resource }) => checkedDests.has(resource.dest)),
-        untouched: after.resources
-          .filter(isUntouched)
+        untouched: remaining
+          .filter((one) => isShown(one) && !newFiles.has(one.dest))
           .map((resource) => ({ resource, isSensitive: after.isSensitive(resource) })),
         renderUntouched: async () => (await after.render(isUntouched, EACH_ALONE)).filter(isInstallable),
         // Which services read an outdated file is unknown, so any output may quote it.
@@ -130,7 +131,7 @@ export async function checkProposedKeys(
           : [
               ...hidden,
               ...related.filter((_resource, index) => isDeclaredReadable[index] !== true),
-              ...after.resources.filter((one) => after.isSensitive(one)),
+              ...remaining.filter((one) => after.isSensitive(one)),
             ],
         redact: discardInPreview,
         skipsMissingPrograms: options.skipsUnavailable === true,

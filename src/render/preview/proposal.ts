@@ -16,6 +16,7 @@ import {
 import type { Resource } from '../confdir/index.js';
 import { skippedItem, skippedOfChange } from '../desired/index.js';
 import { REASONS, type Reason } from '../model/index.js';
+import { changesetOf } from '../reconcile/index.js';
 import { encodeReason, unifiedDiff } from '../status/index.js';
 import { byDest, type ChangePreview, type Previewer, type PreviewFile } from './previewer.js';
 import { findReplacedFiles, type ReadProvenance, type ReplacedFile } from './replaced-files.js';
@@ -59,13 +60,12 @@ export async function previewProposedKeys(
   const changed = changedAt > 0 ? await load(subtrees, changedAt) : withKeys(snapshot, keys);
   const change = await previewer.ofChange(snapshot, changed, affected);
   const { before, after } = change;
-  const concerned = new Set(concernedBy(keys, change).map(({ dest }) => dest));
-  const isConcerned = ({ dest }: Resource) => concerned.has(dest);
+  const isConcerned = concernedBy(keys, change);
   // Groups are ignored, so that each file is reported with its own problem only. Without the disk, every diff would
   // count as private.
   const options = { disk: true, ignoreGroups: true };
   const rendered = await before.render(isConcerned, options);
-  const oldFiles = byDest(changedAt > 0 ? rendered : withoutUnremovedItems(rendered, change));
+  const oldFiles = byDest(withoutUnremovedItems(rendered, change, { isPast: changedAt > 0 }));
   const newFiles = byDest(await after.render(isConcerned, options));
   const replaced = changedAt > 0 ? undefined : await findReplacedFiles(oldFiles, newFiles, keys, provenance);
   const files: PreviewedFile[] = [];
@@ -88,8 +88,14 @@ export async function previewProposedKeys(
   };
 }
 
-/** The files that come or go with a change, that may read one of its keys, or whose `for_each` item has one. */
-export function concernedBy(keys: readonly ProposedKey[], change: ChangePreview): readonly Resource[] {
+/**
+ * Selects the files that come or go with a change, that may read one of its keys, or whose `for_each` item has one, and the
+ * rest of their `[[group]]`s.
+ */
+export function concernedBy(
+  keys: readonly ProposedKey[],
+  change: ChangePreview,
+): (file: Resource) => boolean {
   const { before, after, names } = change;
   const subtreesOf = ({ subtrees, prefix, item }: Resource) =>
     item === undefined ? subtrees : [...subtrees, prefix + item.key];
@@ -97,10 +103,12 @@ export function concernedBy(keys: readonly ProposedKey[], change: ChangePreview)
   const withKey = new Set(
     [...names, ...keys.map(({ key }) => cleanKey(key))].flatMap((name) => all.containing(name)),
   );
-  return [
+  const files = [
     ...after.resources.filter((file) => subtreesOf(file).some((subtree) => withKey.has(subtree))),
     ...comingOrGoing(before.resources, after.resources),
   ];
+  const changesets = new Set(files.map(changesetOf));
+  return (file) => changesets.has(changesetOf(file));
 }
 
 /** The files whose destinations are in only one of the lists. */
@@ -114,12 +122,14 @@ export function comingOrGoing(before: readonly Resource[], after: readonly Resou
 export function withoutUnremovedItems(
   files: readonly PreviewFile[],
   { after, pruned }: ChangePreview,
+  { isPast = false } = {},
 ): readonly PreviewFile[] {
   const remaining = new Set(after.resources.map(({ dest }) => dest));
-  return files.filter(
-    ({ resource: { dest }, observed }) =>
-      remaining.has(dest) || (pruned.has(dest) && (observed === undefined || observed.file !== undefined)),
-  );
+  return files.filter(({ resource: { dest }, observed }) => {
+    // The disk doesn't tell which files there were before a past change.
+    const mayHaveFile = isPast || observed === undefined || observed.file !== undefined;
+    return remaining.has(dest) || (pruned.has(dest) && mayHaveFile);
+  });
 }
 
 /** The names of the keys that would get a value. */

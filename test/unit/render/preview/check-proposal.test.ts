@@ -35,7 +35,7 @@ function setUp(
   };
   const { signal } = new AbortController();
   const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal, sandbox });
-  const check = (value: string, key = '/web/a') =>
+  const check = (value: string, key = '/web/a', deleted: readonly string[] = []) =>
     checkProposedKeys(
       {
         previewer,
@@ -47,7 +47,7 @@ function setUp(
         ...deps,
       },
       resources,
-      [{ key, value }],
+      [{ key, value }, ...deleted.map((name) => ({ key: name, value: undefined }))],
     );
   return { check, seen, rig };
 }
@@ -107,6 +107,19 @@ test('output that may quote a sensitive file of the same service is redacted', a
   const found = await setUp([WEB, { ...DB, sensitive: true }]).check('bad');
   expect(found.files[0]?.check?.result).toBe(Result.FAILED);
   expect(JSON.stringify(found)).not.toContain('password');
+});
+
+test.each([
+  ['prune = false', false, 0],
+  ['min_entries', true, 1],
+])('a sensitive file that %s keeps is part of the check, but never quoted', async (_, prune, minEntries) => {
+  const forEach = { glob: '/dbs/*', root: '/dbs', subtrees: ['/db'], prune };
+  const items = { ...DB, dest: '/out/{{name}}', subtrees: ['/db', '/dbs'], forEach, minEntries };
+  const load = () => sourceOf({ '/web/a': '1', '/db': 'password', '/dbs/db': '1' }).load();
+  const { check, seen } = setUp([WEB, { ...items, sensitive: true }], { load });
+  const found = await check('bad', '/web/a', ['/dbs/db']);
+  expect(found.files).toMatchObject([{ check: { detail: expect.stringContaining('[redacted') } }]);
+  expect(seen.map(({ content }) => String(content))).toContain('db password');
 });
 
 test.each<[string, (contents: readonly string[]) => { output: string }, string]>([

@@ -95,6 +95,33 @@ test.each([
   });
 });
 
+test.each([
+  [true, [Effect.REMOVED]],
+  [false, []],
+])('an earlier deletion has removed a file only with prune (%s)', async (prune, effects) => {
+  const rig = new Rig().template('site', '#NAME');
+  const { signal } = new AbortController();
+  const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal });
+  const load = (_: unknown, at: number) => sourceOf(at < 5 ? KEYS : { '/web/b': '2' }, at).load();
+  const { files } = await previewProposedKeys(
+    { previewer, load, provenance: async () => new Map() },
+    [resource('site', { dest: '/out/{{name}}', forEach: { ...SITES, prune } })],
+    [{ key: '/web/a', value: undefined }],
+    5,
+  );
+  expect(files.map(({ effect }) => effect)).toEqual(effects);
+});
+
+test('the file of another item is compared too if both are in one [[group]]', async () => {
+  const rig = new Rig({ source: sourceOf(KEYS) }).template('site', '#NAME').template('db', 'db $/web/a');
+  const resources = [resource('db'), resource('site', { dest: '/out/{{name}}', forEach: SITES })];
+  const group = resources.map((one) => ({ ...one, groupName: 'g' }));
+  await rig.start(...group);
+  rig.files.put('/out/b', 'by hand');
+  const { files } = await proposal(rig, group, { key: '/web/a', value: '8' });
+  expect(files).toMatchObject([{ dest: '/out/db' }, { dest: '/out/b', overwritesEdit: true }]);
+});
+
 test('the last item can be removed unless min_entries is set', async () => {
   const rig = new Rig({ source: sourceOf({ '/web/a': '1' }) }).template('site', '#NAME');
   rig.files.put('/out/a', 'a');
