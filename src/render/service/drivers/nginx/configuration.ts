@@ -11,9 +11,9 @@ const UNOPENED_LOG = /^(?:off$|stderr$|syslog:|memory:)|\$/;
 export interface Statement {
   readonly name: string;
   readonly args: readonly string[];
-  readonly block: readonly Statement[] | undefined;
+  readonly block?: readonly Statement[] | undefined;
   /** The changed file that contains it, or else the nearest one that includes its file. Undefined if there is none. */
-  readonly dest: string | undefined;
+  readonly dest?: string | undefined;
   /** Set if `dest` only includes its file. */
   readonly isIndirect?: true | undefined;
 }
@@ -137,18 +137,21 @@ class Reader {
     const { dest, isIndirect } = position;
     const depth = position.depth + 1;
     if (depth > MAX_DEPTH) throw new Error('the configuration is nested too deeply');
-    for (const { name, args, block: inner } of directives) {
+    for (const directive of directives) {
+      const { name, args, block: inner } = directive;
       const pause = this.#snapshot.step();
       if (pause !== undefined) await pause;
       if (name === 'include' && inner === undefined) {
         await this.#include(args[0] ?? '', { ...position, depth });
         continue;
       }
-      this.#recordFile({ name, args });
+      this.#recordFile(directive);
       const block: Statement[] | undefined = inner && [];
-      position.block.push({ name, args, block, dest, isIndirect });
+      const index = position.block.push({ name, args, block, dest, isIndirect }) - 1;
       if (inner !== undefined && block !== undefined && this.#entersBlocks)
         await this.#addAll(inner, { dest, isIndirect, isTopLevel: false, depth, block });
+      // Most statements equal their cached directives. Sharing those spares the garbage collector a copy of every site.
+      if (dest === undefined && hasSameItems(block, inner)) position.block[index] = directive;
     }
   }
 
@@ -174,4 +177,8 @@ class Reader {
     this.#isComplete = false;
     if (dest !== undefined) this.#hasAllChanges = false;
   }
+}
+
+function hasSameItems(a: readonly Statement[] = [], b: readonly Statement[] = []): boolean {
+  return a.length === b.length && a.every((item, index) => item === b[index]);
 }

@@ -30,6 +30,7 @@ import type { OsFiles } from '../operating-system.js';
 const MAX_SMALL_BYTES = 4 * 1024;
 const MAX_TAIL_BYTES = 16 * 1024;
 const MAX_LINES_BYTES = 1 << 20;
+const readInPool = promisify(read);
 
 export const linuxFiles: OsFiles = {
   async read(path, maxBytes = MAX_SMALL_BYTES) {
@@ -209,6 +210,6 @@ function offsetAfterRotation(size: number, from: number): number {
 }
 
 async function readRange(file: number, start: number, end: number): Promise<Buffer> {
-  const { buffer, bytesRead } = await promisify(read)(file, Buffer.alloc(end - start), 0, end - start, start);
+  const { buffer, bytesRead } = await readInPool(file, Buffer.alloc(end - start), 0, end - start, start);
   return buffer.subarray(0, bytesRead);
 }
