@@ -108,9 +108,11 @@ test('only files that have changed are read again', async () => {
   clock.wallMs = () => Date.now() + 60_000;
   const host = { files: { ...linuxFiles, read }, clock };
   const cache = new FileCache(host);
-  await readNginx(main, {}, host, cache);
+  const before = await readNginx(main, {}, host, cache);
   read.mockClear();
   writeFiles(root, { 'b.site': site(22) });
-  expect(ports(await readNginx(main, {}, host, cache))).toEqual([1, 22]);
+  const after = await readNginx(main, {}, host, cache);
+  expect(ports(after)).toEqual([1, 22]);
+  expect(findListens(after)[0]?.statement).toBe(findListens(before)[0]?.statement);
   expect(read.mock.calls.map(([path]) => path)).toEqual([`${root}/b.site`]);
 });
