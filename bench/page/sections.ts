@@ -89,7 +89,7 @@ For the last rows, we restart the daemon and change a key as soon as the store r
   },
   sites: {
     title: 'One site among a thousand',
-    about: `We run [the example with many sites](../examples/many-sites/README.md) with nginx, and give each site its own certificate. The processor time is that of the daemon with its store. It leaves out nginx and \`nginx -t\`, which always read all sites. A *change* is measured from a put until six seconds after the reload, and a *check* is \`confetctl apply --dry-run\`. Rows with the unit × divide the two rows above them.
+    about: `We run [the example with many sites](../examples/many-sites/README.md) with nginx, and give each site its own certificate. The processor time is that of the daemon with its store. It leaves out nginx and \`nginx -t\`, which always read all sites. A *change* is measured from a put until six seconds after the reload, and a *check* is \`confetctl apply --dry-run\`. Rows with the unit × are the median of each round's ratio. Among 1,000 sites, some changes cost two to four times the median, because a full garbage collection falls into their six seconds.
 
 For the broken site, one transaction changes 128 sites, and gives one an invalid parameter. We count the reload signals that nginx gets until six seconds after the other 127 are in place.
 

@@ -23,6 +23,8 @@ const AFTER_RELOAD_MS = 6_000;
 /** A member publishes its report at most once a second. */
 const AFTER_REPORT_MS = 1_500;
 const CHANGES_PER_ROUND = 3;
+/** Some rounds include a full garbage collection, which costs more than a change, so the median of a few is unstable. */
+const MIN_ROUNDS = 15;
 const TIMEOUT_MS = 200_000;
 /** The template gives an upstream on this port an invalid parameter. */
 const BROKEN_PORT = 9;
@@ -175,7 +177,8 @@ function comparison(bench: Bench, what: string, few: string, many: string) {
   return {
     isWanted: bench.wants(ratio),
     run: async (measure: (round: number) => Promise<readonly number[]>): Promise<void> => {
-      const { report, rounds } = bench;
+      const { report } = bench;
+      const rounds = bench.quick ? bench.rounds : Math.max(bench.rounds, MIN_ROUNDS);
       // Round 0 is a warm-up, which the report ignores.
       for (let round = 0; round <= rounds; round++) {
         report.round = round;
