@@ -1,9 +1,9 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { peer as pathOf } from '../test/support/peers.js';
+import { claimPort } from '../test/support/ports.js';
 import { makeDirectory, removeDirectory, trackChild } from './cleanup.js';
 import { type Command, NODE_FLAGS, selected } from './distributions.js';
 import { LoadClient } from './grpc-load.js';
@@ -65,7 +65,7 @@ export class Server {
    */
   static async prepare(kind: ServerKind, flags: () => readonly string[], command?: Command): Promise<Server> {
     const directory = await makeDirectory(kind);
-    return new Server(kind, directory, [await freePort(), await freePort()], flags, command);
+    return new Server(kind, directory, [await claimPort(), await claimPort()], flags, command);
   }
 
   get pid(): number | undefined {
@@ -198,20 +198,4 @@ export function programVersion(path: string, flag = '--version'): string {
   // nginx and consul-template write it to standard error.
   const text = execFileSync('sh', ['-c', '"$0" "$1" 2>&1', path, flag], { encoding: 'utf8' });
   return /\d+\.\d+\.\d+/.exec(text)?.[0] ?? 'unknown';
-}
-
-/** Ports that were already chosen: the kernel may return the same one again until something listens on it. */
-const allocatedPorts = new Set<number>();
-
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  await once(server, 'close');
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  const { port } = address;
-  if (allocatedPorts.has(port)) return await freePort();
-  allocatedPorts.add(port);
-  return port;
 }

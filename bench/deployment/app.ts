@@ -2,10 +2,10 @@ import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { responseOf } from '../../test/e2e/services/load.js';
+import { claimPort } from '../../test/support/ports.js';
 import type { Command } from '../distributions.js';
 import { haproxy } from '../reloads/services.js';
 import { SLOW_PATH } from '../reloads/upstreams.js';
-import { freePort } from '../servers.js';
 
 /** A web server that responds with its name, and exits at once on SIGTERM. It is a HAProxy, which costs little. */
 export interface App {
@@ -19,7 +19,7 @@ export interface App {
 /** Writes its configuration. A request for {@link SLOW_PATH} takes `slowMs`. */
 export async function prepareApp(directory: string, number: number, slowMs: number): Promise<App> {
   const name = `app${number}`;
-  const port = await freePort();
+  const port = await claimPort();
   const address = `127.0.0.1:${port}`;
   const path = join(directory, `${name}.cfg`);
   const response = `status 200 content-type text/plain string ${name}`;

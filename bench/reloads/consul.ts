@@ -1,6 +1,6 @@
 import { benchPeer } from '../../test/support/peers.js';
+import { claimPort } from '../../test/support/ports.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { freePort } from '../servers.js';
 import { sleep } from '../timeout.js';
 import { ProcessGroup } from './process-group.js';
 
@@ -26,7 +26,7 @@ export class Consul {
 
   static async start(): Promise<Consul> {
     const directory = await makeDirectory('consul');
-    const consul = new Consul(directory, [await freePort(), await freePort(), await freePort()]);
+    const consul = new Consul(directory, [await claimPort(), await claimPort(), await claimPort()]);
     for (
       const deadline = performance.now() + START_TIMEOUT_MS;
       performance.now() < deadline;

@@ -1,8 +1,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { peer } from '../../test/support/peers.js';
+import { claimPort } from '../../test/support/ports.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { freePort, programVersion } from '../servers.js';
+import { programVersion } from '../servers.js';
 import { ProcessGroup } from './process-group.js';
 
 /** How a template language writes the parts of a file that depend on keys. */
@@ -114,7 +115,7 @@ export class Service {
 
   /** Starts the service with a file that contains these servers, by name. */
   static async start(kind: ServiceKind, servers: Readonly<Record<string, string>>): Promise<Service> {
-    const port = await freePort();
+    const port = await claimPort();
     const syntax: Syntax = {
       servers: (line) =>
         Object.entries(servers)

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { peer } from '../../test/support/peers.js';
+import { claimPort } from '../../test/support/ports.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { freePort } from '../servers.js';
 import { ProcessGroup } from './process-group.js';
 
 /** The path of a request that is answered only after 10 minutes, like a download or a long poll. */
@@ -23,7 +23,7 @@ export class Upstreams {
   /** Starts `count` servers, at most 250. */
   static async start(count: number): Promise<Upstreams> {
     const directory = await makeDirectory('upstreams');
-    const port = await freePort();
+    const port = await claimPort();
     const addresses = Array.from({ length: count }, (_, at) => `127.0.1.${at + 1}:${port}`);
     await writeFile(
       join(directory, 'upstreams.cfg'),

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { onFinished, withCleanups } from '../../test/support/cleanups.js';
+import { claimPort } from '../../test/support/ports.js';
 import { trackChild } from '../cleanup.js';
 import { type Command, selected } from '../distributions.js';
 import { Client } from '../reloads/latency/client.js';
@@ -9,7 +10,7 @@ import { processorMs, untilIdle } from '../reloads/process-group.js';
 import { configureConfetd } from '../reloads/programs.js';
 import { Service } from '../reloads/services.js';
 import type { Bench } from '../runner.js';
-import { freePort, Server } from '../servers.js';
+import { Server } from '../servers.js';
 
 const SERVERS = 4_000;
 /** Even, so that each round begins with all servers. */
@@ -49,7 +50,7 @@ function listOf(count: number): string {
 
 /** Starts HAProxy and a program that takes lists. Returns a function that sends one, and measures the processor time. */
 async function start(kind: 'confetd' | 'script') {
-  const port = await freePort();
+  const port = await claimPort();
   const service = await Service.startWithFiles(haproxy, port, new Map([[haproxy.file, head(port)]]));
   onFinished(() => service.remove());
   const client = new Client({ plain: port, tls: 0 });

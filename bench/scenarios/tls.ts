@@ -1,15 +1,16 @@
 import { join } from 'node:path';
 import { addHosts } from '../../src/cli/confetctl/certificates/directory.js';
+import { claimPort } from '../../test/support/ports.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
 import { describeClients } from '../go-load.js';
 import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
-import { freePort, Server, type ServerKind } from '../servers.js';
+import { Server, type ServerKind } from '../servers.js';
 
 /** Puts with and without TLS to the same server: what TLS costs confetd and etcd. */
 export async function tls(bench: Bench): Promise<void> {
   const directory = await makeDirectory('certs');
-  const securePorts = { confetd: await freePort(), etcd: await freePort() };
+  const securePorts = { confetd: await claimPort(), etcd: await claimPort() };
   const start = async (kind: ServerKind): Promise<Server> => {
     const server: Server = await Server.prepare(kind, () => [
       `--listen-client-urls=http://${server.endpoint},https://127.0.0.1:${securePorts[kind]}`,

@@ -1,9 +1,8 @@
-import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { Child, type ChildOptions, type Exit, type Result, run, WAIT_MS } from './child.js';
+import { claimPort } from './ports.js';
 import { CONFETCTL, CONFETD, type CommandLine } from './programs.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -38,28 +37,7 @@ export function directoryWith(files: Readonly<Record<string, string>>): string {
   return directory;
 }
 
-// Each worker has its own range of ports, below the kernel's ephemeral range.
-const PORTS_PER_WORKER = 2_500;
-const BASE_PORT = 12_000 + Number(process.env.VITEST_POOL_ID ?? '1') * PORTS_PER_WORKER;
-let claimed = Math.floor(Math.random() * PORTS_PER_WORKER);
-
-/** Returns a free TCP port on loopback. Ports are handed out round-robin, so it won't be reused soon. */
-export async function claimPort(): Promise<number> {
-  for (let attempt = 0; attempt < 200; attempt++) {
-    const port = BASE_PORT + (claimed++ % PORTS_PER_WORKER);
-    const server = createServer();
-    server.listen(port, '127.0.0.1');
-    const free = await Promise.race([
-      once(server, 'listening').then(() => true),
-      once(server, 'error').then(() => false),
-    ]).catch(() => false);
-    if (!free) continue;
-    server.close();
-    await once(server, 'close');
-    return port;
-  }
-  throw new Error('no free port');
-}
+export { claimPort };
 
 export interface DaemonOptions {
   /** By default {@link CONFETD}. */

@@ -1,6 +1,6 @@
 import { messageOf } from '../../../src/lib/errors.js';
 import { Load } from '../../../test/e2e/services/load.js';
-import { freePort } from '../../servers.js';
+import { claimPort } from '../../../test/support/ports.js';
 import { sleep } from '../../timeout.js';
 import { untilIdle } from '../process-group.js';
 import type { Program, RunningOnEtcd } from '../programs.js';
@@ -53,7 +53,7 @@ export class Subject {
   /** The service starts first, with the files that the program would render. */
   static async start(program: Program<RunningOnEtcd>, setting: Setting): Promise<Subject> {
     const { scenario, keys } = setting;
-    const ports = { plain: await freePort(), tls: await freePort() };
+    const ports = { plain: await claimPort(), tls: await claimPort() };
     const values = withValues(keys);
     const contents = scenario.files.map((file) => [file.name, file.text(values, ports)] as const);
     const rendered = scenario.files

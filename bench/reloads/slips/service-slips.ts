@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort } from '../../servers.js';
+import { claimPort } from '../../../test/support/ports.js';
 import { until } from '../../timeout.js';
 import { fill } from '../programs.js';
 import { Service } from '../services.js';
@@ -12,7 +12,7 @@ import { type RunningTool, startTool, writeResource } from './tools.js';
 
 /** Sets up a service and a store of their own, sees that they work, takes the steps, and sends requests again. */
 export async function tryServiceSlip(tool: Tool, site: Site, steps: readonly Step[]): Promise<Outcome> {
-  const [port, serverPort, wrongPort] = [await freePort(), await freePort(), await freePort()];
+  const [port, serverPort, wrongPort] = [await claimPort(), await claimPort(), await claimPort()];
   const servers = await startApplications(serverPort);
   const service = await Service.startWithFiles(
     site.kind,

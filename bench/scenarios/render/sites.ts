@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onFinished, withCleanups } from '../../../test/support/cleanups.js';
+import { claimPort } from '../../../test/support/ports.js';
 import { makeDirectory, removeDirectory } from '../../cleanup.js';
 import { root, selected } from '../../distributions.js';
 import { LoadClient } from '../../grpc-load.js';
@@ -10,7 +11,7 @@ import { numbers, siteName } from '../../reloads/latency/scenario.js';
 import { untilIdle } from '../../reloads/process-group.js';
 import { nginx, Service } from '../../reloads/services.js';
 import type { Bench } from '../../runner.js';
-import { freePort, Server } from '../../servers.js';
+import { Server } from '../../servers.js';
 import { sleep } from '../../timeout.js';
 import { destination, writeConfdir } from './confdir.js';
 import { runToExit } from './process.js';
@@ -64,7 +65,7 @@ async function connect({ endpoint }: Server): Promise<LoadClient> {
 
 /** Starts nginx in a copy of examples/many-sites, with a log that shows each reload. */
 async function startNginx(): Promise<Service> {
-  const [plain, tls] = [await freePort(), await freePort()];
+  const [plain, tls] = [await claimPort(), await claimPort()];
   const read = (name: string) => example(name).replace(':8080', `:${plain}`).replace(':8443', `:${tls}`);
   const breakable = `{{this}}{{#if (eq this "127.0.0.1:${BROKEN_PORT}")}} nonsense{{/if}};`;
   const files = new Map([
