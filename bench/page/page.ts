@@ -40,7 +40,7 @@ Rows about watches, and rows that name a number of connections, are measured wit
 To repeat the measurements:
 1. On Debian, install Go, nginx, HAProxy, socat and the package \`etcd-server\`. Build consul-template with \`test/support/peers/consul.sh\`.
 2. Set \`CONFD\` to the path of confd 0.16.0.
-3. Run \`BENCH_ROUNDS=3 npm run bench\` on an idle machine, and allow about an hour. To measure one section, name it: \`npm run bench -- kv\`.
+3. Run \`BENCH_ROUNDS=3 npm run bench\` on an idle machine, and allow one to two hours. To measure one section, name it: \`npm run bench -- kv\`.
 
 The command builds the executable, unless \`TEST_EXECUTABLE\` names one. It rewrites this page, and saves the values of all rounds in \`out/bench/\`.
 `;
