@@ -29,6 +29,7 @@ function rows(section: string, name = ''): readonly [Row, ...Row[]] {
     .map((cells) => (column: string) => {
       const cell = cells[header.findIndex((title) => title.startsWith(column))];
       if (cell === undefined) throw new Error(`"${section}" has no column "${column}"`);
+      if (cell === 'not measured') throw new Error(`"${section}" lacks "${cells[0]}": run that part again`);
       return cell;
     });
   if (first === undefined) throw new Error(`"${section}" has no row "${name}"`);
