@@ -92,12 +92,11 @@ export async function renderBetweenRevisions(
   ]);
   const changes = await withDeletionRevisions(changedKeys(oldKeys, newKeys), history, { from, to, signal });
   onKeysLoaded();
-  const before = await previewer.at(oldKeys, resources);
-  const after = await previewer.at(newKeys, resources);
+  const { before, after, pruned } = await previewer.ofChange(oldKeys, newKeys, resources);
   const isSelected = select([...after.resources, ...before.resources]);
   const oldFiles = byDest(await before.render(isSelected, { disk: false }));
   const newFiles = byDest(await after.render(isSelected, { disk: false }));
-  const removedFiles = [...oldFiles].filter(([dest]) => !newFiles.has(dest));
+  const removedFiles = [...oldFiles].filter(([dest]) => pruned.has(dest));
   const files = [...newFiles, ...removedFiles].map(([dest, file]) => ({
     file,
     difference: compareRevisions(oldFiles.get(dest), newFiles.get(dest), changes, { context, from, to }),
