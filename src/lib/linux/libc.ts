@@ -122,9 +122,9 @@ export class Struct<T> {
   }
 
   /** Members that are left out are zero. */
-  encode(value: Partial<T> = {}): Buffer {
+  encode(value?: Partial<T>): Buffer {
     const memory = Buffer.alloc(this.type.size);
-    loadLibc().koffi.encode(memory, this.type, value);
+    if (value !== undefined) loadLibc().koffi.encode(memory, this.type, value);
     return memory;
   }
 
@@ -134,7 +134,7 @@ export class Struct<T> {
     return loadLibc().koffi.decode(memory, this.type);
   }
 
-  /** Reads one member. For long lists, because `decode` takes up to 15 microseconds. */
+  /** Reads one member. For frequent calls, because `decode` takes up to 15 microseconds. */
   read<Name extends keyof T & string>(memory: Buffer, name: Name): T[Name] {
     const { offset, type } = this.#locate(memory, name);
     return loadLibc().koffi.decode(memory, offset, type);

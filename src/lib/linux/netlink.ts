@@ -107,7 +107,7 @@ export function netlink(
     sendRequest(fd, type, NLM_F_REQUEST, payload);
     const response = receive(fd, Buffer.alloc(256));
     const body = response.subarray(nlmsghdr.type.size);
-    if (nlmsghdr.decode(response).nlmsg_type !== NLMSG_ERROR) return body;
+    if (nlmsghdr.read(response, 'nlmsg_type') !== NLMSG_ERROR) return body;
     const code = getSystemErrorName(outcome.decode(body).error);
     if (notFound.includes(code)) return undefined;
     throw systemError(code, 'netlink request failed');

@@ -92,9 +92,9 @@ function endpoint(getName: typeof getsockname, fd: number): Endpoint {
   // The larger of the two structures.
   const name = sockaddrIn6.encode();
   checked(getName(fd, name, Uint32Array.of(name.length)), "can't get an address");
-  const ipv4 = sockaddrIn.decode(name);
-  if (ipv4.sin_family === AF_INET) return { address: ipv4.sin_addr, port: ipv4.sin_port };
-  const { sin6_addr: address, sin6_port: port } = sockaddrIn6.decode(name);
+  if (sockaddrIn.read(name, 'sin_family') === AF_INET)
+    return { address: sockaddrIn.slice(name, 'sin_addr'), port: sockaddrIn.read(name, 'sin_port') };
+  const [address, port] = [sockaddrIn6.slice(name, 'sin6_addr'), sockaddrIn6.read(name, 'sin6_port')];
   const isMapped = V4_MAPPED_PREFIX.equals(address.subarray(0, V4_MAPPED_PREFIX.length));
   return { address: isMapped ? address.subarray(V4_MAPPED_PREFIX.length) : address, port };
 }
@@ -122,12 +122,12 @@ function uidOf(source: Endpoint, destination: Endpoint, device: number): number 
       idiag_cookie: [0xffff_ffff, 0xffff_ffff],
     },
   });
-  const response = netlink(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request, ['ENOENT']);
-  const found = response && inetDiagMsg.decode(response);
+  const found = netlink(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request, ['ENOENT']);
   // Without an exact match, the kernel responds with a socket that listens on that port.
-  if (found === undefined || !CONNECTED_STATES.includes(found.idiag_state)) return undefined;
+  if (found === undefined || !CONNECTED_STATES.includes(inetDiagMsg.read(found, 'idiag_state')))
+    return undefined;
   // A socket that its program has closed has no inode, and is reported as root's.
-  return found.idiag_inode === 0 ? undefined : found.idiag_uid;
+  return inetDiagMsg.read(found, 'idiag_inode') === 0 ? undefined : inetDiagMsg.read(found, 'idiag_uid');
 }
 
 /** Whether packets to this address stay on this host, as in `ip route get ADDRESS [oif DEVICE]`. */
@@ -143,7 +143,7 @@ function isOwnAddress(to: Endpoint, device: number): boolean {
   ]);
   // With routing by source address, there may be no route to a client on another host. A local address always has one.
   const route = netlink(NETLINK_ROUTE, RTM_GETROUTE, request, ['ENETUNREACH', 'EHOSTUNREACH']);
-  return route !== undefined && rtmsg.decode(route).rtm_type !== RTN_UNICAST;
+  return route !== undefined && rtmsg.read(route, 'rtm_type') !== RTN_UNICAST;
 }
 
 function mapsAllAccounts(): boolean {
