@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { peer } from './peers.js';
+import { claimPort } from './ports.js';
 
 /** A real single-member etcd, for tests that compare with it or read from it. */
 export interface RealEtcd {
@@ -22,18 +22,6 @@ export interface RealEtcd {
   stop(): Promise<void>;
 }
 
-/** A TCP port that nothing listened on a moment ago. */
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  server.close();
-  await once(server, 'close');
-  return address.port;
-}
-
 /** Starts a real etcd and waits until it is healthy. The extra arguments override the defaults. */
 export function startEtcd(...extra: readonly string[]): Promise<RealEtcd> {
   const program = peer('etcd');
@@ -45,7 +33,7 @@ export function startEtcd(...extra: readonly string[]): Promise<RealEtcd> {
 export async function startEtcdProgram(program: string, ...extra: readonly string[]): Promise<RealEtcd> {
   const directory = await mkdtemp(join(tmpdir(), 'confetd-etcd-'));
   const dataDir = join(directory, 'data');
-  const [client, peerPort] = [await freePort(), await freePort()];
+  const [client, peerPort] = [await claimPort(), await claimPort()];
   const endpoint = `127.0.0.1:${client}`;
   let child: ChildProcess | undefined;
 

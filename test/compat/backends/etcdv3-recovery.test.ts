@@ -5,8 +5,9 @@ import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { freePort, type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
+import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { etcdWithV2, peer } from '../../support/peers.js';
+import { claimPort } from '../../support/ports.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
 import { etcdV3Source } from './relayed-source.js';
 
@@ -96,7 +97,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(programs)(
 
     /** Restarts etcd, and changes its keys through another port before the subscription can reach it again. */
     async function restartWith(change: (client: Client) => Promise<unknown>): Promise<void> {
-      const hidden = `127.0.0.1:${await freePort()}`;
+      const hidden = `127.0.0.1:${await claimPort()}`;
       await etcd.restart({ endpoint: hidden });
       const client = new Client(login('root', hidden));
       await change(client).finally(() => client.close());

@@ -10,7 +10,7 @@ import { Client } from '../../../src/client/client.js';
 import type { ClientOptions } from '../../../src/client/pool.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
-import { freePort } from '../../support/etcd.js';
+import { claimPort } from '../../support/ports.js';
 
 /** A gRPC server in this process, for what a real etcd can't be made to do. */
 export interface FakeServer {
@@ -23,7 +23,7 @@ export async function serve(
 ): Promise<FakeServer> {
   const server = new Server();
   for (const [definition, implementation] of services) server.addService(definition, implementation);
-  const port = await freePort();
+  const port = await claimPort();
   await new Promise<void>((resolve, reject) => {
     server.bindAsync(`127.0.0.1:${port}`, ServerCredentials.createInsecure(), (error) => {
       if (error === null) resolve();
