@@ -60,13 +60,6 @@ export class Prerequisites {
     return true;
   }
 
-  /** Ends the waits for files with the names of these, since the service may see them in another directory. */
-  onApplied(changes: readonly Change[]): void {
-    const names = new Set(changes.map(({ dest }) => basename(dest)));
-    for (const [file, { missing }] of this.#waits)
-      if (missing.some((one) => 'path' in one && names.has(basename(one.path)))) this.delete(file);
-  }
-
   delete(file: ManagedFile): void {
     this.#waits.delete(file);
   }
@@ -74,20 +67,31 @@ export class Prerequisites {
   /** Returns the results of the changes that would only fail again, and ends the waits of the others. */
   async check(changes: readonly Change[]): Promise<readonly Result[]> {
     if (this.#waits.size === 0) return [];
-    return (await Promise.all([...byChangeset(changes).values()].map((own) => this.#check(own)))).flat();
+    await Promise.all([...byChangeset(changes).values()].map((own) => this.#recheck(own)));
+    this.#endWaitsFor(changes.filter(({ file }) => !this.#waits.has(file)));
+    return changes.flatMap(({ file, dest }): Result[] => {
+      const wait = this.#waits.get(file);
+      return wait === undefined ? [] : [{ dest, type: 'failed', reason: wait.reason }];
+    });
   }
 
-  async #check(changeset: readonly Change[]): Promise<readonly Result[]> {
+  /** Ends the wait of a changeset, unless it still lacks the same things. */
+  async #recheck(changeset: readonly Change[]): Promise<void> {
     const wait = changeset[0] && this.#waits.get(changeset[0].file);
     const isWaiting =
       wait !== undefined &&
       wait.digest === digestOf(changeset) &&
       wait.untilMs > this.#deps.clock.monotonicMs() &&
-      changeset.every(({ request }) => request !== 'retry') &&
+      changeset.every(({ file, request }) => this.#waits.has(file) && request !== 'retry') &&
       (await this.#missingOf(wait.missing)).length === wait.missing.length;
-    if (isWaiting) return changeset.map(({ dest }) => ({ dest, type: 'failed', reason: wait.reason }));
-    for (const { file } of changeset) this.delete(file);
-    return [];
+    if (!isWaiting) for (const { file } of changeset) this.delete(file);
+  }
+
+  /** Ends the waits for files that are about to be written. Only the name counts: a service may see another directory. */
+  #endWaitsFor(changes: readonly Change[]): void {
+    const names = new Set(changes.map(({ dest }) => basename(dest)));
+    for (const [file, { missing }] of this.#waits)
+      if (missing.some((one) => 'path' in one && names.has(basename(one.path)))) this.delete(file);
   }
 
   async #missingOf(prerequisites: readonly Prerequisite[]): Promise<readonly Prerequisite[]> {

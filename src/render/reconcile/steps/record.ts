@@ -8,10 +8,9 @@ import { asInPlace } from './verify.js';
 type RecordParts = Pick<GroupParts, 'managedFiles' | 'records' | 'checker' | 'disk' | 'stopping'>;
 
 /** Finishes the remaining changes of a batch as applied. */
-export function commit(batch: Batch, group: Pick<GroupParts, 'records' | 'pacing' | 'prerequisites'>): void {
+export function commit(batch: Batch, group: Pick<GroupParts, 'records' | 'pacing'>): void {
   if (batch.changes.length === 0) return;
   group.pacing.onSucceeded(batch);
-  group.prerequisites.onApplied(batch.changes);
   keep(batch.changes, batch, group);
 }
 

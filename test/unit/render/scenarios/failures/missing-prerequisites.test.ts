@@ -67,6 +67,19 @@ describe('a file that lacks something on the host', () => {
     expect(rig.out('x')).toBe('new');
   });
 
+  it('is applied at once if it is written again, together with the missing file', async () => {
+    const { rig } = await lacking(noFile('/container/y'), (one) => one.out('y') === '2');
+    await rig.put({ '/a': '1' });
+    await rig.put({ '/a': 'new', '/b': '2' });
+    expect([rig.out('x'), rig.out('y')]).toEqual(['new', '2']);
+  });
+
+  it('stays out if the missing file has the same name in another directory', async () => {
+    const { rig, seen } = await lacking(noFile('/certificates/x'));
+    await pass(rig, 10);
+    expect(seen.failures).toBe(1);
+  });
+
   it('is tried together with the missing file if that fails without it', async () => {
     const { rig } = await lacking(noFile('/out/z'));
     rig.onRun = () => ((rig.out('x') === 'new') === (rig.out('z') !== undefined) ? 0 : 1);
