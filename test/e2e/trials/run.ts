@@ -135,14 +135,16 @@ export class TrialRun {
     this.#expect('the files', onDisk, good);
 
     if (outcome.endsWith('not in effect')) {
+      // Otherwise confetd may retry the rejected change after the restart, and the daemon needs another one.
+      if (hasFailed) await this.#host.put(good);
       if ((await this.#host.ask()) === this.#serves)
         this.faults.push('"not in effect", but the daemon serves it');
       await this.#script(`systemctl reset-failed ${this.#data.unit}; systemctl restart ${this.#data.unit}`);
       await this.#expectServed('after a restart by hand', START_MS);
     } else {
       await this.#expectServed(`after "${outcome}"`, this.#data.delayMs ?? DELAY_MS);
+      if (hasFailed) await this.#host.put(good);
     }
-    if (hasFailed) await this.#host.put(good);
     if (hasFailed || outcome === 'not in effect') {
       await this.#expectUpToDate('afterwards');
       await this.#expectServed('afterwards', this.#data.delayMs ?? DELAY_MS);
