@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { defineConfig } from 'vitest/config';
 
 // Node.js 20 reads these certificates at every start, which takes longer than starting without them. Only npm needs them.
@@ -12,6 +13,12 @@ process.env.CONFETD_BCRYPT_COST = '4';
 // A test's path says when it runs: see "Tests" in docs/CONTRIBUTING.md.
 const SLOW_UNIT = 'test/unit/**/*.slow.test.ts';
 const ALONE = 'test/{e2e,compat}/**/*.alone.*test.ts';
+
+/** The patterns of --exclude, which Vitest 4.1 doesn't apply to a project that has an `exclude` of its own. */
+const { exclude: excluded = [] } = parseArgs({
+  options: { exclude: { type: 'string', multiple: true } },
+  strict: false,
+}).values;
 
 /** The settings of tests that start real processes. */
 const WITH_PROCESSES = {
@@ -49,6 +56,9 @@ export default defineConfig({
       { name: 'alone', include: [ALONE], maxWorkers: 1, sequence: { groupOrder: 1 }, ...WITH_PROCESSES },
       { name: 'sim', include: ['test/sim/**/*.test.ts'] },
       { name: 'nightly', include: ['test/nightly/**/*.test.ts'], ...WITH_PROCESSES },
-    ].map((test) => ({ extends: true, test })),
+    ].map((test) => ({
+      extends: true,
+      test: { ...test, exclude: [...(test.exclude ?? []), ...excluded.map(String)] },
+    })),
   },
 });
