@@ -329,14 +329,16 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     // The file matches the runtime state, so a reload changes nothing.
     const socket = new CommandSocket(path, 'master', sockets, new NodeClock());
     // Only a reload numbers the servers by their positions in the file.
-    const servers = async (): Promise<unknown> =>
+    const servers = async () =>
       new Map([...(await socket.servers('web', forever))].map(([name, one]) => [name, { ...one, id: 0 }]));
     const count = readFileSync(file, 'utf8').match(/^ {4}server /gm)?.length ?? 0;
-    await eventually(async () => expect(await servers()).toHaveProperty('size', count));
+    // A server's first health check comes some time after it was added, and again after a reload.
+    const checked = async () => [...(await servers()).values()].map(({ health }) => health !== 'assumedUp');
+    await eventually(async () => expect(await checked()).toEqual(Array(count).fill(true)));
     const running = await servers();
     haproxy.signal('SIGUSR2');
     await eventually(async () => expect(await workers()).not.toEqual(before));
-    expect(await servers()).toEqual(running);
+    await eventually(async () => expect(await servers()).toEqual(running));
     await daemon.stop();
   }, 300_000);
 });
