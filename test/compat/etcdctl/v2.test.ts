@@ -59,6 +59,18 @@ Commands:
 `,
 };
 
+/** What confetctl prints where etcdctl has printed `want`. */
+function expectedOfConfetctl(line: string, want: CommandResult): CommandResult {
+  const out = CORRECTED_OUTPUT[line] ?? OWN_HELP[line] ?? want.out;
+  // confetctl also says why a cluster is unavailable, on standard error.
+  const isUnavailable = line === 'etcdctl cluster-health' && want.code !== 0;
+  return {
+    ...want,
+    out,
+    err: isUnavailable ? expect.stringContaining('the cluster has no majority') : want.err,
+  };
+}
+
 describe.each([
   { client: 'confetctl', program: fileOf(CONFETCTL) },
   { client: 'etcdctl', program: etcdctlWithApi2() },
@@ -92,10 +104,7 @@ describe.each([
         line,
         child: new Child('sh', ['-c', line], { cwd: directory, env, input: '' }),
       };
-      const expected =
-        client === 'confetctl'
-          ? { ...want, out: CORRECTED_OUTPUT[command.line] ?? OWN_HELP[command.line] ?? want.out }
-          : want;
+      const expected = client === 'confetctl' ? expectedOfConfetctl(command.line, want) : want;
       expect({ line: command.line, ...(await waitForResult(command, daemon, expected)) }).toEqual({
         line: command.line,
         ...expected,
