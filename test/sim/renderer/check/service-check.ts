@@ -179,7 +179,9 @@ export class ServiceCheck {
         if (isNamed) this.#withSecondInstance[cause === 'holder' ? 'add' : 'delete'](file);
         // A result for other files leaves the earlier verdict in place. The checks of statuses and waits verify that.
         const staysFailed = !isNamed && (file.isRestartRequired || this.#withSecondInstance.has(file));
-        const isClaimed = status === 'active' && cause === undefined && !staysFailed;
+        // Nor does the result vouch for somebody else's edit of another file, which the reload happens to load.
+        const isOtherEdit = !isNamed && file.isForeign;
+        const isClaimed = status === 'active' && cause === undefined && !staysFailed && !isOtherEdit;
         world.check(
           'no second instance is overlooked',
           !(isClaimed && service.hasStaleInstance(file)),
