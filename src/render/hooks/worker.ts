@@ -206,7 +206,8 @@ export class HookWorker {
    */
   async skip(): Promise<boolean> {
     const failed = this.#failure && this.#backlog.skip();
-    const count = failed?.input.count ?? this.#gate.skip();
+    // The files of a paused host hold back good changes too, which the hook has to get after the pause.
+    const count = failed?.input.count ?? (this.#pause === undefined ? this.#gate.skip() : undefined);
     if (count === undefined) return false;
     const fields = { hook: this.#hook.name, revision: failed?.input.revision, count };
     this.#deps.log.warn(fields, 'an operator has skipped changes for a hook');

@@ -237,6 +237,16 @@ describe('after_files', () => {
     expect(host.attempts).toEqual(['a: /a/other']);
   });
 
+  test('an operator can’t skip the changes that wait for the files of a paused host', async () => {
+    const { clock, host } = await held();
+    host.setPaused(true);
+    expect(await host.hooks.skip('a')).toBe(false);
+    host.verdict = async () => ({ is: 'applied', revision: 0 });
+    host.setPaused(false);
+    await clock.advance(60_000);
+    expect(host.attempts).toEqual(['a: /a/bad', 'a: /a/other']);
+  });
+
   test('the key of an item that was deleted before it had a file isn’t delivered', async () => {
     const { source, clock, host } = await setup(AFTER);
     host.hasReceived = ({ type }) => type === 'delete';
