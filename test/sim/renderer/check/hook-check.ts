@@ -47,6 +47,8 @@ export class HookCheck {
   /** The last event of each key in a successful run of this process, and the first run since the last success. */
   readonly #last = new Map<string, ReceivedEvent>();
   #attempted: Received | undefined;
+  /** The value of `#attempted` when a run last failed. */
+  #failed: Received | undefined;
   #isRunning = false;
   /** The contents of each file that count as applied, besides those that its program has loaded. */
   readonly #applied = new Map<ManagedFile, Set<Text>>();
@@ -119,6 +121,7 @@ export class HookCheck {
     }
     return (hasSucceeded) => {
       this.#isRunning = false;
+      this.#failed = hasSucceeded ? undefined : this.#attempted;
       if (!hasSucceeded) return;
       this.#attempted = undefined;
       for (const event of events) this.#last.set(event.key, event);
@@ -144,7 +147,8 @@ export class HookCheck {
       this.#settle(key, revision);
       this.#skipped.set(key, Math.max(revision, this.#skipped.get(key) ?? 0));
     };
-    if (is === 'Failed' || is === 'Refused') {
+    const isPausedAfterFailure = is === 'Paused' && this.#failed === this.#attempted;
+    if (is === 'Failed' || is === 'Refused' || isPausedAfterFailure) {
       const { events = [], gapRevision = 0 } = this.#attempted ?? {};
       this.#attempted = undefined;
       for (const { key, modRevision } of events) skip(key, modRevision);
