@@ -191,7 +191,7 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves no worse than a
   });
 
   test('nor do comment lines and compression', async () => {
-    const backends = ['# a\nserver a @0', '# b\nserver b @1', '# a\nserver a @2'].map(
+    const backends = ['# a\nserver a @0', '# b\nserver b @1', '# c\nserver c @2'].map(
       (lines) => `filter compression\ncompression algo gzip\n${lines}`,
     );
     expect(await compareWithReload(program, serverScenario(backends, upstreams))).toEqual([
