@@ -12,7 +12,7 @@ import { type ConfigDirectory, type Configuration, NO_DEFINITIONS, type Problem 
 import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
 import { Renderer, type RendererSettings } from './daemon.js';
 import { StateDirectory } from './disk/index.js';
-import { HookSet, type HookSetDeps } from './hooks/index.js';
+import { type HookOutcome, HookSet, type HookSetDeps } from './hooks/index.js';
 import {
   hookEvent,
   type RenderSummary,
@@ -118,14 +118,19 @@ export class RendererSession {
       { since: revision, ...options },
       reveal,
     );
-    const awaitHooks = (limitMs: number) =>
-      withDeadline(clock, limitMs, undefined, (signal) => this.hooks.wait(revision, options, signal));
+    const awaitHooks = (limitMs: number) => this.#waitForHooks(revision, options, limitMs);
     const [files, outcomes] = await Promise.all([
       rendered,
       options.skipsHooks ? rendered.then(() => awaitHooks(HOOK_GRACE_MS)) : awaitHooks(remainingMs),
     ]);
     const timedOut = files.timedOut || loadedAt === undefined;
-    return withHookOutcomes({ ...files, timedOut }, outcomes, options.skipsHooks);
+    if (outcomes !== undefined) return withHookOutcomes({ ...files, timedOut }, outcomes, options.skipsHooks);
+    // No hook is known to be done, and one that has yet to start may read any key.
+    return withHookOutcomes(
+      { ...files, timedOut: timedOut || !options.skipsHooks, unread: false, unreadKeys: [] },
+      this.hooks.reports().map((report) => ({ outcome: 'aborted', report })),
+      options.skipsHooks,
+    );
   }
 
   async status({ skipsScan }: StatusOptions = {}): Promise<RenderStatusResponse> {
@@ -213,6 +218,21 @@ export class RendererSession {
     await this.#reloader.close();
     await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.hooks.close(reloadTimeoutMs)]);
     await this.#source.close();
+  }
+
+  /** Resolves with undefined if the hooks don't answer by the limit, as while they are being replaced or closed. */
+  #waitForHooks(
+    revision: number,
+    options: WaitOptions,
+    limitMs: number,
+  ): Promise<readonly HookOutcome[] | undefined> {
+    const { clock } = this.#deps;
+    return withDeadline(clock, limitMs, undefined, async (signal) => {
+      const outcomes = this.hooks.wait(revision, options, signal);
+      const until = (end: AbortSignal) => unlessAborted(outcomes, end);
+      // Hooks answer the abort with how far they have got, so give them one more turn of the event loop.
+      return (await until(signal)) ?? (await withDeadline(clock, 0, undefined, until));
+    });
   }
 
   async #load(declaredAt: Promise<SourcePosition | undefined>): Promise<void> {

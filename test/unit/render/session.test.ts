@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/report.js';
 import { type Configuration, type Hook, NO_DEFINITIONS } from '../../../src/render/confdir/index.js';
 import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
-import { RendererSession, type SessionDeps } from '../../../src/render/session.js';
+import { HOOK_GRACE_MS, RendererSession, type SessionDeps } from '../../../src/render/session.js';
 import { briefOf } from '../../support/brief-status.js';
 import { hook } from './hooks/rig.js';
 import { Rig, resource, sourceOf } from './scenarios/support/rig.js';
@@ -80,3 +80,22 @@ test('the brief status only counts the files that are up to date, and leaves the
   expect(buildReportFromBrief(brief)).toEqual(buildReport(whole));
   await session.shutdown(0);
 });
+
+test.each([
+  { skipsHooks: false, limitMs: 1_000, timedOut: true },
+  { skipsHooks: true, limitMs: HOOK_GRACE_MS, timedOut: false },
+])(
+  'a wait ends in time while the hooks are being replaced: %o',
+  async ({ skipsHooks, limitMs, timedOut }) => {
+    const rig = new Rig();
+    const session = await startSession(rig, async () => ({}));
+    void session.hooks.setHooks([hook('new', ['/jobs'])], new Promise(() => {}));
+    const onAnswer = vi.fn();
+    void session.wait(1, 1_000, { keys: ['/jobs/1'], skipsHooks }).then(onAnswer);
+    for (const stepMs of [0, limitMs, 1]) {
+      rig.clock.advance(stepMs);
+      await new Promise(setImmediate);
+    }
+    expect(onAnswer.mock.calls).toMatchObject([[{ timedOut, hooks: [], unread: false, unreadKeys: [] }]]);
+  },
+);
