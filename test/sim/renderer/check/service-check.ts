@@ -170,6 +170,7 @@ export class ServiceCheck {
       if (!signal.aborted) world.check("a service's result is true", isTrue, detail);
       if (status !== 'active') checks.files.onFailure();
       const isFinal = status !== 'rejected' && !signal.aborted;
+      const reportsHolder = [...notInEffect.values()].some(({ cause }) => cause === 'holder');
       for (const file of isFinal ? service.files(named) : []) {
         file.isUnproven = status !== 'active';
         const cause = notInEffect.get(file.dest)?.cause;
@@ -181,7 +182,11 @@ export class ServiceCheck {
         const staysFailed = !isNamed && (file.isRestartRequired || this.#withSecondInstance.has(file));
         // Nor does the result vouch for somebody else's edit of another file, which the reload happens to load.
         const isOtherEdit = !isNamed && file.isForeign;
-        const isClaimed = status === 'active' && cause === undefined && !staysFailed && !isOtherEdit;
+        // If the result reports the instance, it needn't do so for another file whose own change is still to be applied.
+        const isOtherChange =
+          reportsHolder && !isNamed && file.revisionsOf(file.text, world.keys.revision).length === 0;
+        const isClaimed =
+          status === 'active' && cause === undefined && !staysFailed && !isOtherEdit && !isOtherChange;
         world.check(
           'no second instance is overlooked',
           !(isClaimed && service.hasStaleInstance(file)),
