@@ -49,19 +49,27 @@ export function fitTogether(texts: readonly (string | undefined)[]): boolean {
   return numbers(/pair:(\d+)/g).size < 2 && [...numbers(/needs:(\d+)/g)].every((one) => provided.has(one));
 }
 
+/** Receives the key of the file that a template is run for, and the version of that template. */
+type RenderListener = (key: string, version: number) => void;
+
 /** The template language. `read` returns the text of a template. */
-export function templateEngine(read: (path: string) => Promise<string | undefined>): TemplateEngine {
-  return { extension: '.hbs', compile: async (path) => compile(path, await read(path)) };
+export function templateEngine(
+  read: (path: string) => Promise<string | undefined>,
+  onRender: RenderListener,
+): TemplateEngine {
+  return { extension: '.hbs', compile: async (path) => compile(path, await read(path), onRender) };
 }
 
-function compile(path: string, source: string | undefined): Template {
+function compile(path: string, source: string | undefined, onRender: RenderListener): Template {
   if (source === undefined || source === BROKEN_TEMPLATE)
     throw new ConfetdError('template', `${path}:1:1: not a template`);
-  const [name = ''] = source.split(' ');
+  const [name = '', version] = source.split(' ');
   return {
     files: [path],
     render: ({ keys, item }) => {
-      const values = [item?.key ?? keyOf(name), SHARED_KEY].map((key) => {
+      const ownKey = item?.key ?? keyOf(name);
+      onRender(ownKey, Number(version));
+      const values = [ownKey, SHARED_KEY].map((key) => {
         const pair = keys.get(key);
         if (pair === undefined) throw new ConfetdError('template', `${path}:1:1: key does not exist: ${key}`);
         return pair.value;

@@ -367,11 +367,16 @@ export class Host {
       slots,
       env: {},
       engine: async (_extension, copies) =>
-        templateEngine(async (path) => {
-          if (copies === undefined) return (await files.read(path))?.content.toString();
-          const copy = await copies.open(path, 'read');
-          return (await copy.read(0, await copy.size())).toString();
-        }),
+        templateEngine(
+          async (path) => {
+            if (copies === undefined) return (await files.read(path))?.content.toString();
+            const copy = await copies.open(path, 'read');
+            return (await copy.read(0, await copy.size())).toString();
+          },
+          (key, version) => {
+            for (const file of this.#world.destinations) if (file.key === key) file.renderedVersion = version;
+          },
+        ),
     });
     return { ...deps, services: checked(deps.services, world, process) };
   }

@@ -31,6 +31,8 @@ export class ManagedFile implements Destination {
   activatedAtMs = Number.NEGATIVE_INFINITY;
   /** When confetd last began to look at it with a call that hangs. */
   hungAtMs = Number.NEGATIVE_INFINITY;
+  /** The version of its template that confetd has last run for it. */
+  renderedVersion: number | undefined;
   /** What its program runs with. */
   loaded: Text;
   /** What confetd may take for loaded instead, because of one of the limits in docs/guarantees.md. */

@@ -175,7 +175,15 @@ export class AnswerCheck {
         const file = hadSettled.find((one) => one.dest === dest) && world.file(dest);
         if (file === undefined || !isUnrelated(file)) return false;
         if (!file.isItem) return true;
-        if (world.diskFaults.mayStall(askedAtMs) || NOT_RENDERED.includes(reason?.code ?? ''))
+        // An edited template is run only once the file's reload group is idle.
+        const hasNewTemplate =
+          file.text !== undefined &&
+          (world.templates.get(file.name) ?? 0) > (file.renderedVersion ?? Number.POSITIVE_INFINITY);
+        if (
+          hasNewTemplate ||
+          world.diskFaults.mayStall(askedAtMs) ||
+          NOT_RENDERED.includes(reason?.code ?? '')
+        )
           world.countLimit('an unrendered item may read any key');
         else if (failsForOwnItem && keys.value(file.key, revision) === undefined)
           world.countLimit('a failed wait also names a deleted item');
