@@ -180,13 +180,10 @@ export class ServiceCheck {
         if (isNamed) this.#withSecondInstance[cause === 'holder' ? 'add' : 'delete'](file);
         // A result for other files leaves the earlier verdict in place. The checks of statuses and waits verify that.
         const staysFailed = !isNamed && (file.isRestartRequired || this.#withSecondInstance.has(file));
-        // Nor does the result vouch for somebody else's edit of another file, which the reload happens to load.
-        const isOtherEdit = !isNamed && file.isForeign;
-        // If the result reports the instance, it needn't do so for another file whose own change is still to be applied.
+        // If the result reports the instance, it needn't do so for another file that doesn't match its keys anyway.
         const isOtherChange =
           reportsHolder && !isNamed && file.revisionsOf(file.text, world.keys.revision).length === 0;
-        const isClaimed =
-          status === 'active' && cause === undefined && !staysFailed && !isOtherEdit && !isOtherChange;
+        const isClaimed = status === 'active' && cause === undefined && !staysFailed && !isOtherChange;
         world.check(
           'no second instance is overlooked',
           !(isClaimed && service.hasStaleInstance(file)),
