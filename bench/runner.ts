@@ -138,9 +138,8 @@ export class Bench {
   /** Reports the requests per second of another client, and the 99th percentile of their latency. */
   async rate(figure: Figure, kind: string, load: Requests): Promise<void> {
     const measureMs = this.quick ? 120 : 1000;
-    const result = await closedLoop({ ...load, warmUpMs: measureMs / 5, measureMs }).finally(() =>
-      load.client.close(),
-    );
+    // Even a quick run has the full warm-up, so that it doesn't measure how the server accepts the connections.
+    const result = await closedLoop({ ...load, warmUpMs: 200, measureMs }).finally(() => load.client.close());
     this.report.add(figure, kind, result.perSecond);
     this.report.add(p99Of(figure), kind, result.p99Ms);
   }
