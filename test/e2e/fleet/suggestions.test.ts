@@ -139,8 +139,10 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
   test.runIf(hasStore)('why tells two bad values once, and its second rollback undoes both', async () => {
     await put('port', 'bad');
     await put('port2', 'bad');
-    const why = await host.until(size > 1 ? /bad bad.*failed on m2, m3\n/s : /bad bad/, store, 'why');
-    expect(why.match(/^ +(because +)?\w+ check failed/gm)).toHaveLength(1);
+    // The other hosts may still report the failure of the first value.
+    const expected = size > 1 ? /bad bad.*failed on m2, m3\n +for the same reason/s : /bad bad/;
+    const why = await host.until(expected, store, 'why');
+    expect(why.match(/^ +(because +)?\w+ check failed/gm), why).toHaveLength(1);
     await host.type(commandsIn(why)[1]);
     await isRepaired('80 kept');
   });

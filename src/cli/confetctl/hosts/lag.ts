@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/index.js';
-import { type Fleet, hostState, readResources } from '../../../fleet/index.js';
+import { type Fleet, type Host, hostState, readResources } from '../../../fleet/index.js';
 import { type KeyRange, toBytes, withoutReserved } from '../../../lib/index.js';
 import { type Clock, sleep, withTimeout } from '../../../lib/io/index.js';
 import {
@@ -29,9 +29,9 @@ export interface FleetWithLag {
 }
 
 /**
- * Reads the summaries, and finds those that are up to date as of an older revision than a key of the host's files. A host
- * doesn't report a change while it applies it, nor while it is suspended. The search is bounded, and doesn't see deletions,
- * so it may miss hosts.
+ * Reads the summaries, and finds those that are older than a key of the host's files: their success may not hold any more,
+ * or their failure may be repaired. A host doesn't report a change while it applies it, nor while it is suspended. The
+ * search is bounded, and doesn't see deletions, so it may miss hosts.
  */
 export async function readHostsAndLag(client: Client, clock: Clock): Promise<FleetWithLag> {
   const first = await readHosts(client);
@@ -41,7 +41,7 @@ export async function readHostsAndLag(client: Client, clock: Clock): Promise<Fle
   const withLag = (fleet: Fleet): FleetWithLag => {
     const lagging = fleet.hosts.flatMap((host) => {
       const revision = wanted?.get(host.name) ?? 0;
-      const isBehind = hostState(host) === 'up_to_date' && revision > (host.summary?.revision ?? 0);
+      const isBehind = reportsOutcome(host) && revision > (host.summary?.revision ?? 0);
       return isBehind ? [[host.name, revision] as const] : [];
     });
     return { fleet, lagging: new Map(lagging) };
@@ -52,9 +52,18 @@ export async function readHostsAndLag(client: Client, clock: Clock): Promise<Fle
   return withLag(await readHosts(client));
 }
 
-/** By the name of each host that says that it is up to date, the revision of the newest key of its files. */
+/** Whether a host says how a revision has ended. A host that has lost its source has failed without a revision. */
+function reportsOutcome(host: Host): boolean {
+  const state = hostState(host);
+  return (
+    state === 'up_to_date' ||
+    (host.presence === 'running' && state !== 'pending' && host.summary?.revision !== 0)
+  );
+}
+
+/** By the name of each host that reports an outcome, the revision of the newest key of its files. */
 async function wantedRevisions(client: Client, fleet: Fleet): Promise<ReadonlyMap<string, number>> {
-  const hosts = fleet.hosts.filter((host) => hostState(host) === 'up_to_date');
+  const hosts = fleet.hosts.filter(reportsOutcome);
   const resources = await readResources(reader(client), { ...fleet, hosts }, RESOURCES_LIMIT);
   const rangesOf = new Map(
     [...new Set(hosts.map((host) => resources.of(host)))].map((declared) => [

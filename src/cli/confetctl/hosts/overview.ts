@@ -252,7 +252,7 @@ async function readRecords(
   ]);
   const hosts = fleet.hosts.map((host) => ({
     host,
-    state: host.presence === 'running' && lagging?.has(host.name) ? 'pending' : hostState(host),
+    state: hostState(host) === 'up_to_date' && lagging?.has(host.name) ? 'pending' : hostState(host),
     details: details.of(host),
     resources: resources?.of(host),
     wantedRevision: lagging?.get(host.name),

@@ -154,6 +154,18 @@ DIFFERENT: the hosts have 2 configurations
     expect((await ctl('why')).stdout).toMatch(/^m2 hasn't reported the newest change/);
   });
 
+  test('says that a failure is older than the keys, and still counts it', async () => {
+    const { ctl } = await fleet([
+      { name: 'm1', problemFiles: broken() },
+      { name: 'm2', revision: 4, problemFiles: broken('/a', 'older') },
+      { name: 'm3', revision: 0, details: { errors: ['the source is lost'] } },
+    ]);
+    const [status, why] = await Promise.all([ctl('status', 'm2'), ctl('why')]);
+    expect(status.stdout).toMatch(/^FAILED +m2 .* rev 4, wanted 5$/m);
+    expect(status.exitCode).toBe(1);
+    expect(why.stdout).toMatch(/^m2 hasn't reported the newest change/m);
+  });
+
   test.each<[string, Partial<FakeHost>, number]>([
     ['failed', { details: { errors: ['bad'] } }, 1],
     ['blocked', { problemFiles: [reportedFile('/a', 'blocked', 'Modified', '')] }, 1],
