@@ -222,12 +222,11 @@ export class ReloadGroup {
 
   /** Whether a file's item is gone, and nothing is left to do for the file: it is removed, or isn't confetd's to remove. */
   isPruned(file: ManagedFile): boolean {
-    const isDone =
-      file.finished !== undefined &&
-      // The record keeps a rejection, in case the item comes back while the service is stopped.
-      (file.reason === undefined ? file.rejection === undefined : file.reason.code === 'NotPruned') &&
-      !file.isDirty;
-    return file.resource.absent && isDone && (this.dueReloadOf(file) ?? file.notInEffect) === undefined;
+    if (!file.resource.absent || file.finished === undefined || file.isDirty) return false;
+    if (this.dueReloadOf(file) !== undefined) return false;
+    if (file.reason !== undefined) return file.reason.code === 'NotPruned';
+    // The record keeps a rejection, in case the item comes back while the service is stopped.
+    return file.rejection === undefined && file.notInEffect === undefined;
   }
 
   /** When the group itself tries a file again, in terms of Clock.monotonicMs(); undefined if it doesn't. */

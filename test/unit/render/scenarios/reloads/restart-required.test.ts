@@ -72,6 +72,18 @@ it('a removed file is listed until its removal is in effect', async () => {
   expect(listed()).toEqual(['/out/a']);
 });
 
+it('an edited file is forgotten with its item, even if it was not in effect', async () => {
+  const rig = new Rig({ source: sourceOf({ '/s/a/port': '1', '/s/b/port': '1' }) });
+  const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
+  await rig.template('web', '~port').start(resource('web', { ...WEB, dest: '/out/{{name}}', forEach }));
+  rig.service.status = 'needs a restart';
+  await rig.put({ '/s/b/port': '2' });
+  rig.files.put('/out/b', 'by hand');
+  const { problems } = await rig.renderer.wait(await rig.put({ '/s/b/port': null }), 1);
+  expect(problems).toMatchObject([{ dest: '/out/b', reason: { code: 'NotPruned' } }]);
+  expect([rig.out('b'), rig.statuses().map(({ dest }) => dest)]).toEqual(['by hand', ['/out/a']]);
+});
+
 it('each one-shot run fails until the service has been restarted', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
     .template('x', '$/a')
