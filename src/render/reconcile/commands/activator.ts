@@ -169,6 +169,10 @@ export class Activator {
     const { reloader, files, purpose, isResumed, preparation, check, onRestart } = request;
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
+    // A check that has failed, for example by hanging, says nothing about how long a later change takes to load.
+    const checks = records
+      .flatMap(({ check, verify }) => [check, verify])
+      .filter((result) => result?.ok === true || purpose === 'rollback');
     const change = {
       files: files.map(
         ({
@@ -194,7 +198,7 @@ export class Activator {
         Number.POSITIVE_INFINITY,
       ),
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
-      checkMs: max(records.flatMap(({ check, verify }) => [check?.durationMs, verify?.durationMs])),
+      checkMs: max(checks.map((result) => result?.durationMs)),
       isRestarting: managed.some(({ outdated }) => outdated?.isRestarting),
       isRequested: managed.some(({ outdated }) => outdated?.isRequested),
     };

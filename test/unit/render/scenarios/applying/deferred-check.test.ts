@@ -36,6 +36,16 @@ describe("a recipe's check that the service defers", () => {
     expect(rig.status('x')).toMatchObject({ state: 'failed', lastError: expect.stringContaining('verify') });
   });
 
+  it('gives later reloads more time only if it has passed', async () => {
+    const rig = await deferring('beside', FRAGMENT);
+    await rig.put({ '/a': '2' });
+    expect(rig.service.changes.at(-1)?.checkMs).toBe(1);
+    rig.onRun = () => (rig.out('x') === '3' ? 1 : 0);
+    await rig.put({ '/a': '3' });
+    await rig.put({ '/a': '4' });
+    expect(rig.service.changes.at(-1)?.checkMs).toBe(0);
+  });
+
   it('has the files restored if confetd stops before it has run', async () => {
     const rig = await deferring('never', FRAGMENT);
     let stopped: Promise<void> | undefined;
