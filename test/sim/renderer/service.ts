@@ -113,6 +113,9 @@ export class SimulatedService extends Program {
     const process = system.start('nginx', {
       title: this.#commandLine,
       handlesSignalsAtMs: Number.POSITIVE_INFINITY,
+      onSignal: (signal) => {
+        if (signal === 'SIGTERM' || signal === 'SIGKILL') this.#endSlowStart();
+      },
     });
     const finish = (): void => {
       this.#starting?.timer.cancel();

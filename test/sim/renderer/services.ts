@@ -72,8 +72,9 @@ function hostOf(world: World, process: Process): OperatingSystem {
     if (signal?.aborted === true) return { ...failed, exit: { type: 'cancelled' } };
     if (isShort('compare'))
       return { ...failed, exit: { type: 'notStarted', program: 'compare', error: 'EMFILE' } };
-    const { isMoving, loaded, text } = world.file(dest);
-    // The model doesn't know what a service has read of a file that is moving.
+    const { isMoving, loaded, text, believed } = world.file(dest);
+    // The model doesn't know what a service has read of a file that is moving. confetd may rely on the answer.
+    if (isMoving && loaded !== text) believed.add(text);
     const ok = isMoving || loaded === text;
     return { ok, exit: { type: 'exited', code: ok ? 0 : 1 }, output: '', durationMs };
   };
