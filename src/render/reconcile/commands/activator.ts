@@ -170,6 +170,7 @@ export class Activator {
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
     // A check that has failed, for example by hanging, says nothing about how long a later change takes to load.
+    // Its own rollback still gets the extra time, because the host may be overloaded.
     const checks = records
       .flatMap(({ check, verify }) => [check, verify])
       .filter((result) => result?.ok === true || purpose === 'rollback');
