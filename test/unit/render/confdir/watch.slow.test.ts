@@ -25,8 +25,11 @@ afterEach(async () => {
   await rm(root, { recursive: true });
 });
 
-/** Runs the debounce five times as fast, and never a periodic check, so that only events are reported. */
-const quickClock = new QuickClock(5, QUIET_PERIOD_MS);
+/**
+ * Runs the debounce twice as fast, and never a periodic check, so that only events are reported. A quicker debounce would
+ * end within the 50 ms in which chokidar drops further changes of a file.
+ */
+const quickClock = new QuickClock(2, QUIET_PERIOD_MS);
 
 async function start(clock: NodeClock = new NodeClock(), confdir = root): Promise<void> {
   const errors: string[] = [];
@@ -50,6 +53,15 @@ async function expectReported(change: () => Promise<unknown>): Promise<void> {
       wake = resolve;
     });
   }
+}
+
+/** Replacing a directory causes at most three callbacks: for the old watch's event, and before and after the new watch. */
+const LATE_CALLBACKS = 3;
+
+/** Resolves if writes to `path` are reported more often than the late callbacks of an earlier change could explain. */
+async function expectWatched(path: string): Promise<void> {
+  for (let write = 0; write <= LATE_CALLBACKS; write++)
+    await expectReported(() => writeFile(path, `${write}`));
 }
 
 const at = (path: string) => join(root, path);
@@ -87,7 +99,7 @@ describe('watching conf.d and templates', () => {
       await mkdir(at('conf.d'));
       await writeFile(at('conf.d/a.toml'), '3');
     });
-    await expectReported(() => writeFile(at('conf.d/a.toml'), '4'));
+    await expectWatched(at('conf.d/a.toml'));
   });
 
   it('waits for a directory that is not there yet', async () => {
@@ -95,7 +107,7 @@ describe('watching conf.d and templates', () => {
     await rm(at('conf.d'), { recursive: true });
     await start(quickClock);
     await expectReported(() => mkdir(at('templates')));
-    await expectReported(() => writeFile(at('templates/t.hbs'), '1'));
+    await expectWatched(at('templates/t.hbs'));
   });
 
   it('sees a directory swapped for another one', async () => {
@@ -106,8 +118,7 @@ describe('watching conf.d and templates', () => {
       await rename(at('conf.d'), at('old'));
       await rename(at('next'), at('conf.d'));
     });
-    // The watch must be on the new directory now; a late event of the swap may still be reported first.
-    await expectReported(() => writeFile(at('conf.d/a.toml'), 'again'));
+    await expectWatched(at('conf.d/a.toml'));
   });
 
   it('sees a link further up switched to another release, and parents that are created later', async () => {
@@ -117,7 +128,7 @@ describe('watching conf.d and templates', () => {
     await mkdir(at('releases/2/confd/conf.d'), { recursive: true });
     await symlink(at('releases/2'), at('next'));
     await expectReported(() => rename(at('next'), at('current')));
-    await expectReported(() => writeFile(at('releases/2/confd/conf.d/a.toml'), '1'));
+    await expectWatched(at('releases/2/confd/conf.d/a.toml'));
   });
 
   it('follows links: to a file, and through a directory that is switched over, as Kubernetes does', async () => {
