@@ -49,6 +49,13 @@ export default defineConfig({
     maxWorkers: Number(process.env.TEST_WORKERS ?? availableParallelism() + 1),
     reporters: process.env.CI === undefined ? ['default'] : ['default', 'json'],
     outputFile: { json: 'out/vitest.json' },
+    // For `npm run coverage`. The page runs only in a browser.
+    coverage: {
+      include: ['src/**/*.ts'],
+      exclude: ['src/proto/generated/**', 'src/ui/**'],
+      reporter: ['text-summary', 'html'],
+      reportOnFailure: true,
+    },
     projects: [
       { name: 'unit', include: ['test/unit/**/*.test.ts'], exclude: [SLOW_UNIT] },
       { name: 'slow-unit', include: [SLOW_UNIT] },
