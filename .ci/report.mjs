@@ -1,7 +1,6 @@
 // Sums up the reports in the directory that the argument names: see steps.sh. Failed tests are listed once more, because
 // CI may keep only the tail of the log.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { relative } from 'node:path';
 
 const MOST_LISTED = 10;
 const MOST_LINES = 8;
@@ -12,18 +11,32 @@ const linesOf = (name) =>
     ? readFileSync(`${directory}/${name}`, 'utf8').split('\n').filter(Boolean)
     : [];
 
+function printList(title, lines) {
+  if (lines.length > 0) console.log([`::: ${title}:`, ...lines].join('\n    '));
+}
+
 const testSteps = readdirSync(directory).flatMap((name) => /^(.*)\.json$/.exec(name)?.[1] ?? []);
 const failedSteps = linesOf('failed-steps');
 const failures = [];
 const commands = [];
+/** The tests that some step has run. One that only another account or version of Node.js skips doesn't count as skipped. */
+const ran = new Set();
+/** The file of each test that some step has skipped. */
+const skippedIn = new Map();
 // A step without tests counts as one.
 let passed = linesOf('passed-steps').filter((step) => !testSteps.includes(step)).length;
 for (const step of testSteps) {
   const report = JSON.parse(readFileSync(`${directory}/${step}.json`, 'utf8'));
   passed += report.numPassedTests;
   for (const { name: path, status, message, assertionResults } of report.testResults) {
+    // The newcomer's files are in a copy of the checkout.
+    const file = path.slice(path.lastIndexOf('/test/') + 1);
+    for (const [index, test] of assertionResults.entries()) {
+      const id = `${file} ${index} ${test.fullName}`;
+      if (test.status === 'passed' || test.status === 'failed') ran.add(id);
+      else skippedIn.set(id, file);
+    }
     if (status !== 'failed') continue;
-    const file = relative('.', path);
     const failed = assertionResults.filter((test) => test.status === 'failed');
     failures.push(...failed.map((test) => [`${file}: ${test.fullName}`, test.failureMessages.join('\n')]));
     // The file couldn't be loaded, or one of its hooks has failed.
@@ -31,11 +44,19 @@ for (const step of testSteps) {
     commands.push(`${[...linesOf(`${step}.env`), 'npx vitest run', file].join(' ')}  # ${step}`);
   }
 }
+const skipped = [...skippedIn].filter(([id]) => !ran.has(id)).map(([, file]) => file);
+printList(
+  'skipped',
+  [...new Set(skipped)].sort().map((file) => `${file}: ${skipped.filter((other) => other === file).length}`),
+);
+printList('left running', linesOf('left-running'));
 for (const [title, message] of failures.slice(0, MOST_LISTED)) {
   const lines = message.split('\n').slice(0, MOST_LINES);
   console.log([`FAILED ${title}`, ...lines.map((line) => line.slice(0, 200))].join('\n    '));
 }
-if (commands.length > 0) console.log(['::: to repeat the failed files:', ...commands].join('\n    '));
+printList('to repeat the failed files', commands);
 if (failedSteps.length > 0) console.log(`::: failed steps: ${failedSteps.join(', ')}`);
 // A step can fail without a failed test, for example with a lint error.
-console.log(`${passed} passed, ${Math.max(failures.length, failedSteps.length)} failed`);
+console.log(
+  `${passed} passed, ${Math.max(failures.length, failedSteps.length)} failed, ${skipped.length} skipped`,
+);

@@ -6,6 +6,8 @@ REPORTS=out/ci/$(basename "$0")
 rm -rf "$REPORTS"
 mkdir -p "$REPORTS"
 touch "$REPORTS"/{passed,failed}-steps
+export TEST_LEFT_RUNNING=$PWD/$REPORTS/left-running
+MACHINE_NODE=$(command -v node)
 
 # step NAME COMMAND…
 step() {
@@ -26,13 +28,24 @@ tests() {
   local name=$1
   shift
   # For the command that repeats a failed file.
-  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXECUTABLE|TIMING)=/p' | sort >"$REPORTS/$name.env"
+  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXECUTABLE|NPM_NODE|TIMING)=/p' | sort >"$REPORTS/$name.env"
+  [ "$(command -v node)" = "$MACHINE_NODE" ] || echo "PATH=$(dirname "$(command -v node)"):\$PATH" >>"$REPORTS/$name.env"
   step "$name" npx vitest run --outputFile.json="$REPORTS/$name.json" "$@"
 }
 
 build() {
   step install npm ci
   step build npm run --silent build
+}
+
+# with_executable COMMAND…: runs the command on the Node.js of out/confetd, and has its tests start that executable. Tests
+# that need the npm package start it with this machine's Node.js.
+with_executable() {
+  ln -sf confetd out/confetctl
+  # Unlike the copy in the cache, which is in root's home directory, every account can run this one.
+  local runtime
+  runtime=$PWD/packaging/runtime/node_modules/node-linux-$(node -p process.arch)/bin
+  TEST_EXECUTABLE=$PWD/out/confetd TEST_NPM_NODE=$MACHINE_NODE PATH=$runtime:$PATH "$@"
 }
 
 # Debian's packages that the unit tests use.

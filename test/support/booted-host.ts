@@ -16,7 +16,6 @@ import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   BUILD_TIMEOUT_MS,
-  builtExecutable,
   COMMAND_TIMEOUT_MS,
   cached,
   checkedOut,
@@ -25,6 +24,7 @@ import {
   digest,
   digestOfFiles,
   succeed,
+  testedExecutable,
 } from './builds.js';
 import { type Result, run } from './child.js';
 import { NIGHTLY } from './nightly.js';
@@ -183,7 +183,7 @@ export class BootedHost {
     const base = await (allDaemons ? treeWithDaemons(suite) : baseTree(suite));
     const tree = preinstalled ? `${await packageLayer(base)}:${base}` : base;
     const mounts = preinstalled
-      ? [`--bind-ro=${await builtExecutable()}:/usr/bin/confetd`]
+      ? [`--bind-ro=${await testedExecutable()}:/usr/bin/confetd`]
       : [`--bind-ro=${await debianPackage()}:/opt/confetd.deb`];
     for (const [inside, outside] of Object.entries(options.mounts ?? {}))
       mounts.push(`--bind-ro=${outside}:${inside}`);

@@ -1,7 +1,7 @@
 // What takes long to build, and is shared by test files and runs: Debian systems, the executable and the package.
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { run } from './child.js';
 import { peersDirectory } from './peers.js';
 import { EXECUTABLE } from './programs.js';
@@ -51,8 +51,9 @@ export const digestOfFiles = (paths: readonly string[]) =>
 /** Each build takes 150 MB, so those of earlier runs are removed. */
 const REMOVE_OLD = 'find "$(dirname "$0")" -mindepth 1 -maxdepth 1 -type d -mmin +30 -exec rm -r {} +';
 
-/** Returns the executable of this checkout and its dist/, with a link `confetctl` beside it. */
-export async function builtExecutable(): Promise<string> {
+/** Returns the executable that TEST_EXECUTABLE names, or else one of this checkout and its dist/. A link `confetctl` is beside it. */
+export async function testedExecutable(): Promise<string> {
+  if (EXECUTABLE) return EXECUTABLE;
   const sources = await checkedOut(
     'conf.d docs/generator packaging src/assets templates package.json package-lock.json',
   );
@@ -64,15 +65,17 @@ export async function builtExecutable(): Promise<string> {
   return join(directory, 'confetd');
 }
 
-/** Returns the Debian package of {@link builtExecutable}. */
+/** Returns the Debian package of {@link testedExecutable}. */
 export async function debianPackage(): Promise<string> {
-  const executable = await builtExecutable();
+  const executable = await testedExecutable();
+  const version = [
+    executable,
+    `${statSync(executable).mtimeMs}`,
+    digestOfFiles(await checkedOut('packaging')),
+  ];
   const directory = await cached(
-    resolve('out/test-deb', basename(dirname(executable))),
+    resolve('out/test-deb', digest(version)),
     `${REMOVE_OLD}; packaging/deb --quick '${executable}' "$1"`,
   );
   return join(directory, readdirSync(directory).find((name) => name.endsWith('.deb')) ?? '');
 }
-
-/** The executable that TEST_EXECUTABLE names, or else {@link builtExecutable}. */
-export const testedExecutable = async (): Promise<string> => EXECUTABLE || (await builtExecutable());

@@ -4,7 +4,7 @@ import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } fr
 import { startEtcd } from '../../support/etcd.js';
 import { EXPOSED_PORT } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
-import { HAS_OLD_NGHTTP2 } from '../../support/programs.js';
+import { CONFETD, hasOldNghttp2 } from '../../support/programs.js';
 import { Certificates } from '../../unit/server/certificates.js';
 
 /** A common way to start etcd. DIR, CLIENT, PEER and METRICS are placeholders for a directory and free ports. */
@@ -16,7 +16,7 @@ interface Deployment {
   readonly warnings?: readonly RegExp[];
 }
 
-const OLD_NGHTTP2 = HAS_OLD_NGHTTP2 ? [/whoever connects can crash this daemon/] : [];
+const OLD_NGHTTP2 = hasOldNghttp2(CONFETD) ? [/whoever connects can crash this daemon/] : [];
 
 /** Debian's unit, which adds the lines of /etc/default/etcd. */
 const DEBIAN = 'DAEMON_ARGS=\nETCD_NAME=HOST\nETCD_DATA_DIR=DIR/default';

@@ -4,13 +4,14 @@ import { expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { scratch } from '../../support/daemon.js';
 import { NIGHTLY } from '../../support/nightly.js';
+import { NPM_NODE } from '../../support/programs.js';
 
 const OTHERS = (process.env.TEST_NODES ?? '').split(delimiter).filter(Boolean);
 /** The oldest supported version has its own compile cache: bin/compile-cache-node20.cjs. */
-const NODES = [process.execPath, ...(NIGHTLY ? OTHERS : OTHERS.slice(0, 1))];
+const NODES = [NPM_NODE, ...(NIGHTLY ? OTHERS : OTHERS.slice(0, 1))];
 const CONFETCTL = join(import.meta.dirname, '../../../bin/confetctl.cjs');
 
-async function version(cache: string, node = process.execPath): Promise<void> {
+async function version(cache: string, node = NPM_NODE): Promise<void> {
   const { code, stdout, stderr } = await run(node, [CONFETCTL, 'version'], {
     env: { XDG_CACHE_HOME: cache },
   });

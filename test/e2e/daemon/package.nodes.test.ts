@@ -3,6 +3,7 @@ import { basename, delimiter, join, resolve } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { NPM_NODE, NPM_PATH } from '../../support/programs.js';
 import { fencesOf } from '../docs/resource-page.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
@@ -10,10 +11,10 @@ const ROOT = resolve(import.meta.dirname, '../../..');
 const GENERATED = ['.git', 'node_modules', 'dist', 'out'];
 
 /** CI adds the oldest and the newest versions of Node that confetd supports. */
-const NODES = [process.execPath, ...(process.env.TEST_NODES ?? '').split(delimiter).filter(Boolean)];
+const NODES = [NPM_NODE, ...(process.env.TEST_NODES ?? '').split(delimiter).filter(Boolean)];
 
 async function npm(args: readonly string[], cwd: string): Promise<Result> {
-  const env = { NODE_EXTRA_CA_CERTS: process.env.TEST_CA_CERTS ?? '' };
+  const env = { PATH: NPM_PATH, NODE_EXTRA_CA_CERTS: process.env.TEST_CA_CERTS ?? '' };
   const result = await run('npm', args, { cwd, env, timeoutMs: 300_000 });
   if (result.code !== 0) throw new Error(`npm ${args.join(' ')}:\n${result.stdout}${result.stderr}`);
   return result;
@@ -45,18 +46,13 @@ describe('the npm package built from a clean checkout', () => {
   });
 
   test('finds its service recipes', async () => {
-    const { stdout } = await run(process.execPath, [join(installed, 'bin/confetctl.cjs'), 'service', 'list']);
+    const { stdout } = await run(NPM_NODE, [join(installed, 'bin/confetctl.cjs'), 'service', 'list']);
     expect(stdout).toMatch(/^nginx /m);
   });
 
   test('contains the schema and the starter files', async () => {
     const directory = scratch();
-    const { code } = await run(process.execPath, [
-      join(installed, 'bin/confetd.cjs'),
-      'init',
-      'hook',
-      directory,
-    ]);
+    const { code } = await run(NPM_NODE, [join(installed, 'bin/confetd.cjs'), 'init', 'hook', directory]);
     expect([code, readdirSync(directory).sort()]).toEqual([
       0,
       ['conf.d', 'conf.d.schema.json', 'local.yaml', 'on-change.sh'],
@@ -121,7 +117,7 @@ describe('the npm package built from a clean checkout', () => {
       ({ info }) => info !== '',
     );
     const cwd = project(Object.fromEntries(blocks.map(({ info, text }) => [info, text])));
-    const { code, stdout } = await run(process.execPath, ['--test-reporter=tap', 'templates.test.mjs'], {
+    const { code, stdout } = await run(NPM_NODE, ['--test-reporter=tap', 'templates.test.mjs'], {
       cwd,
     });
     expect([code, stdout]).toEqual([0, expect.stringContaining('# pass 3')]);

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
-import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { claimPort, eventually, scratch, withArguments, writeFiles } from '../../support/daemon.js';
+import { NPM_CONFETCTL, NPM_CONFETD, NPM_PATH } from '../../support/programs.js';
 import { ANY, reasonPattern } from '../../support/reasons.js';
 import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/terminal.js';
 
@@ -23,7 +24,7 @@ async function start(): Promise<{ screen: Child; port: number; directory: string
   const client = `http://127.0.0.1:${port}`;
   const peer = `http://127.0.0.1:${await claimPort()}`;
   const flags = `--listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer}`;
-  const line = `exec npm start --silent -- ${flags}`;
+  const line = `PATH='${NPM_PATH}' exec npm start --silent -- ${flags}`;
   return { screen: onTerminal(line, { columns: COLUMNS, rows: ROWS, cwd: directory }), port, directory };
 }
 
@@ -57,7 +58,7 @@ describe.skipIf(!hasTerminals)('npm start on an 80 × 24 terminal', () => {
     expect(before).toMatch(new RegExp(`\\n  http://127.0.0.1:${port}/ui#token=[0-9a-f]{32}\\n$`));
     expect(hint).toBe(`--endpoints 127.0.0.1:${port} put --wait /services/web/a 127.0.0.1:8001\n`);
 
-    const result = await run(process.execPath, [join(ROOT, 'bin/confetctl.cjs'), ...hint.trim().split(' ')]);
+    const result = await run(...withArguments(NPM_CONFETCTL, hint.trim().split(' ')));
     // Neither service runs, which the command says for each file.
     const notRunning = reasonPattern({ code: 'NotRunning', service: ANY, detail: '', isExpected: true });
     expect([result.code, result.stderr.match(new RegExp(notRunning, 'g'))?.length]).toEqual([0, 2]);
@@ -92,7 +93,7 @@ describe.skipIf(!hasTerminals)('a daemon whose terminal is closed', () => {
     const [client, peer] = [await claimPort(), await claimPort()].map((port) => `http://127.0.0.1:${port}`);
     const flags = `--demo --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer}`;
     // The inner shell survives to record the exit code. The outer one is the session leader, whose exit sends SIGHUP.
-    const line = `sh -c 'trap : HUP; node ${ROOT}/bin/confetd.cjs ${flags}; echo $? > code'; true`;
+    const line = `sh -c 'trap : HUP; ${NPM_CONFETD.join(' ')} ${flags}; echo $? > code'; true`;
     const screen = onTerminal(line, { cwd: directory });
     await screen.printed('/services/web/a 127.0.0.1:8001', 30_000);
     screen.signal('SIGKILL');

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
-import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { CONFETCTL, NPM_CONFETCTL, NPM_CONFETD } from '../../support/programs.js';
 import { expectShown } from '../../support/shown-output.js';
 import { mainFile, serve, workersOf } from '../how-to/nginx-host.js';
 import { Page } from '../operations/lan.js';
@@ -66,10 +66,14 @@ async function startDemo() {
   const here = (text: string): string => text.replace(/\b\d{4}\b/g, (port) => `${ports.get(port) ?? port}`);
   for (const name of ['templates/nginx.conf.hbs', 'templates/haproxy.cfg.hbs'])
     writeFiles(directory, { [name]: here(readFileSync(join(directory, name), 'utf8')) });
-  const daemon = await Daemon.start({ cwd: directory, args: ['--demo', '--confdir', '.'] });
+  const daemon = await Daemon.start({
+    program: NPM_CONFETD,
+    cwd: directory,
+    args: ['--demo', '--confdir', '.'],
+  });
   const env = {
     PATH: pathWith({
-      npx: `program=$1; shift; [ $program = confetd ] || ${exec(CONFETCTL)}; ${exec(CONFETD)}`,
+      npx: `program=$1; shift; [ $program = confetd ] || ${exec(NPM_CONFETCTL)}; ${exec(NPM_CONFETD)}`,
     }),
     ETCDCTL_ENDPOINTS: daemon.endpoint,
   };

@@ -13,6 +13,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { NPM_PATH } from '../../support/programs.js';
 import { expectFasterThan } from '../../support/timing.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
@@ -88,6 +89,7 @@ describe('registered web servers', () => {
     const register = ['register', '/services/web/npx', `127.0.0.1:${port}`, '--stop-delay', '0s'];
     const npx = new Child('npx', ['confetctl', '--endpoints', daemon.endpoint, ...register, ...command], {
       cwd: ROOT,
+      env: { PATH: NPM_PATH },
     });
     const pid = Number((await npx.printed(/server \d+/)).split(' ')[1]);
     await eventually(() => expect(occurrences(port)).toBe(2));

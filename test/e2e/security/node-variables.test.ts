@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import type { TlsOptions } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
+import { Child, run } from '../../support/child.js';
 import {
   Daemon,
   runConfetctl,
@@ -14,9 +14,10 @@ import {
   scratch,
   spawnConfetd,
   waitForFile,
+  withArguments,
   writeFiles,
 } from '../../support/daemon.js';
-import { CONFETD, inShell } from '../../support/programs.js';
+import { CONFETD, inShell, NPM_CONFETD, NPM_NODE } from '../../support/programs.js';
 import { Certificates, type Pair } from '../../unit/server/certificates.js';
 
 const SECRET = 'harmless-secret';
@@ -88,6 +89,7 @@ test('they don’t switch verification off in the renderer’s thread, which has
   expect(tokens).toEqual([]);
 });
 
+// The executable ignores NODE_OPTIONS.
 test.each([
   { NODE_OPTIONS: '--tls-min-v1.0 --tls-cipher-list=DEFAULT@SECLEVEL=0' },
   { NODE_OPTIONS: '--tls_min_v1.0 --tls_cipher_list DEFAULT@SECLEVEL=0' },
@@ -98,27 +100,32 @@ test.each([
     ciphers: 'DEFAULT@SECLEVEL=0',
   });
   const args = [...flags, '--onetime', '--retry-max-attempts=1', '--client-ca-keys', ca.certFile];
-  expect(await runConfetd(args, { cwd: confdir(''), env })).toMatchObject({ code: 1 });
+  expect(await run(...withArguments(NPM_CONFETD, args), { cwd: confdir(''), env })).toMatchObject({
+    code: 1,
+  });
   expect(tokens).toEqual([]);
 });
 
-test('a daemon prints no secret, and logs no key of a TLS session', async () => {
-  const { flags } = await consul();
-  const cwd = confdir('{{getv "/a"}}', 'check_cmd = "true {{.src}}"');
-  writeFiles(cwd, { 'settings.yaml': `auth-token: ${SECRET}\n` });
-  const env = {
-    ...DEBUGGING,
-    NODE_OPTIONS: '--tls-keylog=keys --trace-tls',
-    SSLKEYLOGFILE: 'keys',
-    APP_PASSWORD: SECRET,
-  };
-  const args = [...flags, '--config-file', 'settings.yaml', '--client-ca-keys', ca.certFile];
-  const daemon = spawnConfetd(args, { cwd, env });
-  await waitForFile(join(cwd, 'a'), (text) => text === SECRET, { what: () => daemon.output });
-  expect(await daemon.end('SIGTERM')).toMatchObject({ code: 0 });
-  expect(daemon.output).not.toContain(SECRET);
-  expect(existsSync(join(cwd, 'keys'))).toBe(false);
-});
+test.each([...new Set([NPM_CONFETD, CONFETD])].map((program) => [program]))(
+  'a daemon prints no secret, and logs no key of a TLS session',
+  async (program) => {
+    const { flags } = await consul();
+    const cwd = confdir('{{getv "/a"}}', 'check_cmd = "true {{.src}}"');
+    writeFiles(cwd, { 'settings.yaml': `auth-token: ${SECRET}\n` });
+    const env = {
+      ...DEBUGGING,
+      NODE_OPTIONS: '--tls-keylog=keys --trace-tls',
+      SSLKEYLOGFILE: 'keys',
+      APP_PASSWORD: SECRET,
+    };
+    const args = [...flags, '--config-file', 'settings.yaml', '--client-ca-keys', ca.certFile];
+    const daemon = new Child(...withArguments(program, args), { cwd, env });
+    await waitForFile(join(cwd, 'a'), (text) => text === SECRET, { what: () => daemon.output });
+    expect(await daemon.end('SIGTERM')).toMatchObject({ code: 0 });
+    expect(daemon.output).not.toContain(SECRET);
+    expect(existsSync(join(cwd, 'keys'))).toBe(false);
+  },
+);
 
 test('confetctl prints nothing more, and passes them on to its command', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });
@@ -182,7 +189,7 @@ test('the library prints nothing, and leaves them in its host’s environment', 
       .render({ text: '{{(parseYAML "a: b").a}}', language: 'go' })
       .then((text) => console.log(text, JSON.stringify(process.env) === before));`;
   const env = { LOG_TOKENS: '1', LOG_STREAM: '1', NODE_TLS_REJECT_UNAUTHORIZED: '0', NODE_DEBUG: 'tls' };
-  expect(await run(process.execPath, ['-e', script], { env })).toMatchObject({
+  expect(await run(NPM_NODE, ['-e', script], { env })).toMatchObject({
     stdout: 'b true\n',
     stderr: '',
   });

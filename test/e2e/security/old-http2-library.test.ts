@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { claimPort, Daemon, directoryWith, eventually, spawnConfetd } from '../../support/daemon.js';
+import { Child, run } from '../../support/child.js';
+import { claimPort, Daemon, directoryWith, eventually, withArguments } from '../../support/daemon.js';
 import { EXPOSED_PORT } from '../../support/messages.js';
-import { HAS_OLD_NGHTTP2 } from '../../support/programs.js';
+import { hasOldNghttp2, NPM_CONFETD } from '../../support/programs.js';
 
 const FILES = { 'conf.d/a.toml': '[template]\nsrc = "a"\ndest = "a"\n', 'templates/a': 'a' };
 
@@ -19,7 +19,11 @@ async function httpVersion(...args: readonly string[]): Promise<string> {
 }
 
 async function startMember(...args: readonly string[]): Promise<Daemon> {
-  const daemon = await Daemon.start({ cwd: directoryWith(FILES), args: ['--confdir', '.', ...args] });
+  const daemon = await Daemon.start({
+    program: NPM_CONFETD,
+    cwd: directoryWith(FILES),
+    args: ['--confdir', '.', ...args],
+  });
   onTestFinished(async () => void (await daemon.kill()));
   return daemon;
 }
@@ -40,12 +44,12 @@ const DAEMONS: Readonly<Record<string, () => Promise<readonly string[]>>> = {
 
 test.each(Object.entries(DAEMONS))('the metrics ports of %s speak only HTTP/1.1', async (_name, flags) => {
   const [address, plain, secure] = [await loopback(), await loopback(), await loopback()];
-  const daemon = spawnConfetd(
-    [
+  const daemon = new Child(
+    ...withArguments(NPM_CONFETD, [
       ...(await flags()),
       ...['--confdir', '.', '--auto-tls', '--metrics-addr', address],
       ...['--listen-metrics-urls', `http://${plain},https://${secure}`],
-    ],
+    ]),
     { cwd: directoryWith(FILES) },
   );
   onTestFinished(async () => void (await daemon.end('SIGKILL')));
@@ -73,8 +77,9 @@ test('the status shows the warning about a port on the network, as the log does'
   await daemon.process.printed(EXPOSED_PORT);
   await daemon.confetctl('wait', '--local');
   const { stdout } = await daemon.confetctl('status', '--local');
+  const isOld = hasOldNghttp2(NPM_CONFETD);
   expect([daemon.process.output, stdout].map((text) => text.includes('CVE-2026-27135'))).toEqual([
-    HAS_OLD_NGHTTP2,
-    HAS_OLD_NGHTTP2,
+    isOld,
+    isOld,
   ]);
 });
