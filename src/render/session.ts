@@ -124,12 +124,12 @@ export class RendererSession {
       options.skipsHooks ? rendered.then(() => awaitHooks(HOOK_GRACE_MS)) : awaitHooks(remainingMs),
     ]);
     const timedOut = files.timedOut || loadedAt === undefined;
-    if (outcomes !== undefined) return withHookOutcomes({ ...files, timedOut }, outcomes, options.skipsHooks);
+    if (outcomes !== undefined) return withHookOutcomes({ ...files, timedOut }, outcomes, options);
     // No hook is known to be done, and one that has yet to start may read any key.
     return withHookOutcomes(
       { ...files, timedOut: timedOut || !options.skipsHooks, unread: false, unreadKeys: [] },
       this.hooks.reports().map((report) => ({ outcome: 'aborted', report })),
-      options.skipsHooks,
+      options,
     );
   }
 

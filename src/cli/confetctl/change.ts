@@ -74,17 +74,20 @@ export function unreadText(names: readonly string[], where: string): string {
 }
 
 /**
- * Says what is unread about a change; undefined if nothing is. A deleted key that was unread is only worth mentioning
- * if the whole change is.
+ * Says what is unread about a change; undefined if nothing is. Only the keys that it puts count: they may be misspelled,
+ * whereas deleting a key that nothing reads is the usual last step of a migration.
  */
 export function describeUnread(
   change: RequestedChange,
   { unread, unreadKeys }: { readonly unread: boolean; readonly unreadKeys: readonly string[] },
   where: string,
 ): string | undefined {
-  if (unread && unreadKeys.length === 0 && change.since === undefined) return 'no key was changed';
-  if (unread) return unreadText(unreadKeys, where);
   const written = new Set(namesOf(change.written));
+  // The daemon names no keys if the change has a range, or too many of them.
+  if (unread && unreadKeys.length === 0) {
+    if (change.since === undefined) return 'no key was changed';
+    return written.size === 0 ? undefined : unreadText([], where);
+  }
   const names = unreadKeys.filter((name) => written.has(name));
   return names.length === 0 ? undefined : unreadText(names, where);
 }

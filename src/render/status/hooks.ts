@@ -28,6 +28,7 @@ import {
 import { type ConfigFailure, configFailureOfHook, toldBy, withConfigFailure } from './config-failure.js';
 import { encodeExit, encodeStatus } from './encode.js';
 import { encodeProblem, type Notice } from './problems.js';
+import type { WaitOptions } from './waits.js';
 
 /** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
 export function withHooks<Files extends Omit<RenderStatusResponse, 'resources'>>(
@@ -94,7 +95,7 @@ function encodeRun({ at, revision, result: { is, outcome, exit, durationMs } }: 
 export function withHookOutcomes(
   files: RenderWaitResponse,
   outcomes: readonly HookOutcome[],
-  skipsHooks = false,
+  { skipsHooks = false, includesEarlier = false }: Pick<WaitOptions, 'skipsHooks' | 'includesEarlier'>,
 ): RenderWaitResponse {
   const problemsWith = (wanted: HookOutcome['outcome']) =>
     outcomes.flatMap(({ outcome, report }) => {
@@ -102,8 +103,9 @@ export function withHookOutcomes(
       const reason = outcome === wanted ? reasonOfHook(report) : undefined;
       return reason === undefined ? [] : [encodeHookProblem({ dest: hook.name, reason })];
     });
+  // An omission is a past event, which only the wait for its own change reports.
   const omissions = outcomes.flatMap(({ outcome, report: { hook, lastRun } }) =>
-    warningsOf(outcome === 'delivered' ? lastRun : undefined)
+    warningsOf(outcome === 'delivered' && !includesEarlier ? lastRun : undefined)
       .filter(({ code }) => code === 'HookValueOmitted')
       .map((warning) => encodeHookProblem({ dest: hook.name, warning })),
   );

@@ -64,9 +64,9 @@ const MAX_SKIPPED = 100;
 /** After this, a hook that waits for files asks again, with its newer changes. */
 const VERDICT_TIMEOUT_MS = 5_000;
 
-/** Whether a wait reports a warning for the files that it concerns. One with a caveat fails `--strict`. */
-function isForAffectedFiles({ code }: Warning): boolean {
-  return REASONS[code].caveat !== undefined || code === 'EditOverwritten' || code === 'CertificateNamesLost';
+/** Whether a warning tells what happened when the file was last written, rather than what is wrong with it now. */
+function isPastEvent({ code }: Warning): boolean {
+  return code === 'EditOverwritten' || code === 'CertificateNamesLost';
 }
 
 /** Follows how far a daemon has got, and answers those who ask for its status or wait for a revision. */
@@ -266,16 +266,10 @@ export class Progress {
     const { revision, since = revision } = request;
     const isOfChange = (warning: ShownWarning): boolean =>
       request.includesEarlier === true || mayHaveCaused(warning, change.names, since <= revision);
-    // This warning stays until the file is next written, but a command that has stored nothing isn't its cause.
-    const isEarlierOverwrite = (notice: Notice): boolean =>
-      since > revision &&
-      request.includesEarlier !== true &&
-      'warning' in notice &&
-      notice.warning.code === 'EditOverwritten';
     const notices = [
       ...errors.filter((error) => !mayRead(error)).map(invalid),
       ...loader.warnings.filter(mayRead).map(ignored),
-      ...(request.includesEarlier === true ? [] : deletionsOf(report)),
+      ...(request.includesEarlier === true ? [] : [...deletionsOf(report), ...eventsOf(report)]),
       ...files.flatMap((file) =>
         this.#noticesOf(
           file,
@@ -284,9 +278,7 @@ export class Progress {
           isOfChange,
         ),
       ),
-    ].filter(
-      (notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)) && !isEarlierOverwrite(notice),
-    );
+    ].filter((notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)));
     // What has failed on a key may well read it.
     const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
     return {
@@ -407,7 +399,9 @@ export class Progress {
     const reason = reasonOfFile(factsOf(file, schedule));
     const warnings = [
       ...file.warnings.filter((warning) =>
-        isForAffectedFiles(warning) ? isAffected : isRead && isKeyWarning(warning),
+        REASONS[warning.code].caveat === undefined
+          ? isRead && isKeyWarning(warning)
+          : isAffected && !isPastEvent(warning),
       ),
       ...(isAffected ? changeWarnings(file, schedule.health, options, isOfChange) : []),
     ];
@@ -427,6 +421,14 @@ function deletionsOf({ affected, change }: RevisionReport): readonly Notice[] {
   return [...affected]
     .filter(({ reason }) => reason === undefined)
     .flatMap(({ dest, warnings }) => warnings.filter(isOfChange).map((warning) => ({ dest, warning })));
+}
+
+/** The past events of the files that a change has written. No other wait reports them, so a correct state passes `--strict`. */
+function eventsOf({ affected, files }: RevisionReport): readonly Notice[] {
+  const written = new Set(files.map(({ dest }) => dest));
+  return [...affected]
+    .filter(({ dest }) => written.has(dest))
+    .flatMap(({ dest, warnings }) => warnings.filter(isPastEvent).map((warning) => ({ dest, warning })));
 }
 
 /** `ConfigIgnored` without a file is the warning of a `for_each`. */

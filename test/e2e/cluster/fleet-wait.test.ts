@@ -116,6 +116,7 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     const warning = 'warning: no file or hook on any host reads "/other"\n';
     expect(await put('/other', '1')).toMatchObject({ exitCode: 0, stderr: warning });
     expect(await put('/other', '2', '--strict')).toMatchObject({ exitCode: 1 });
+    expect(await ctl('del', '--wait', '--strict', '/other')).toMatchObject({ exitCode: 0, stderr: '' });
     expect(await put('/sites/-x', 'good')).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining('a value is skipped on a, b'),

@@ -120,6 +120,16 @@ describe('a daemon', () => {
     });
   });
 
+  test('deleting a key that nothing reads passes --strict', async () => {
+    for (const flags of ['', ' --prefix']) {
+      await run('put /web/retired x');
+      expect(await run(`del --wait --strict${flags} /web/retired`)).toMatchObject({
+        code: 0,
+        stderr: expect.not.stringContaining('reads'),
+      });
+    }
+  });
+
   test('a deletion of no key fails --strict', async () => {
     const stderr = expect.stringContaining('there is no key to delete at "/web/servers/typo"');
     expect(await run('del --wait /web/servers/typo')).toMatchObject({ code: 0, stderr });

@@ -3,6 +3,7 @@ import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/repo
 import { type Configuration, type Hook, NO_DEFINITIONS } from '../../../src/render/confdir/index.js';
 import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
 import { HOOK_GRACE_MS, RendererSession, type SessionDeps } from '../../../src/render/session.js';
+import type { WaitOptions } from '../../../src/render/status/index.js';
 import { briefOf } from '../../support/brief-status.js';
 import { hook } from './hooks/rig.js';
 import { Rig, resource, sourceOf } from './scenarios/support/rig.js';
@@ -99,3 +100,23 @@ test.each([
     expect(onAnswer.mock.calls).toMatchObject([[{ timedOut, hooks: [], unread: false, unreadKeys: [] }]]);
   },
 );
+
+test("a value that didn't fit into a hook's environment is reported only to its own change", async () => {
+  const rig = new Rig();
+  const session = await startSession(rig, async () => ({ hooks: [hook('a', ['/jobs'], { batch: false })] }));
+  const settle = async (): Promise<void> => {
+    for (let step = 0; step < 20; step++) {
+      rig.clock.advance(50);
+      await new Promise(setImmediate);
+    }
+  };
+  rig.source.sendSnapshot();
+  await settle();
+  const revision = rig.source.put({ '/jobs/1': 'a\0b' });
+  const codes = async (options: WaitOptions) => {
+    const [{ notices }] = await Promise.all([session.wait(revision, 900, options), settle()]);
+    return notices.map(({ reason }) => reason?.code);
+  };
+  expect(await codes({ keys: ['/jobs/1'] })).toEqual(['HookValueOmitted']);
+  expect(await codes({ includesEarlier: true })).toEqual([]);
+});

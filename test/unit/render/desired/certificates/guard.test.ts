@@ -126,6 +126,15 @@ test('lost names are a warning until the next certificate, and are redacted for 
   expect(sensitive.status('x').warning).toMatch(/1 of the previous one's names: \[redacted/);
 });
 
+test('lost names are reported to the change that has lost them, and to no other wait', async () => {
+  const rig = await started();
+  const revision = await rig.put({ '/crt': narrow.crt });
+  expect((await rig.wait(revision, 1_000)).warnings).toEqual([expect.stringMatching(/: b\.test$/)]);
+  expect((await rig.wait(revision, 1_000, { includesEarlier: true })).warnings).toEqual([]);
+  expect((await rig.wait(await rig.put({ '/crt': narrow.crt }), 1_000)).warnings).toEqual([]);
+  expect(codes(rig)).toEqual(['CertificateNamesLost']);
+});
+
 test('each file is parsed in a turn of its own, and only once', async () => {
   const clock = new ManualClock();
   const parser = new PemParser(clock);

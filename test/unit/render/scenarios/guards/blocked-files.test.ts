@@ -197,6 +197,18 @@ describe('guards', () => {
     expect(rig.status('x')).toMatchObject({ drifts: 1, swaps: 2 });
   });
 
+  it('reports an overwritten edit to the change that has overwritten it, and to no other wait', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    await rig.start(resource('x'));
+    rig.files.put('/out/x', 'by hand');
+    const revision = await rig.put({ '/a': '2' });
+    const overwritten = expect.stringContaining('had been edited by hand');
+    expect((await rig.wait(revision, 1_000)).warnings).toEqual([overwritten]);
+    expect((await rig.wait(revision, 1_000, { includesEarlier: true })).warnings).toEqual([]);
+    expect((await rig.wait(await rig.put({ '/a': '2' }), 1_000)).warnings).toEqual([]);
+    expect(rig.status('x').warning).toEqual(overwritten);
+  });
+
   it('warns of a file that something else keeps changing, until it stops', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 600_000 }).template('x', '$/a');
     await rig.start(resource('x'));
