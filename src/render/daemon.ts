@@ -474,21 +474,25 @@ export class Renderer {
   /**
    * Accepts the source for a destination, or for all if `dest` is '', even if it is behind the revision that the file
    * was made from, has none of its keys, or has lost all of its leased ones. For one destination, it also accepts a
-   * certificate that was refused, and tries the new files again if their rollback can't be written. Returns the destinations that a guard had protected. Fails with `not_found`.
+   * certificate that was refused, replaces an edit by hand, and tries the new files again if their rollback can't be
+   * written. Returns those destinations, and leaves all others alone. Fails with `not_found`.
    */
   async accept(dest: string): Promise<readonly string[]> {
+    const controller = this.#controller;
     const retaining = this.#retention.dests;
     const isGuarded = (file: ManagedFile): boolean =>
       file.awaitsRevision || file.reason?.code === 'KeysMissing' || retaining.has(file.dest);
-    const files = this.#named(dest).filter(
-      (file) => dest !== '' || (isGuarded(file) && refusedContent(file.reason) === undefined),
-    );
+    const isAcceptable = (file: ManagedFile): boolean => {
+      if (refusedContent(file.reason) !== undefined) return dest !== '';
+      if (isGuarded(file) || dest === '') return isGuarded(file);
+      const { result, edit } = factsOf(file, controller.scheduleOf(file));
+      const isEdited = [result, edit].some((reason) => reason?.code === 'Modified');
+      return isEdited || controller.groupOf(file)?.isStalledOn(file) === true;
+    };
+    const files = this.#named(dest).filter(isAcceptable);
     const guarded = files.filter(isGuarded).map((file) => file.dest);
-    const refused = files
-      .filter((file) => refusedContent(file.reason) !== undefined)
-      .map((file) => file.dest);
     await mapConcurrently(files, CONCURRENCY, async (file) =>
-      this.#controller.groupOf(file)?.accept(file, dest !== ''),
+      controller.groupOf(file)?.accept(file, dest !== ''),
     );
     this.#retention.accept(dest === '' ? retaining : new Set(guarded));
     this.#tryAgain(files, 'accept');
@@ -499,7 +503,7 @@ export class Renderer {
       const message = `the keys are accepted, but only until confetd restarts: ${messageOf(cause)}`;
       throw new ConfetdError('data_dir', message, { cause });
     });
-    return [...new Set([...guarded, ...refused])];
+    return files.map((file) => file.dest);
   }
 
   /**

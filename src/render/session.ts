@@ -177,7 +177,7 @@ export class RendererSession {
     if (await hooks.release(dest)) return { dests, effect: 'no longer waits for the files of any host' };
     throw new ConfetdError(
       'not_found',
-      `the hook ${dest} hasn't failed and isn't blocked, so there is nothing to skip`,
+      `nothing to accept: the hook ${dest} hasn't failed and isn't blocked`,
     );
   }
 

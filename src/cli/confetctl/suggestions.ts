@@ -17,7 +17,7 @@ export interface Connection {
 }
 
 /** Many files with the same problem can have a step each. */
-const MAX_STEPS = 4;
+const MAX_STEPS = 5;
 
 export type ConnectionSettings = Pick<
   Globals,

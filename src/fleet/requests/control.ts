@@ -101,7 +101,7 @@ async function act({ action, forMs = 0, by = '' }: Control, dest: string, host: 
       return await host.retry(dest);
     case 'accept': {
       const { dests, effect } = await host.accept(dest);
-      return dest === '' ? dests : [effect === '' ? dest : `${dest} (${effect})`];
+      return effect === '' ? dests : [`${dest} (${effect})`];
     }
   }
 }
@@ -116,6 +116,6 @@ function describe({ action, forMs = 0 }: Control, affected: readonly string[]): 
     case 'retry':
       return affected.length === 0 ? 'nothing to retry' : `retrying: ${list}`;
     case 'accept':
-      return affected.length === 0 ? 'no file is blocked because of its source' : `accepted: ${list}`;
+      return affected.length === 0 ? 'nothing to accept' : `accepted: ${list}`;
   }
 }

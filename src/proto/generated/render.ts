@@ -482,7 +482,7 @@ export interface RenderAcceptRequest {
 }
 
 export interface RenderAcceptResponse {
-  /** The files that were blocked because of their source. */
+  /** The files and hooks that were released. It is empty if there was nothing to accept. */
   dests: string[];
   /** What accepting a hook has done, in words. */
   effect: string;

@@ -294,10 +294,14 @@ export class ReloadGroup {
       if (digest !== undefined) return this.#records.write([{ dest, type: 'ContentAccepted', digest }]);
       this.#records.write([{ dest, type: 'Accepted' }]);
       file.renderer.clearStamp();
-      const state = this.#state;
-      if (keepsNewFiles && state.is === 'stalled' && state.batch.transaction.entries.has(dest))
-        this.#wake = 'accepted';
+      if (keepsNewFiles && this.isStalledOn(file)) this.#wake = 'accepted';
     });
+  }
+
+  /** Whether a file belongs to a batch that can be neither completed nor rolled back for now. */
+  isStalledOn({ dest }: ManagedFile): boolean {
+    const state = this.#state;
+    return state.is === 'stalled' && state.batch.transaction.entries.has(dest);
   }
 
   /** Makes the next reconcile reload a file, for an operator. A reload that has already begun doesn't count. */

@@ -40,7 +40,7 @@ test('a host that lost its data directory blocks its files, reports that everywh
       state: 'blocked',
       reason: {
         code: 'KeysMissing',
-        steps: [{ command: `confetctl accept ${directory}/s.conf` }],
+        steps: [{ command: `confetctl accept ${directory}/s.conf` }, { command: null }],
       },
     },
   ]);
@@ -86,6 +86,10 @@ test('accept --all and --accept-source release the blocked files', async () => {
   expect((await daemon.confetctl('wait', '--local')).code).toBe(0);
   expect(file()).toBe('\n');
   expect((await daemon.confetctl('accept', '--all')).stdout).toContain(`${NOTHING_TO_ACCEPT}\n`);
+  expect(await daemon.confetctl('accept', `${directory}/s.conf`)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(`${NOTHING_TO_ACCEPT}\n`),
+  });
   await daemon.stop();
 
   const other = await wipedHost();

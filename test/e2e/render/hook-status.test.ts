@@ -107,7 +107,7 @@ sleep 0.1; echo "$input" >> log
     expect((await get('/readyz/render')).status).toBe(200);
     expect((await get('/metrics')).text).toContain('confetd_hook_skipped_total{hook="notify#1"} 1');
     await eventually(async () => expect((await ctl('wait')).code).toBe(0));
-    expect((await ctl('accept', 'notify#1')).stderr).toContain('nothing to skip');
+    expect((await ctl('accept', 'notify#1')).stderr).toContain('nothing to accept');
   });
 
   test('the output of a sensitive hook is shown nowhere, and retry runs it again', async () => {

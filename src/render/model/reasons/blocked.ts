@@ -2,6 +2,7 @@ import { type PauseOrigin, pauseText } from '../../../lib/text/index.js';
 import type { Step } from '../../../proto/index.js';
 import { type CertificateProblem, certificateText } from './certificates.js';
 import {
+  always,
   correctionSteps,
   entry,
   keyList,
@@ -42,6 +43,7 @@ export const BLOCKED = {
     undos?: readonly Undo[] | undefined;
   }>({
     summary: 'the rollout was halted',
+    keepsOldFile: always,
     message({ host, detail, undos: [undo] = [] }) {
       const change = undo === undefined ? '' : `, where the change of ${keyList(undo)} has failed`;
       return `the rollout was halted ${host === '' ? 'by an operator' : `at ${host}`}${change}${detail && `: ${detail}`}`;
@@ -68,6 +70,7 @@ export const BLOCKED = {
   /** `missing` is set for a hook: the number of deleted keys that have yet to return. */
   TooFewKeys: entry<{ count: number; minimum: number; missing?: number; keys: readonly string[] }>({
     summary: 'there are fewer keys than min_entries',
+    keepsOldFile: ({ missing }) => missing === undefined,
     quotes: 'names',
     message: ({ count, minimum, missing, keys }, dest) => {
       const where = keys.every((key) => key === '' || key === '/') ? '' : ` under ${keys.join(', ')}`;
@@ -81,6 +84,7 @@ export const BLOCKED = {
 
   EmptyOutput: entry({
     summary: 'the text is empty',
+    keepsOldFile: always,
     quotes: 'names',
     message: (_, dest) => `the text is empty (refuse_empty): ${dest} is left as it is`,
     steps: (_, situation) => correctionSteps(situation),
@@ -89,6 +93,7 @@ export const BLOCKED = {
   /** The file in place has a valid certificate. `digest` identifies the new content. */
   CertificateInvalid: entry<CertificateProblem & { digest: string }>({
     summary: 'the new certificate or revocation list is invalid',
+    keepsOldFile: always,
     message: (problem, dest) =>
       `${certificateText(problem)}: ${dest} keeps its valid ${'isOfList' in problem ? 'list' : 'certificate'}${problem.kind === 'notYetValid' ? ' until then' : ''}`,
     steps: (_, situation) => [
@@ -102,6 +107,7 @@ export const BLOCKED = {
   /** With `awaitsRepair`, `on_drift` allows the next resync to overwrite the edit. */
   Modified: entry<{ detail: string; awaitsRepair?: boolean }>({
     summary: 'edited by hand',
+    keepsOldFile: ({ awaitsRepair }) => awaitsRepair !== true,
     quotes: 'ownFile',
     message: ({ detail, awaitsRepair }) =>
       awaitsRepair === true
@@ -118,6 +124,7 @@ export const BLOCKED = {
   /** The keys are older than the file. This ends when the source catches up. */
   SourceBehind: entry<{ kind: 'older'; needed: number; revision: number } | { kind: 'changedWhileStopped' }>({
     summary: 'the keys are older than the file',
+    keepsOldFile: always,
     quotes: 'names',
     message: (source) =>
       source.kind === 'older'
@@ -133,6 +140,7 @@ export const BLOCKED = {
     | { kind: 'lostRevision' }
   >({
     summary: 'the keys come from another cluster or a backup',
+    keepsOldFile: always,
     quotes: 'names',
     message(source) {
       switch (source.kind) {
@@ -154,6 +162,7 @@ export const BLOCKED = {
   /** The members of the cluster disagree about the keys. */
   SourceCorrupt: entry({
     summary: 'the keys may be wrong, because the CORRUPT alarm is raised',
+    keepsOldFile: always,
     quotes: 'names',
     steps: () => [
       run('To see which member has to be replaced', 'alarm list'),
@@ -164,6 +173,7 @@ export const BLOCKED = {
   /** `backend` is undefined for a store with a history. */
   KeysMissing: entry<MissingKeys & { backend?: string | undefined }>({
     summary: 'its keys are missing',
+    keepsOldFile: ({ missing }) => missing === undefined,
     quotes: 'names',
     message({ kind, keys, lost = [], backend, missing }, dest) {
       const unknown = (what: string, until: string): string =>

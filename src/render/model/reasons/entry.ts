@@ -41,6 +41,8 @@ export interface Entry<Fields> {
   readonly quotes?: 'nothing' | 'names' | 'ownFile';
   /** How a warning counts for a command whose change concerns the file: see `success/findings.ts`. */
   readonly caveat?: Caveat;
+  /** Whether the old file stays as a whole, so that the changes of its other keys don't arrive either. */
+  keepsOldFile?(fields: Fields): boolean;
   /** What has happened; by default, the summary. No code may depend on the wording, and commands belong in `steps`. */
   message?(fields: Fields, dest: string): string;
   /** What to do, the safest step first. Commands that can't work in the situation are left out afterwards. */
@@ -58,6 +60,8 @@ export type Variants<Table> = {
     ? { readonly code: Code } & Readonly<Fields>
     : never;
 }[keyof Table];
+
+export const always = (): boolean => true;
 
 /** A step that consists of a command of confetctl. `purpose` introduces it, such as `To end the pause`. */
 export function run(purpose: string, command: StepCommand, ...operands: readonly string[]): Step {

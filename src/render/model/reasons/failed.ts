@@ -4,6 +4,7 @@ import { goQuote } from '../../../lib/text/index.js';
 import type { Step } from '../../../proto/index.js';
 import { type PairProblem, pairText } from './certificates.js';
 import {
+  always,
   commandText,
   correctionSteps,
   detailOf,
@@ -82,6 +83,7 @@ export const FAILED = {
   /** conf.d has an error, or asks for something that this host can't do. */
   ConfigInvalid: entry<DefinitionError>({
     summary: 'its configuration has an error',
+    keepsOldFile: ({ isLoadError }) => isLoadError !== true,
     quotes: 'ownFile',
     message: definitionText,
     steps: ({ isLoadError }, situation) => (isLoadError ? loadErrorSteps(situation) : []),
@@ -90,6 +92,7 @@ export const FAILED = {
   /** The template can't be loaded or rendered, or its text isn't valid in its `output_format`. */
   TemplateFailed: entry<DefinitionError & { item?: string; position?: ErrorPosition | undefined }>({
     summary: "it can't be rendered",
+    keepsOldFile: ({ usesLastValid }) => usesLastValid !== true,
     quotes: 'ownFile',
     message: (error) =>
       definitionText(error) + (error.item === undefined ? '' : ` (item ${goQuote(error.item)})`),
@@ -100,6 +103,7 @@ export const FAILED = {
   /** The destination can't be read or replaced. `errno` is a code such as ENOSPC, if the system has given one. */
   WriteFailed: entry<{ errno?: string | undefined; detail: string }>({
     summary: "it can't be written",
+    keepsOldFile: always,
     quotes: 'ownFile',
     message: ({ detail, errno }) => detail + writeAdvice(errno),
     steps: (_, situation) => [retryAfterCorrection(situation)],
@@ -107,6 +111,7 @@ export const FAILED = {
 
   StateFailed: entry<{ detail: string }>({
     summary: "its record in the state directory can't be read or saved",
+    keepsOldFile: always,
     quotes: 'ownFile',
     message: detailOf,
     steps: (_, situation) => [retryAfterCorrection(situation)],
@@ -115,6 +120,7 @@ export const FAILED = {
   /** If `output` names lines of the file, it is reduced to those, and `isLocated` is set. */
   CheckFailed: entry<CommandResult & { isLocated: boolean; hint?: string | undefined }>({
     summary: 'check failed',
+    keepsOldFile: always,
     // confd's wording.
     message: (check) =>
       lines(`Config check failed: ${check.isLocated ? check.output : commandText(check)}`, check.hint),
@@ -127,6 +133,7 @@ export const FAILED = {
 
   VerifyFailed: entry<CommandResult & FailedInPlace>({
     summary: 'verify failed',
+    keepsOldFile: ({ rolledBack }) => rolledBack,
     message: (verify) =>
       verify.rolledBack
         ? `verify failed, the file was rolled back: ${commandText(verify)}`
@@ -136,6 +143,7 @@ export const FAILED = {
 
   ReloadFailed: entry<CommandResult & { rolledBack: boolean }>({
     summary: 'reload failed',
+    keepsOldFile: ({ rolledBack }) => rolledBack,
     message: (reload) =>
       `reload failed: ${commandText(reload)}${reload.rolledBack ? '; the file was rolled back' : ''}`,
     steps: (_, situation) => [...undoSteps(situation), retryAfterRepair(situation)],
@@ -154,6 +162,7 @@ export const FAILED = {
   /** If both halves are in this file, `digest` identifies its content. */
   KeyUnusable: entry<PairProblem & { digest?: string }>({
     summary: "its certificate or private key can't be used",
+    keepsOldFile: always,
     message: pairText,
     steps: (_, situation) => undoSteps(situation),
   }),
@@ -161,6 +170,7 @@ export const FAILED = {
   /** The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. */
   ServiceConflict: entry<OfService & AwaitsStart>({
     summary: "its service can't use the new file",
+    keepsOldFile: always,
     message: ({ service, detail, awaitsStart }) =>
       lines(`${service} can't use the new file: ${detail}`, awaitsStart ? stoppedText(service) : undefined),
     steps: rejectionSteps,
@@ -169,6 +179,7 @@ export const FAILED = {
   /** The service couldn't be notified, so nothing is known about the new file. */
   ServiceUnreachable: entry<ServiceResult & { rolledBack: boolean }>({
     summary: "its service doesn't know of the new file yet",
+    keepsOldFile: ({ rolledBack }) => rolledBack,
     message: (result) =>
       result.rolledBack
         ? `${result.service} doesn't know of the new file yet, so it was rolled back: ${serviceText(result)}`
@@ -187,6 +198,7 @@ export const FAILED = {
       ProbeFailure & { cause?: Variants<typeof NOT_LOADED> | undefined }
   >({
     summary: 'its service rejected the new file',
+    keepsOldFile: ({ rolledBack }) => rolledBack,
     message(result) {
       const { service, rolledBack, awaitsStart, hasFailedProbe, cause } = result;
       const verb = hasFailedProbe ? 'was unhealthy with' : 'rejected';

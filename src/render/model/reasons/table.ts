@@ -72,11 +72,15 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
   return entry.message?.(reason, dest) ?? entry.summary;
 }
 
+/** An old file is safe only until the next server moves, so the operator has to know that the steps are urgent. */
+const OTHER_CHANGES_WAIT: Step = { text: "Until this is resolved, the file's other changes wait too" };
+
 /** Says what to do, the safest step first. A command is only suggested if there is a daemon or a store to receive it. */
 export function nextSteps(reason: Reason | Warning, situation: Situation): readonly Step[] {
-  const { isDaemon, storeFlags } = situation;
+  const { dest, isDaemon, storeFlags } = situation;
   const entry: Entry<typeof reason> = REASONS[reason.code];
-  return (entry.steps?.(reason, situation) ?? []).flatMap((step) => {
+  const cost = isDaemon && dest !== '' && entry.keepsOldFile?.(reason) ? [OTHER_CHANGES_WAIT] : [];
+  return [...(entry.steps?.(reason, situation) ?? []), ...cost].flatMap((step) => {
     if (step.command === undefined) return step;
     if (isForOwnHost(step)) return isDaemon ? step : [];
     return storeFlags === undefined ? [] : { ...step, storeFlags };

@@ -12,7 +12,7 @@ it('an error in a template that was never valid is reported once, and keys are n
   await rig.start(resource('a', { subtrees: ['/a'] }), resource('b', { subtrees: ['/b'] }));
   const { problems, notices } = await rig.renderer.wait(await rig.put({ '/a': '1' }), 1_000);
   expect(problems).toMatchObject([
-    { dest: '/out/a', reason: { usesLastValid: false, steps: [{ command: '' }] } },
+    { dest: '/out/a', reason: { usesLastValid: false, steps: [{ command: '' }, { command: '' }] } },
   ]);
   expect(notices.map(({ reason }) => reason?.message)).toEqual(['/c/templates/b.hbs:1:1: broken']);
   expect(rig.renderer.status()).toMatchObject({

@@ -61,7 +61,7 @@ test('a change that fails its check is logged with its keys, a retry only if it 
         because: 'put /a',
         retryInMs: expect.toSatisfy(Number.isInteger),
         message: expect.stringMatching(
-          new RegExp(`^${checkFailed('exit 1')}\\nCorrect .*\\n.*retry /out/x$`),
+          new RegExp(`^${checkFailed('exit 1')}\\nCorrect .*\\n.*retry /out/x\\nUntil .*$`),
         ),
       },
     ]);

@@ -22,7 +22,7 @@ test('a blocked host offers the rollback of the host that has failed, not that o
   };
   expect(explain(halted, situation)).not.toContain('rollback');
   expect(explain({ ...halted, undos: [{ keys: ['/bad'], revision: 5 }] }, situation)).toMatch(
-    /change of \/bad has failed\n.*rollback \/bad --revision 5\nOnly if lb1 .*rollout resume web$/,
+    /change of \/bad has failed\n.*rollback \/bad --revision 5\nOnly if lb1 .*rollout resume web$/m,
   );
 });
 
@@ -34,4 +34,21 @@ test('a rollback says if it restores a directory, and is never one of the root o
     ).split('\n')[1];
   expect(stepFor('/sites/')).toContain('and every later change below /sites/');
   expect([stepFor('/'), stepFor('/two\nlines')]).toEqual([undefined, undefined]);
+});
+
+const rejection = { code: 'ServiceRejected', service: 'nginx', detail: '', output: '' } as const;
+
+test.each<[Reason, boolean]>([
+  [restored, true],
+  [{ code: 'TemplateFailed', detail: '' }, true],
+  [{ code: 'TemplateFailed', detail: '', isLoadError: true, usesLastValid: true }, false],
+  [{ ...rejection, rolledBack: true }, true],
+  [{ ...rejection, rolledBack: false }, false],
+  [{ code: 'GroupBlocked', by: '/b', cause: { code: 'EmptyOutput' } }, true],
+  [{ code: 'RestartRequired', service: 'nginx', detail: '' }, false],
+  [{ code: 'Modified', detail: '' }, true],
+  [{ code: 'Modified', detail: '', awaitsRepair: true }, false],
+])('the other changes of a file are said to wait only if its old version stays: %j', (reason, waits) => {
+  const mentions = explain(reason, { dest: '/a', isDaemon: true }).match(/other changes wait too/g) ?? [];
+  expect(mentions).toHaveLength(waits ? 1 : 0);
 });

@@ -32,6 +32,18 @@ describe('accepting the source', () => {
     expect(await rig.renderer.accept('')).toEqual([]);
   });
 
+  it('does nothing, and names no file, unless the file is blocked', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    await rig.start(resource('x', { checkCmd: 'check' }));
+    expect(await rig.renderer.accept('/out/x')).toEqual([]);
+    rig.onRun = () => 1;
+    await rig.put({ '/a': '2' });
+    rig.ran.length = 0;
+    expect(await rig.renderer.accept('/out/x')).toEqual([]);
+    await rig.renderer.idle();
+    expect([rig.commands, rig.status('x').state]).toEqual([[], 'failed']);
+  });
+
   it('is needed after a restore, which leaves the ID of the cluster as it is', async () => {
     const before = new Rig({ source: sourceOf({ '/y': 'new' }, 5) }).template('y', '*/y');
     before.source.origin = 'c1';

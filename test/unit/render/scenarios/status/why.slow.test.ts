@@ -276,6 +276,8 @@ describe('what caused the last render', () => {
     await rig.renderer.idle();
     await rig.renderer.resume('/out/x');
     await rig.renderer.idle();
+    rig.files.put('/out/x', 'by hand');
+    await rig.renderer.checkDrift();
     await rig.renderer.accept('/out/x');
     await rig.renderer.idle();
     const { reconciles } = await ask(rig);
