@@ -91,8 +91,8 @@ export type KeyUpdate =
   | { readonly type: 'put'; readonly pair: Pair }
   | { readonly type: 'delete'; readonly key: string; readonly modRevision: number };
 
-/** Why a key is gone: somebody has deleted it, or its lease or TTL has run out. */
-export type DeletionCause = 'deleted' | 'expired';
+/** Why a key is gone: somebody has deleted it, or its lease or TTL has run out. `either`: one of the two, so it isn't lost. */
+export type DeletionCause = 'deleted' | 'expired' | 'either';
 
 /** Who created a revision, and when. */
 export interface ChangeOrigin {

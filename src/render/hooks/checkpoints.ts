@@ -23,9 +23,9 @@ export interface PartialRevision {
 }
 
 const LossSchema = v.object({
-  /** The guard. `vanished`: the source may have lost the keys. `expired`: leases expired together. `tooFew`: `min_entries`. */
-  kind: v.picklist(['vanished', 'expired', 'tooFew']),
-  /** The entry of `keys` or the directory, and the origin of its layer. */
+  /** The guard. `vanished`: the source may have lost the keys. `tooFew`: `min_entries`. */
+  kind: v.picklist(['vanished', 'tooFew']),
+  /** The entry of `keys`, and the origin of its layer. */
   path: v.string(),
   origin: v.string(),
   keys: v.pipe(v.array(v.string()), v.readonly()),

@@ -213,7 +213,8 @@ function causeOfDeletion(
   { deletions, origins }: ChangeBatch,
   origin: string,
 ): HookEvent['change'] {
-  if (modRevision === 0 || !hasHistory(origin)) return deletions?.get(key);
+  const reported = deletions?.get(key);
+  if (modRevision === 0 || !hasHistory(origin)) return reported === 'either' ? undefined : reported;
   // A member deletes keys by itself only when they expire.
   const isInternal = origins?.get(modRevision)?.changedBy?.isInternal;
   if (isInternal !== undefined) return isInternal ? 'expired' : 'deleted';

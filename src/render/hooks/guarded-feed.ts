@@ -1,10 +1,8 @@
-import type { Clock, Log, Timer } from '../../lib/io/index.js';
+import type { Log } from '../../lib/io/index.js';
 import {
   type ChangeBatch,
   cleanKey,
   ENVIRONMENT,
-  inSubtree,
-  inSubtrees,
   type LayerKeys,
   Mirror,
   type Snapshot,
@@ -13,7 +11,7 @@ import {
   type SourcePosition,
 } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
-import { hasHistory, LeaseGuard, populatedIn } from '../guards/index.js';
+import { hasHistory, populatedIn } from '../guards/index.js';
 import { explain } from '../model/index.js';
 import { Blockage, type LossCause } from './blockage.js';
 import type { Checkpoint } from './checkpoints.js';
@@ -25,15 +23,8 @@ import { type EmptiedEntry, emptiedEntries, type LossInput, lostEvents } from '.
 import { reasonOfBlock, situationOf } from './reasons.js';
 import type { HookBlock } from './report.js';
 
-/** The longest wait for further expiries, and the wait if the TTL is unknown. */
-const MAX_EXPIRY_WAIT_MS = 5_000;
-const DEFAULT_EXPIRY_WAIT_MS = 2_000;
-/** After an outage, how long the other owners of leases have to register again. */
-const RETURN_WAIT_MS = 10_000;
 /** `min_entries` waits for no more deleted keys than this: keys could come and go below the minimum without end. */
 const MAX_MISSING_FOR_MINIMUM = 100_000;
-/** The only reader of the lease guard. */
-const READER = 'hook';
 
 export interface GuardedFeedOptions {
   /** Returns the hook's current settings, in which `keys` never changes. */
@@ -42,7 +33,6 @@ export interface GuardedFeedOptions {
   /** See `HookFeedOptions.declaredAt`. */
   readonly declaredAt?: SourcePosition | undefined;
   readonly source: Pick<Source, 'canResume' | 'history'>;
-  readonly clock: Clock;
   readonly log: Log;
   /** Called for all events and gaps, also for those that a blocked hook doesn't get. */
   readonly onChanges: (batch: HookBatch) => void;
@@ -60,14 +50,10 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   readonly #options: GuardedFeedOptions;
   readonly #feed: HookFeed;
   readonly #keys = new Mirror();
-  readonly #leases: LeaseGuard;
   /** Set while the hook is blocked. */
   #blockage: Blockage | undefined;
   /** Entries that have lost their keys without events: while confetd was stopped, or with their store. */
   #emptied: readonly EmptiedEntry[] = [];
-  /** Expiries that wait for further ones. The checkpoint stays before them. */
-  #expiring: { readonly events: HookEvent[]; readonly timer: Timer } | undefined;
-  #returnTimer: Timer | undefined;
   #checkpoint: Checkpoint | undefined;
   #block: HookBlock | undefined;
 
@@ -84,22 +70,6 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     });
     this.#blockage = start && saved && new Blockage(start, saved);
     this.#blockage?.forgetKeys((key) => !isHookKey(hook, key));
-    // A hook counts as a template that lists each directory of its keys.
-    const dependencies = {
-      directories: { has: (directory: string) => inSubtrees(hook.subtrees, directory) },
-      patterns: [],
-      isAffectedBy: (key: string) => isHookKey(hook, key),
-    };
-    // The lease guard needs only one expired key to keep an outage going.
-    const outages = (this.#blockage?.losses ?? [])
-      .filter(({ kind }) => kind === 'expired')
-      .map(({ origin, path, keys }) => ({
-        origin,
-        directory: path,
-        pairs: keys.slice(-1).map((key) => ({ key, value: '', modRevision: 0 })),
-        dests: new Set([READER]),
-      }));
-    this.#leases = new LeaseGuard(() => [{ dest: READER, prefix: '', dependencies }], outages);
   }
 
   /** Covers all batches that the hook has got; undefined before the first snapshot. */
@@ -129,7 +99,6 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const saved = (this.#checkpoint ?? this.#options.start)?.guard;
     const before = this.#keys.clone();
     this.#keys.load(snapshot);
-    this.#leases.load(snapshot);
     const batch = this.#feed.snapshot(snapshot);
     const isOwnMember = this.#options.source.history?.isOwnMember === true;
     // A snapshot is behind the checkpoint if the member lags, or if the store has lost its data.
@@ -161,12 +130,12 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const mayRemove = changes.layers !== undefined || changes.changes.some(({ type }) => type === 'delete');
     const before = mayRemove ? this.#keys.clone() : this.#keys;
     this.#keys.apply(changes);
-    this.#leases.apply(changes, this.#options.clock.wallMs());
     const batch = this.#feed.changes(changes);
-    if (batch === undefined || this.#waitsForExpiries(batch, before)) return;
-    // A source that can only be listed reports a flush like deletions, so only known deletions are trusted.
-    const unexplained = batch.events.filter(({ key }) => changes.deletions?.get(key) !== 'deleted');
-    const input = this.#lossInput(({ origin }) => !mayRemove || hasHistory(origin) || this.#mayBeEmptied);
+    if (batch === undefined) return;
+    // A source that can only be listed reports a flush like deletions, so only known causes are trusted.
+    const unexplained = batch.events.filter(({ key }) => changes.deletions?.get(key) === undefined);
+    const mayBeEmptied = this.#options.hook().minEntries === 0;
+    const input = this.#lossInput(({ origin }) => !mayRemove || hasHistory(origin) || mayBeEmptied);
     this.#deliver(
       batch,
       lostEvents(input, before, unexplained, (gone, left) => gone > 1 && left === 0),
@@ -177,27 +146,18 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   accept(): boolean {
     if (!this.#isBlocked) return false;
     this.#emptied = [];
-    this.#leases.accept(new Set([READER]));
-    this.#endLosses(() => true);
+    this.#blockage?.endLosses(() => true);
+    this.refresh();
     return true;
   }
 
   /** Applies settings that have changed. */
   refresh(): void {
-    if (this.#isBlocked) this.#endLosses(({ kind }) => kind === 'expired' && this.#mayBeEmptied);
-  }
-
-  close(): void {
-    this.#expiring?.timer.cancel();
-    this.#returnTimer?.cancel();
+    if (this.#isBlocked) this.#deliver({ revision: this.#feed.checkpoint?.revision ?? 0, events: [] });
   }
 
   get #isBlocked(): boolean {
     return this.#checkpoint !== undefined && this.#blockage !== undefined;
-  }
-
-  get #mayBeEmptied(): boolean {
-    return this.#options.hook().minEntries === 0;
   }
 
   #lossInput(isTrusted: (layer: LayerKeys) => boolean): LossInput {
@@ -226,60 +186,18 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
       if (isHookKey(hook(), put.key) && !missing.has(put.key)) blockage.add(put);
   }
 
-  /**
-   * The lease guard detects an outage only at the last expiry, and unlike a file, a command can't be undone. So an expiry
-   * waits for the others, for about the usual interval of keep-alives. Any other event ends the wait.
-   */
-  #waitsForExpiries({ events }: HookBatch, before: Mirror): boolean {
-    const leases = events.map(({ key }) => before.get(cleanKey(key))?.lease);
-    const areExpiries = events.every(
-      (event, index) => mayBeExpiry(event) && leases[index] !== undefined && !this.#outageOf(event.key),
-    );
-    if (!areExpiries || !this.#leases.hasLeasedKeys || this.#mayBeEmptied) return false;
-    if (this.#expiring === undefined) {
-      if (events.length === 0) return false;
-      const ttlMs = leases[0]?.ttlMs;
-      const waitMs =
-        ttlMs === undefined ? DEFAULT_EXPIRY_WAIT_MS : Math.min(ttlMs / 3 + 1_000, MAX_EXPIRY_WAIT_MS);
-      this.#expiring = {
-        events: [],
-        timer: this.#options.clock.schedule(waitMs, () => this.#endLosses(() => false)),
-      };
-    }
-    for (const event of events) this.#expiring.events.push(event);
-    this.#updateBlock();
-    return true;
-  }
-
-  #outageOf(key: string): LossCause | undefined {
-    const outage = this.#leases.outages.findLast(({ directory }) => inSubtree(directory, key));
-    return outage && { kind: 'expired', path: outage.directory, origin: outage.origin };
-  }
-
-  #endLosses(hasEnded: (cause: LossCause) => boolean): void {
-    this.#deliver({ revision: this.#feed.checkpoint?.revision ?? 0, events: [] }, undefined, hasEnded);
-  }
-
   /** Passes on a batch unless the hook is blocked. The batch may itself begin or end the block. */
-  #deliver(
-    arrived: HookBatch,
-    lost?: ReadonlyMap<HookEvent, LossCause>,
-    hasEnded?: (cause: LossCause) => boolean,
-  ): void {
+  #deliver(arrived: HookBatch, lost?: ReadonlyMap<HookEvent, LossCause>): void {
     const { hook, onChanges, onBatch } = this.#options;
     const { subtrees } = hook();
-    const events = this.#expiring?.events.concat(arrived.events) ?? arrived.events;
-    this.#expiring?.timer.cancel();
-    this.#expiring = undefined;
     const populated = populatedIn(this.#keys, subtrees);
     this.#emptied = this.#emptied.filter(({ id }) => !populated.includes(id));
-    const blockage = this.#updateBlockage({ ...arrived, events }, lost, hasEnded);
+    const blockage = this.#updateBlockage(arrived, lost);
     const isLost = blockage !== undefined && blockage.missingCount + this.#emptied.length > 0;
     this.#blockage = isLost ? blockage : undefined;
     this.#checkpoint = this.#currentCheckpoint(populated);
-    this.#awaitReturns();
 
-    const { revision } = arrived;
+    const { revision, events } = arrived;
     const batch =
       blockage === undefined || isLost
         ? { ...arrived, events: eventsToRun(events, hook()) }
@@ -293,16 +211,12 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   #updateBlockage(
     { events, gap }: HookBatch,
     lost: ReadonlyMap<HookEvent, LossCause> | undefined,
-    hasEnded: ((cause: LossCause) => boolean) | undefined,
   ): Blockage | undefined {
     const hasEnough = this.#countKeys() >= (this.#options.hook().minEntries ?? 0);
     const needsKeys = !hasEnough && (this.#blockage?.missingCount ?? 0) < MAX_MISSING_FOR_MINIMUM;
     const tooFew: LossCause = { kind: 'tooFew', path: '', origin: this.#keys.origin };
     const causes = events.map(
-      (event) =>
-        lost?.get(event) ??
-        (mayBeExpiry(event) && !this.#mayBeEmptied ? this.#outageOf(event.key) : undefined) ??
-        (needsKeys && event.type === 'delete' ? tooFew : undefined),
+      (event) => lost?.get(event) ?? (needsKeys && event.type === 'delete' ? tooFew : undefined),
     );
     const since = this.#blockage?.since ?? this.#checkpoint ?? this.#options.start;
     const isBlocked = this.#blockage !== undefined || this.#emptied.length > 0 || causes.some(Boolean);
@@ -311,18 +225,8 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const blockage = (gap?.cause === 'replaced' ? undefined : this.#blockage) ?? new Blockage(since);
     blockage.gap = gap?.cause ?? blockage.gap;
     for (const [index, event] of events.entries()) blockage.add(event, causes[index]);
-    blockage.endLosses((cause) => hasEnded?.(cause) === true || (hasEnough && cause.kind === 'tooFew'));
+    blockage.endLosses((cause) => hasEnough && cause.kind === 'tooFew');
     return blockage;
-  }
-
-  /** The owners of leases come back one by one. An owner that is still missing some time after the first is gone. */
-  #awaitReturns(): void {
-    const isOverdue = ({ kind, path }: LossCause): boolean => kind === 'expired' && !this.#outageOf(path);
-    if (this.#returnTimer !== undefined || !this.#blockage?.losses.some(isOverdue)) return;
-    this.#returnTimer = this.#options.clock.schedule(RETURN_WAIT_MS, () => {
-      this.#returnTimer = undefined;
-      this.#endLosses(isOverdue);
-    });
   }
 
   /** Counts the hook's keys, up to `min_entries`. */
@@ -351,7 +255,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const [before, block] = [this.#block, this.#currentBlock()];
     if (JSON.stringify(block) === JSON.stringify(before)) return;
     this.#block = block;
-    if (block !== undefined && block.kind !== 'expiring' && block.kind !== before?.kind)
+    if (block !== undefined && block.kind !== before?.kind)
       log.warn(
         { hook: hook().name, guard: block.kind, keys: block.paths.join(', ') },
         `a hook is blocked: ${explain(reasonOfBlock(block, hook()), situationOf(hook().name))}`,
@@ -362,13 +266,9 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   #currentBlock(): HookBlock | undefined {
     const causes = [...this.#emptied, ...(this.#blockage?.losses ?? [])];
     const [first] = causes;
-    if (first === undefined) return this.#expiring && { kind: 'expiring' };
+    if (first === undefined) return undefined;
     const { kind, origin } = first;
     const paths = [...new Set(causes.filter((cause) => cause.kind === kind).map(({ path }) => path || '/'))];
     return { kind, origin, paths, missing: this.#blockage?.missingCount ?? 0, count: this.#countKeys() };
   }
-}
-
-function mayBeExpiry({ type, change }: HookEvent): boolean {
-  return type === 'delete' && change !== 'deleted';
 }

@@ -177,7 +177,6 @@ export class Intake {
     this.#unsubscribe(this.#live);
     this.#unsubscribe(this.#replay);
     await this.#closing;
-    this.#feed?.close();
   }
 
   #subscribe(reader: Reader, feed: GuardedFeed): void {

@@ -13,12 +13,9 @@ export function situationOf(name: string): Situation {
 }
 
 export function reasonOfBlock(
-  block: HookBlock,
+  { kind, paths, origin, missing, count }: HookBlock,
   { minEntries = 0, subtrees, patterns }: HookReport['hook'],
 ): Reason {
-  if (block.kind === 'expiring')
-    return { code: 'HookWaiting', detail: 'a lease has ended, and others may follow' };
-  const { kind, paths, origin, missing, count } = block;
   return kind === 'tooFew'
     ? { code: 'TooFewKeys', count, minimum: minEntries, keys: patterns ?? subtrees, missing }
     : { code: 'KeysMissing', kind, keys: paths, backend: backendOf(origin), missing };

@@ -83,12 +83,10 @@ export interface HookReport {
 }
 
 /** What keeps changes from a hook. */
-export type HookBlock =
-  /** A lease has expired, and those of other keys may be about to. The wait for them ends by itself. */
-  | { readonly kind: 'expiring' }
-  /** `missing` is the number of keys that have yet to return, and `count` that of the hook's keys, up to `min_entries`. */
-  | (Omit<LossCause, 'path'> & {
-      readonly paths: readonly string[];
-      readonly missing: number;
-      readonly count: number;
-    });
+export interface HookBlock extends Omit<LossCause, 'path'> {
+  readonly paths: readonly string[];
+  /** The number of keys that have yet to return. */
+  readonly missing: number;
+  /** The number of the hook's keys, up to `min_entries`. */
+  readonly count: number;
+}

@@ -30,6 +30,7 @@ async function hookOn(...args: readonly string[]) {
       .map(({ type, change = type, key }) => `${change} ${key}`);
   const expected: string[] = [];
   return {
+    events,
     isBlocked: () => daemon.printed(HOOK_BLOCKED),
     /** Waits until these are the only new events. */
     gets: (...next: readonly string[]) => {
@@ -55,6 +56,14 @@ test.skipIf(peer('redis-server') === undefined)(
     await hook.isBlocked();
     for (const name of 'cde') await redis.put(`/app/${name}`, 'v');
     await hook.gets('created /app/e');
+    await redis.command(
+      'EVAL',
+      "for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('PEXPIRE', key, 1) end",
+      '0',
+    );
+    await eventually(() =>
+      expect(hook.events().slice(3).sort()).toEqual([...'cde'].map((name) => `expired /app/${name}`)),
+    );
   },
 );
 
@@ -69,11 +78,12 @@ test.skipIf(hashicorp('consul') === undefined)(
     );
     await consul.call('PUT', 'kv/app/a', 'v');
     await consul.call('PUT', `kv/app/b?acquire=${ID}`, 'v');
+    await consul.call('PUT', `kv/app/c?acquire=${ID}`, 'v');
     const hook = await hookOn('--backend', `consul=${consul.url}`, '--auth-token', 'root');
     await consul.call('DELETE', 'kv/app/a');
     await hook.gets('deleted /app/a');
     await consul.call('PUT', `session/destroy/${ID}`);
-    await hook.gets('delete /app/b');
+    await hook.gets('delete /app/b', 'delete /app/c');
   },
   60_000,
 );
@@ -89,6 +99,11 @@ test.skipIf(etcdWithV2() === undefined)('etcd’s v2 API tells expiry from delet
   await hook.gets('deleted /app/a');
   await call('PUT', 'b?refresh=true&prevExist=true&ttl=1');
   await hook.gets('expired /app/b');
+  // The watch reports only the first of these expiries, and the others must not look like a loss.
+  await Promise.all([...'cdefgh'].map((name) => call('PUT', `${name}?value=v&ttl=3`)));
+  await eventually(() =>
+    expect(hook.events().filter((event) => /^(expired|delete) \/app\/[c-h]/.test(event))).toHaveLength(6),
+  );
 });
 
 test.skipIf(peer('etcd') === undefined)('etcd’s v3 API doesn’t say why a leased key is gone', async () => {

@@ -115,8 +115,10 @@ export class ConsulStore implements KeyStore {
       keys,
       versions,
       // Consul doesn't say why a key is gone. Between two polls, a session may have acquired any key.
-      causeOfDeletion: (key) =>
-        watch && !listings.some(({ locked }) => locked.has(key)) ? 'deleted' : undefined,
+      causeOfDeletion: (key) => {
+        if (listings.some(({ locked }) => locked.has(key))) return 'either';
+        return watch ? 'deleted' : undefined;
+      },
       description: listings[0]?.node ?? this.nodes,
       changed: watch
         ? (cancel) => Promise.race(listings.map((listing) => this.#waitForChange(listing, cancel)))

@@ -105,7 +105,7 @@ export class EtcdV2Store implements KeyStore {
       causeOfDeletion: (key) =>
         first?.node?.key !== undefined && inSubtree(first.node.key, key)
           ? DELETIONS.get(first.action)
-          : undefined,
+          : 'either',
     };
   }
 

@@ -94,6 +94,12 @@ export class RedisConnection {
     return true;
   }
 
+  /** Resolves when the notifications that the server has sent so far have arrived. */
+  async receiveEvents(): Promise<void> {
+    // A refusal is a reply too, and a lost connection is reported through `changes`.
+    await (await this.#subscriber)?.ping().catch(() => undefined);
+  }
+
   /** The last notification for a key, such as `del` or `expired`, if it came after `changes` had this count. */
   eventSince(count: number, name: string): string | undefined {
     const last = this.#events.get(name);

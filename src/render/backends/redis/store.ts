@@ -85,6 +85,8 @@ export class RedisStore implements KeyStore {
         if (keys.size > MAX_KEYS) throw new Error(`more than ${MAX_KEYS} keys: set narrower keys`);
       }
     }
+    // Notifications have their own connection, so the reason why a key is missing may still be on its way.
+    await connection.receiveEvents();
     const pollingSuffix =
       watch && !watched
         ? ', polled: it sends no keyspace notifications (CONFIG SET notify-keyspace-events KEA)'

@@ -1,11 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { LayerStack } from '../../../../src/render/backends/layered/stack.js';
-import type { ChangeBatch, KeyUpdate, Pair } from '../../../../src/render/backends/source.js';
+import type { ChangeBatch, DeletionCause, KeyUpdate, Pair } from '../../../../src/render/backends/source.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.js';
 import { GuardedFeed } from '../../../../src/render/hooks/guarded-feed.js';
-import { VirtualClock } from '../../../sim/clock.js';
 import { hook } from './rig.js';
 
 const pair = (name: string, value = 'v'): Pair => ({ key: `/a/${name}`, value, modRevision: 1 });
@@ -14,13 +13,11 @@ const THREE = ['1', '2', '3'];
 
 /** A hook on /a that has seen `pairs`. The origin `c` is a store with a history. */
 function setup(origin: string, pairs: readonly Pair[], settings: Partial<Hook> = {}, start?: Checkpoint) {
-  const clock = new VirtualClock();
   const seen: string[] = [];
   const feed = new GuardedFeed({
     hook: () => hook('a', ['/a'], settings),
     start: start && JSON.parse(JSON.stringify(start)),
     source: { canResume: origin === 'c' },
-    clock,
     log: silentLog,
     onBatch: ({ gap, events }) =>
       seen.push(
@@ -39,13 +36,15 @@ function setup(origin: string, pairs: readonly Pair[], settings: Partial<Hook> =
   };
   feed.snapshot({ origin, revision, pairs });
   return {
-    clock,
     feed,
     seen,
     restart: (now: readonly Pair[]) => setup(origin, now, settings, feed.checkpoint),
     reconnect: (now: readonly Pair[]) => feed.snapshot({ origin, revision: ++revision, pairs: now }),
     put: (one: Pair) => apply([{ type: 'put', pair: { ...one, modRevision: ++revision } }]),
     remove: (...names: string[]) => apply(deletions(names)),
+    /** As a source without a history reports it. */
+    removeAtOnce: (cause: DeletionCause, ...names: string[]) =>
+      apply(deletions(names), { deletions: new Map(names.map((name) => [`/a/${name}`, cause])) }),
     expire: (name: string) => {
       const changedBy = { user: '', certificate: '', member: 'm', isInternal: true };
       apply(deletions([name]), { origins: new Map([[revision, { changedBy, changedAt: 0 }]]) });
@@ -53,14 +52,13 @@ function setup(origin: string, pairs: readonly Pair[], settings: Partial<Hook> =
   };
 }
 
-test('events say what has happened, as far as it is known, and a put that changes nothing is left out', async () => {
-  const { clock, seen, put, remove } = setup('c', [pair('1'), leased('2')]);
+test('events say what has happened, as far as it is known, and a put that changes nothing is left out', () => {
+  const { seen, put, remove } = setup('c', [pair('1'), leased('2')]);
   put(pair('1'));
   put(pair('1', 'w'));
   put(pair('3'));
   remove('1');
   remove('2');
-  await clock.advance(0);
   expect(seen).toEqual(['changed /a/1 v', 'created /a/3 -', 'deleted /a/1 w', 'delete /a/2 v']);
 });
 
@@ -156,59 +154,36 @@ describe('a source that has lost its keys', () => {
   });
 });
 
-describe('leases', () => {
-  async function outage() {
+describe('an expiry', () => {
+  test.each([
+    ['expire', 'expired'],
+    ['remove', 'delete'],
+  ] as const)('is delivered at once, even if all leases end (%s)', (end, change) => {
     const rig = setup('c', THREE.map(leased));
-    for (const name of THREE) {
-      rig.expire(name);
-      await rig.clock.advance(1_500);
+    for (const [index, name] of THREE.entries()) {
+      rig[end](name);
+      expect([rig.seen.slice(index), rig.feed.block]).toEqual([[`${change} /a/${name} v`], undefined]);
     }
-    await rig.clock.advance(100_000);
-    return rig;
-  }
+    rig.put(pair('4'));
+    expect(rig.seen.slice(3)).toEqual(['created /a/4 -']);
+  });
 
-  test('that expire together block the hook, also after a restart, until 10 s after the first is back', async () => {
-    const first = await outage();
-    expect([first.seen, first.feed.block]).toMatchObject([
-      [],
-      { kind: 'expired', paths: ['/a'], missing: 3 },
-    ]);
-    const { clock, feed, seen, put } = first.restart([]);
-    await clock.advance(100_000);
-    put(leased('1'));
-    await clock.advance(5_000);
+  test.each([
+    ['expired', 'expired'],
+    ['either', 'delete'],
+  ] as const)('of all keys at once is no loss if a source without a history reports %s', (cause, change) => {
+    const { feed, seen, removeAtOnce } = setup('etcd:x', [pair('1'), pair('2')]);
+    removeAtOnce(cause, '1', '2');
+    expect([seen, feed.block]).toEqual([[`${change} /a/1 v`, `${change} /a/2 v`], undefined]);
+  });
+
+  test('counts for min_entries', () => {
+    const { feed, seen, expire, put } = setup('c', THREE.map(leased), { minEntries: 2 });
+    for (const name of THREE) expire(name);
+    expect([seen, feed.block]).toMatchObject([['expired /a/1 v'], { kind: 'tooFew', missing: 2 }]);
     put(leased('2'));
-    expect(seen).toEqual([]);
-    await clock.advance(5_000);
-    expect([seen, feed.block]).toEqual([['blocked', 'created /a/1 -', 'created /a/2 -'], undefined]);
-  });
-
-  test('that don’t return with the others are delivered with the gap', async () => {
-    const { clock, seen, put } = await outage();
-    put(leased('1'));
-    await clock.advance(10_000);
-    expect(seen).toEqual(['blocked', 'expired /a/2 v', 'expired /a/3 v']);
-  });
-
-  test('that all return end the block at once', async () => {
-    const { seen, put } = await outage();
-    for (const name of THREE) put(leased(name));
-    expect(seen).toEqual(['blocked']);
-  });
-
-  test('that expire alone are delivered after a wait, which the checkpoint doesn’t pass', async () => {
-    const { clock, feed, seen, expire } = setup('c', THREE.map(leased));
-    expire('1');
-    expect([seen, feed.checkpoint?.revision]).toEqual([[], 1]);
-    await clock.advance(4_000);
-    expect([seen, feed.checkpoint?.revision]).toEqual([['expired /a/1 v'], 2]);
-  });
-
-  test('delay no put', () => {
-    const { seen, expire, put } = setup('c', THREE.map(leased));
-    expire('1');
-    put(pair('4'));
-    expect(seen).toEqual(['expired /a/1 v', 'created /a/4 -']);
+    put(leased('4'));
+    expect(seen.slice(1)).toEqual(['blocked', 'expired /a/3 v', 'created /a/4 -']);
   });
 });
 
