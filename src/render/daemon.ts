@@ -175,8 +175,11 @@ export class Renderer {
       log,
       readers: (dests) =>
         (dests === undefined ? [...this.#controller.files] : this.#filesAt(dests)).flatMap(
-          ({ resource: { dest, prefix }, renderer: { dependencies } }) =>
-            dependencies === undefined ? [] : { dest, prefix, dependencies },
+          ({ resource: { dest, prefix }, renderer: { dependencies } }) => {
+            // An edit applies at once, whereas the file gets it only when its group is idle.
+            const keepExpired = definitions.get(dest)?.resource.keepExpired ?? [];
+            return dependencies === undefined ? [] : { dest, prefix, keepExpired, dependencies };
+          },
         ),
       onChange: (dests) => this.#controller.markDirty(this.#filesAt(dests), { trigger: 'keys' }),
     });
@@ -203,6 +206,7 @@ export class Renderer {
       emit: (event) => reporter.emit(event),
       onUpdate: (update, range, changes) => {
         const marks = this.#controller.update(update, range, changes);
+        this.#retention.restrictTo(update.changed.map(({ resource }) => resource));
         if (range !== undefined) this.#progress.onItemsChanged(range, marks);
       },
       onLoaded: () => this.#onLoaded(),

@@ -91,6 +91,7 @@ export function instantiate(resource: Resource, key: string): Resource | undefin
     name: `${resource.name}[${key}]`,
     dest: fillItem(resource.dest, key),
     subtrees: (resource.forEach?.subtrees ?? resource.subtrees).map((subtree) => fillItem(subtree, key)),
+    keepExpired: resource.keepExpired.map((directory) => fillItem(directory, key)),
     ...(resource.probe && { probe: probeOfItem(resource.probe, key) }),
     // With `for_each` this limit counts items, so it applies to the resource as a whole.
     minEntries: 0,
@@ -106,7 +107,7 @@ export function watchedSubtrees({ root, subtrees }: ForEach): readonly string[] 
 }
 
 /** Returns the common subtree of all items: the path up to the last directory before a placeholder. */
-function commonSubtree(subtree: string): string {
+export function commonSubtree(subtree: string): string {
   const index = subtree.search(PLACEHOLDER);
   return index < 0 ? subtree : subtree.slice(0, subtree.lastIndexOf('/', index));
 }

@@ -41,13 +41,18 @@ export function readSubtrees(fields: Fields, context: KeysContext): Selection {
   const keys = readKeys(fields, context);
   // As in confd, the entry stays a name. One with `[` is likely to be meant as that.
   for (const key of keys.filter((entry) => /[*?]/.test(entry))) {
-    const directory = JSON.stringify(key.replace(FROM_FIRST_WILDCARD, '') || '/');
+    const directory = quotedDirectoryOf(key);
     fields.warning(
       'keys',
       `keys of a template takes no patterns, so ${JSON.stringify(key)} selects only a key of that name: write ${directory}, and use the pattern in gets or for_each`,
     );
   }
   return select(prefix, keys, context);
+}
+
+/** The directory in which a pattern searches, for a message. */
+export function quotedDirectoryOf(pattern: string): string {
+  return JSON.stringify(pattern.replace(FROM_FIRST_WILDCARD, '') || '/');
 }
 
 /** Reads the prefix and `keys` of a hook, whose entries may be patterns. */

@@ -3,6 +3,7 @@ import { hasPlaceholder, namesSrc, unsupportedAction } from '../../lib/subproces
 import { type Environment, expandVariables } from './environment.js';
 import { readForEach, watchedSubtrees } from './for-each.js';
 import { withService } from './instances.js';
+import { readKeepExpired } from './keep-expired.js';
 import { type KeysContext, readSubtrees } from './keys.js';
 import { FRAGMENT_ROLE, MAIN_ROLE, type Recipe } from './recipes/types.js';
 import { type ReloadConfig, type ReloadContext, readCommandTimeout, readReloadConfig } from './reloading.js';
@@ -102,6 +103,7 @@ export function readResource(
     // With `prune`, an empty store would remove the files of all items. `ForEach.mayBeEmptied` is the exception.
     minEntries:
       fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER) ?? (forEach?.prune === true ? 1 : 0),
+    keepExpired: readKeepExpired(fields, { prefix, subtrees }, env),
     createDestDirs: fields.boolean('create_dest_dirs') ?? false,
     onDrift: fields.choice('on_drift', ['repair', 'report']) ?? 'repair',
     // Go's text/template calls this option `default`.

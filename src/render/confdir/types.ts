@@ -109,6 +109,8 @@ export interface Resource extends ReloadSettings {
    * this is the minimum number of items below which no file of a removed item is deleted.
    */
   readonly minEntries: number;
+  /** The directories, with the prefix, at or below which the file keeps leased keys that expire together. */
+  readonly keepExpired: readonly string[];
   readonly createDestDirs: boolean;
   /** What to do when someone else has modified the destination. */
   readonly onDrift: 'repair' | 'report';
@@ -242,7 +244,7 @@ export interface Hook {
   readonly subtrees: readonly string[];
   /** If an entry of `keys` is a pattern: all entries as patterns, with the prefix. */
   readonly patterns?: readonly string[] | undefined;
-  /** A deletion that leaves fewer keys blocks the hook. With 0, keys that expire or vanish together don't block it either. */
+  /** A deletion that leaves fewer keys blocks the hook. With 0, keys that vanish together don't block it either. */
   readonly minEntries?: number | undefined;
   /** What happens at a put of the value that a key already has; `skip` by default. */
   readonly onUnchanged?: 'skip' | 'run' | undefined;

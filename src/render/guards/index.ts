@@ -2,8 +2,9 @@
  * What files and hooks share to tell keys that were lost from keys that were deleted, and to detect a task that
  * triggers itself (`loop.ts`). Nothing here has I/O or a clock.
  *
- * `lost-keys.ts` examines the entries of `keys` in each layer, and `lease-guard.ts` detects leases that expire together.
- * What follows from a loss is decided in `desired/key-guard.ts` for a file, and in `hooks/guarded-feed.ts` for a hook.
+ * `lost-keys.ts` examines the entries of `keys` in each layer. What follows from a loss is decided in
+ * `desired/key-guard.ts` for a file, and in `hooks/guarded-feed.ts` for a hook. `lease-guard.ts` detects leases that
+ * expire together, only for files with `keep_expired`.
  */
 
 export { type KeyReaders, LeaseGuard, type Outage } from './lease-guard.js';

@@ -2,6 +2,7 @@ import { compileGlob } from '../../lib/index.js';
 import {
   type ChangeBatch,
   cleanKey,
+  inSubtrees,
   isHiddenKey,
   type KeyUpdate,
   keyOfChange,
@@ -20,12 +21,14 @@ export interface Outage {
   readonly dests: ReadonlySet<string>;
 }
 
-/** A file and what its last render looked up, or a hook. */
+/** A file and what its last render looked up. */
 export interface KeyReader {
   readonly dest: string;
   readonly prefix: string;
+  /** The file keeps expired keys only at or below these directories. */
+  readonly keepExpired: readonly string[];
   readonly dependencies: {
-    readonly directories: Pick<ReadonlySet<string>, 'has'>;
+    readonly directories: ReadonlySet<string>;
     readonly patterns: Iterable<string>;
     isAffectedBy(key: string): boolean;
   };
@@ -87,10 +90,6 @@ export class LeaseGuard {
     return this.#outages;
   }
 
-  get hasLeasedKeys(): boolean {
-    return this.#leased.size > 0;
-  }
-
   /** Starts over. A snapshot doesn't show when or why keys have vanished, so it can only end outages. */
   load({ origin, pairs }: Snapshot): void {
     this.#origin = origin;
@@ -122,9 +121,9 @@ export class LeaseGuard {
     }
   }
 
-  /** Lets these files see the keys as they are. */
-  accept(accepted: ReadonlySet<string>): void {
-    this.#revise((outage) => without(outage, (dest) => accepted.has(dest)));
+  /** Lets files see the keys of directories as they are. */
+  release(isReleased: (dest: string, directory: string) => boolean): void {
+    this.#revise((outage) => without(outage, (dest) => isReleased(dest, outage.directory)));
   }
 
   /**
@@ -227,13 +226,14 @@ function without(outage: Outage, isReleased: (dest: string) => boolean): Outage 
   return dests.length === outage.dests.size ? outage : { ...outage, dests: new Set(dests) };
 }
 
-/** Whether a template lists a directory, and has lost two or more of its entries. */
+/** Whether a template lists a directory of its `keep_expired`, and has lost two or more of its entries. */
 function needsGuard(reader: KeyReader, directory: string, lost: readonly LeasedPair[]): boolean {
-  if (!lists(reader, directory)) return false;
+  const isGuarded = (path: string): boolean => inSubtrees(reader.keepExpired, path) && lists(reader, path);
+  if (!isGuarded(directory)) return false;
   const read = lost.filter(({ key }) => reader.dependencies.isAffectedBy(key));
   if (countEntries(directory, read) < 2) return false;
-  // The keys of one lease in an entry of another listing, such as a host and a port, describe a single server.
-  const isEntry = directory !== '' && lists(reader, directory.slice(0, directory.lastIndexOf('/')));
+  // The keys of one lease in an entry of an outer list, such as a host and a port, describe a single server.
+  const isEntry = directory !== '' && directoriesOf(directory).some(isGuarded);
   return !isEntry || new Set(read.map(({ lease }) => lease.id)).size > 1;
 }
 

@@ -216,6 +216,7 @@ const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
   missing_key: ({ missingKey }) => missingKey,
   delimiters: ({ delimiters }) => delimiters,
   min_entries: ({ minEntries }) => minEntries,
+  keep_expired: ({ keepExpired }) => (keepExpired.length === 0 ? undefined : keepExpired),
   refuse_empty: ({ refuseEmpty }) => refuseEmpty,
   output_format: ({ outputFormat }) => outputFormat,
   render_timeout: ({ renderTimeoutMs }) => ({ ms: renderTimeoutMs }),

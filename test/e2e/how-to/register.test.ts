@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { eventually, writeFiles } from '../../support/daemon.js';
@@ -10,7 +10,8 @@ import { Reader, withoutDrainProgress } from './reader.js';
 
 test.skipIf(!peers('haproxy'))('a server joins HAProxy, and is drained before it stops', async () => {
   const reader = await Reader.open('register', [8001], { '10.0.0.5': '127.0.0.1' });
-  const { daemon } = await startLoadBalancer(reader);
+  const { daemon, directory } = await startLoadBalancer(reader);
+  appendFileSync(join(directory, 'conf.d/haproxy.toml'), reader.block('keep the servers'));
 
   // The test answers for the server, so that the first probe doesn't depend on how fast a process starts.
   const register = reader.block('register').trim();

@@ -10,7 +10,9 @@ function loadBalancer(): { readonly directory: string; readonly dest: string } {
   const dest = join(directory, 's.conf');
   writeFiles(directory, {
     'templates/s.tmpl': '{{getv "/port" "80"}}:{{range gets "/s/*"}} {{.Value}}{{end}}',
-    'conf.d/s.toml': `[template]\nsrc = "s.tmpl"\ndest = "${dest}"\nkeys = ["/s", "/port"]\n`,
+    'conf.d/s.toml': `[template]\nsrc = "s.tmpl"\ndest = "${dest}"\nkeys = ["/s", "/port"]\nkeep_expired = ["/s"]\n`,
+    'conf.d/plain.toml': `[template]\nsrc = "s.tmpl"\ndest = "${dest}.plain"\n`,
+    'conf.d/hook.toml': `[[hook]]\nkeys = ["/s"]\ncommand = 'echo "$CONFETD_CHANGE" >> ${directory}/changes'\n`,
   });
   return { directory, dest };
 }
@@ -35,6 +37,9 @@ test('a load balancer keeps its servers when all of their leases expire, but not
   const put = await daemon.confetctl('put', '--wait', '/port', '81');
   expect(put).toMatchObject({ code: 0, stderr: expect.stringContaining(WARNING) });
   expect(readFileSync(dest, 'utf8')).toBe('81: a b');
+  // Neither a resource without keep_expired nor a hook is protected.
+  expect(readFileSync(`${dest}.plain`, 'utf8')).toBe('81:');
+  await waitForFile(join(directory, 'changes'), (text) => text.endsWith('expired\nexpired\n'));
   expect((await daemon.confetctl('status', '--local')).stdout).toContain(WARNING);
   const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
   expect(metrics).toMatch(/^confetd_render_resource_retained_keys\{.*\} 2$/m);
@@ -58,6 +63,7 @@ test('with the backend etcdv3, it keeps the last server until one returns', asyn
   await eventually(() => expect(host.output).toContain(WARNING));
   await store.confetctl('put', '/port', '81');
   await waitForFile(dest, (text) => text === '81: b');
+  await waitForFile(`${dest}.plain`, (text) => text === '81:');
   await register(store, 'a', 60);
   await waitForFile(dest, (text) => text === '81: a');
   await host.end('SIGTERM');

@@ -37,6 +37,8 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
 
   min_entries:
     'Keeps the old file while the lists that the template reads have fewer valid keys than this in total.',
+  keep_expired:
+    'Directories of servers, such as `["/services/web"]`, whose leased keys stay in the file if all of them expire together.',
   refuse_empty: 'Keeps the old file if the new one would contain only white space.',
   output_format: 'Keeps the old file if the new one is not valid in this format.',
   render_timeout: 'The maximum time for one run of the template.',
@@ -89,7 +91,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'hook.keys':
     'The hook runs when one of these keys, or a key below them, changes. An entry may be a pattern, such as `/sites/*/cert`. The default is all keys below `prefix`.',
   'hook.min_entries':
-    'Blocks the hook if a deletion leaves fewer keys than this. If unset, only keys that seem to be lost block the hook. Set it to 0 if it is normal for all keys to disappear at once.',
+    'Blocks the hook if a deletion or an expiry leaves fewer keys than this. If unset, only keys that seem to be lost block the hook. Set it to 0 if it is normal for all keys to disappear at once.',
   'hook.on_unchanged': 'Whether the hook runs when a key is written with the value that it already has.',
   'hook.prefix': 'A directory that is put in front of each entry of `keys`.',
   'hook.command':

@@ -1,7 +1,8 @@
 import * as v from 'valibot';
 import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import type { ChangeBatch, Snapshot } from '../../backends/index.js';
+import { type ChangeBatch, inSubtrees, type Snapshot } from '../../backends/index.js';
+import type { Resource } from '../../confdir/index.js';
 import type { StateDirectory } from '../../disk/index.js';
 import { type KeyReaders, LeaseGuard, type Outage } from '../../guards/index.js';
 
@@ -76,7 +77,16 @@ export class KeyRetention {
   }
 
   accept(dests: ReadonlySet<string>): void {
-    this.#update(() => this.#guard.accept(dests));
+    this.#update(() => this.#guard.release((dest) => dests.has(dest)));
+  }
+
+  /** Drops what these new or edited resources don't name in `keep_expired`. */
+  restrictTo(resources: readonly Resource[]): void {
+    if (this.outages.length === 0) return;
+    const named = new Map(resources.map(({ dest, keepExpired }) => [dest, keepExpired]));
+    this.#update(() =>
+      this.#guard.release((dest, directory) => !inSubtrees(named.get(dest) ?? [''], directory)),
+    );
   }
 
   /** See {@link LeaseGuard.recheck}. Returns the files that may see other keys than before. */

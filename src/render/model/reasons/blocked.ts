@@ -178,8 +178,6 @@ export const BLOCKED = {
     message({ kind, keys, lost = [], backend, missing }, dest) {
       const unknown = (what: string, until: string): string =>
         `${what}, so the existing file is kept until there is ${until} (this daemon has no record of having written it)`;
-      const kept = (ofFile: string): string =>
-        missing === undefined ? `${dest} ${ofFile}` : heldText(missing);
       switch (kind) {
         case 'emptyStore':
           return unknown('none of the keys that its template reads exists', 'such a key');
@@ -192,9 +190,9 @@ export const BLOCKED = {
         case 'misspelled':
           return `since its template or resource was edited, it reads ${keyList({ keys })}, which doesn't exist, instead of ${keyList({ keys: lost })}: ${dest} is left as it is`;
         case 'expired':
-          return `${outageText(keys)}: ${kept("isn't removed")}`;
+          return `${outageText(keys)}: ${dest} isn't removed`;
         case 'vanished':
-          return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${kept('is kept until they are back')}`;
+          return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${missing === undefined ? `${dest} is kept until they are back` : heldText(missing)}`;
       }
     },
     steps({ kind }, situation) {
@@ -281,7 +279,7 @@ function heldText(missing: number): string {
 }
 
 export function outageText(directories: readonly string[]): string {
-  return `all leased keys under ${directories.join(', ')} have vanished within one TTL, so their owners may only be cut off from the store`;
+  return `all leased keys under ${directories.join(', ')} have vanished within one TTL (keep_expired), so their owners may only be cut off from the store`;
 }
 
 export function storeText(backend: string | undefined): string {

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { instantiate } from '../../../../src/render/confdir/for-each.js';
 import { load } from '../../../../src/render/confdir/load.js';
-import { loadResource, root, template, useDirectory, write } from './temporary-confdir.js';
+import { loadResource, problems, root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 
@@ -22,6 +23,7 @@ describe('a resource', () => {
         'reload_cmd_timeout = "1.5s"',
         'wait = { min = "500ms", max = 4 }',
         'min_entries = 2',
+        'keep_expired = ["/services/web/*", "config/"]',
         'create_dest_dirs = true',
         'on_drift = "report"',
         'missing_key = "default"',
@@ -63,6 +65,7 @@ describe('a resource', () => {
       minReloadIntervalMs: undefined,
       wait: { minMs: 500, maxMs: 4_000 },
       minEntries: 2,
+      keepExpired: ['/production/services/web', '/production/config'],
       createDestDirs: true,
       onDrift: 'report',
       missingKey: 'zero',
@@ -88,6 +91,7 @@ describe('a resource', () => {
       mode: undefined,
       uid: undefined,
       minEntries: 0,
+      keepExpired: [],
     });
     expect(resource).toMatchObject({
       wait: undefined,
@@ -133,6 +137,34 @@ describe('a resource', () => {
       minMs: 2000,
       maxMs: 8000,
     });
+  });
+});
+
+describe('keep_expired', () => {
+  it.each([
+    ['"/web"', 'a list of strings, such as keep_expired = ["/services/web"]'],
+    ['["/web/*/servers"]', 'takes directories, not the pattern "/web/*/servers": write "/web"'],
+    ['["/webs"]', "names /webs, which the template can't read: correct it, or add it to keys"],
+    ['["/web/{{name}}"]', 'has a placeholder, but there is no for_each'],
+  ])('= %s is an error', async (value, message) => {
+    expect(await problems(template('keys = ["/web"]', `keep_expired = ${value}`))).toEqual([
+      expect.stringContaining(message),
+    ]);
+  });
+
+  it.each([
+    [['keys = ["/s/web"]', 'keep_expired = ["/s"]'], ['/s']],
+    [['keys = ["/s/web"]', 'keep_expired = ["/"]'], ['']],
+    [['prefix = "/p"', 'keep_expired = ["/"]'], ['/p']],
+    [['keep_expired = ["/$' + '{STAGE:-test}/web"]'], ['/test/web']],
+  ])('with %j names %j', async (lines, expected) => {
+    expect((await loadResource(template(...lines)))?.keepExpired).toEqual(expected);
+  });
+
+  it.each(['/s/{{name}}', '/{{item}}', '/s/web'])('may name %s with for_each', async (directory) => {
+    const lines = ['for_each = "/s/*"', 'keys = ["/s/{{name}}"]', `keep_expired = ["${directory}"]`];
+    const parent = await loadResource(template(...lines).replace('a.conf', '{{name}}'));
+    expect(parent && instantiate(parent, '/s/web')?.keepExpired).toEqual(['/s/web']);
   });
 });
 

@@ -15,14 +15,14 @@ function pairOf(text: string, modRevision = 1): Pair {
 }
 
 /** A file whose template calls `gets` for each lookup with a wildcard, `ls` for each with a trailing slash, or `getv`. */
-function reader(lookups: string, dest = '/f', prefix = ''): KeyReader {
+function reader(lookups: string, dest = '/f', prefix = '', keepExpired = ['']): KeyReader {
   const view = new MirrorView(new Mirror(), { prefix, subtrees: [prefix] });
   for (const lookup of lookups.split(' ')) {
     if (lookup.includes('*')) view.glob(lookup);
     else if (lookup.endsWith('/')) view.ls(lookup);
     else view.get(lookup);
   }
-  return { dest, prefix, dependencies: view.dependencies };
+  return { dest, prefix, keepExpired, dependencies: view.dependencies };
 }
 
 function run(keys: string, readers: readonly KeyReader[], steps: readonly Step[]): LeaseGuard {
@@ -80,6 +80,7 @@ describe('the lease guard', () => {
     ['the template reads them by name', TWO, '/s/a /s/b', BOTH, ''],
     ['the template lists other keys there', TWO, '/s/x*', BOTH, ''],
     ['one server with two keys dies', '/s/a/ip@1 /s/a/port@1 /s/b/ip@2', '/s/ /s/a/*', [['expire', 0, '/s/a/ip', '/s/a/port']], ''],
+    ['one host with two services dies', '/h/a/s/x/1@1 /h/a/s/y/1@1 /h/b/s/x/1@2', '/h/*/s/*/*', [['expire', 0, '/h/a/s/x/1', '/h/a/s/y/1']], ''],
     ['one has returned in between', TWO, '/s/*', [['expire', 0, '/s/a'], ['put', 1, '/s/a@3'], ['expire', 2, '/s/b']], ''],
     ['one returns', TWO, '/s/*', [...BOTH, ['put', 9, '/s/a@3']], ''],
     ['one returns without a lease', TWO, '/s/*', [...BOTH, ['put', 9, '/s/a']], ''],
@@ -89,13 +90,26 @@ describe('the lease guard', () => {
     expect(kept(run(keys, [reader(lookups)], steps))).toBe(expected);
   });
 
+  // biome-ignore format: one case per line
+  it.each<[string, string[], string, readonly Step[], string]>([
+    ['nothing', [], TWO, BOTH, ''],
+    ['their directory', ['/t', '/s'], TWO, BOTH, '/s/a /s/b'],
+    ['another directory', ['/t', '/ss'], TWO, BOTH, ''],
+    ['one of the keys', ['/s/a'], TWO, BOTH, ''],
+    ['a directory whose keys share a lease', ['/s'], '/s/a@1 /s/b@1', [['expire', 0, '/s/a', '/s/b']], '/s/a /s/b'],
+    ['one of two directories that expire', ['/s'], `${TWO} /t/a@3 /t/b@4`, [...BOTH, ['expire', 4, '/t/a'], ['expire', 4, '/t/b']], '/s/a /s/b'],
+    ['a directory with only one of the keys', ['/s'], '/s/a@1 /t/a@2', [['expire', 0, '/s/a'], ['expire', 1, '/t/a']], ''],
+  ])('if keep_expired names %s', (_names, keepExpired, keys, steps, expected) => {
+    expect(kept(run(keys, [reader('/*/*', '/f', '', keepExpired)], steps))).toBe(expected);
+  });
+
   it('guards only the files that list the directory, each until it is accepted', () => {
     const readers = [reader('/s/*', '/f'), reader('/*', '/prefixed', '/s'), reader('/t/*', '/other')];
     const guard = run(TWO, readers, BOTH);
     expect(guard.outages).toMatchObject([{ directory: '/s', dests: new Set(['/f', '/prefixed']) }]);
-    guard.accept(new Set(['/f']));
+    guard.release((dest) => dest === '/f');
     expect(guard.outages[0]?.dests).toEqual(new Set(['/prefixed']));
-    guard.accept(new Set(['/prefixed']));
+    guard.release((dest) => dest === '/prefixed');
     expect(guard.outages).toEqual([]);
   });
 

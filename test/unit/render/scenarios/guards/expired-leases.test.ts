@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
+const X = resource('x', { keepExpired: ['/s'] });
+
 const warningsOf = (rig: Rig, name = 'x') => rig.status(name).status?.warnings.map(({ message }) => message);
 
 async function expire(rig: Rig, ...keys: readonly string[]): Promise<void> {
@@ -21,12 +23,91 @@ function withServers(keys: Readonly<Record<string, string>>): Rig {
 
 async function cutOff(): Promise<Rig> {
   const rig = withServers({ '/s/a': 'a', '/s/b': 'b', '/port': '80' });
-  await rig.template('x', '?/port */s/*').template('y', '?/port ?/s/a').start(resource('x'), resource('y'));
+  await rig.template('x', '?/port */s/*').template('y', '?/port ?/s/a').start(X, resource('y'));
   await expire(rig, '/s/a', '/s/b');
   return rig;
 }
 
-describe('a file whose leased keys have all expired within one TTL', () => {
+describe('keys that expire together leave a file at their time', () => {
+  it('if its resource lacks keep_expired, even while another file keeps them', async () => {
+    const rig = withServers({ '/s/a': 'a', '/s/b': 'b', '/s/office': 'o' });
+    rig.source.isLeased = (key) => key !== '/s/office';
+    await rig.template('x', '*/s/*').template('y', '*/s/*').start(X, resource('y'));
+    await expire(rig, '/s/a');
+    expect(rig.out('y')).toBe('b,o');
+    await expire(rig, '/s/b');
+    expect([rig.out('x'), rig.out('y'), warningsOf(rig, 'y')]).toEqual(['a,b,o', 'o', []]);
+  });
+
+  it('if they are outside of keep_expired', async () => {
+    const rig = withServers({ '/s/web/a': 'a', '/s/web/b': 'b', '/s/allow/c': 'c', '/s/allow/d': 'd' });
+    await rig.template('x', '*/s/*/*').start(resource('x', { keepExpired: ['/s/web'] }));
+    await expire(rig, '/s/web/a', '/s/allow/c', '/s/web/b', '/s/allow/d');
+    expect(rig.out('x')).toBe('a,b');
+  });
+
+  it('and remove the file of their item', async () => {
+    const rig = withServers({ '/s/web/a': 'a', '/s/web/b': 'b', '/s/db/a': 'd' }).template('x', '*/s/web/*');
+    const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
+    await rig.start(resource('x', { dest: '/out/{{name}}', subtrees: ['/s'], forEach }));
+    await expire(rig, '/s/web/a', '/s/web/b');
+    expect([rig.out('web'), rig.out('db')]).toEqual([undefined, '']);
+  });
+
+  it('unless min_entries blocks it', async () => {
+    const rig = withServers({ '/s/a': 'a', '/s/b': 'b' });
+    await rig.template('x', '*/s/*').start(resource('x', { minEntries: 1 }));
+    await expire(rig, '/s/a', '/s/b');
+    expect([rig.out('x'), rig.status('x').status?.reason?.code]).toEqual(['b', 'TooFewKeys']);
+  });
+});
+
+describe('an edit of keep_expired', () => {
+  async function edit(rig: Rig, edited: typeof X): Promise<void> {
+    await rig.configure(edited);
+    await rig.renderer.idle();
+  }
+
+  it.each(['running', 'stopped'])('ends the retention for good, while confetd is %s', async (when) => {
+    let rig = await cutOff();
+    const edited = resource('x', { keepExpired: ['/t'] });
+    if (when === 'stopped') {
+      await rig.renderer.shutdown();
+      rig = await new Rig({ source: rig.source, files: rig.files }).start(edited);
+    } else await edit(rig, edited);
+    expect([rig.out('x'), warningsOf(rig)]).toEqual(['80 ', []]);
+    await edit(rig, X);
+    await rig.renderer.shutdown();
+    expect([rig.out('x'), rig.files.text('/state/retained-keys')]).toEqual(['80 ', '[]']);
+  });
+
+  it('keeps what it still names', async () => {
+    const rig = await cutOff();
+    await edit(rig, resource('x', { keepExpired: [''] }));
+    expect(rig.out('x')).toBe('80 a,b');
+  });
+
+  it('protects keys that have been there before', async () => {
+    const rig = withServers({ '/s/a': 'a', '/s/b': 'b' });
+    await rig.template('x', '*/s/*').start(resource('x'));
+    await edit(rig, X);
+    await expire(rig, '/s/a', '/s/b');
+    expect(rig.out('x')).toBe('a,b');
+  });
+
+  it('lets the file of an expired item be removed', async () => {
+    const rig = withServers({ '/s/web/a': 'a', '/s/web/b': 'b', '/s/db/a': 'd' }).template('x', '*/s/web/*');
+    const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
+    const sites = resource('x', { dest: '/out/{{name}}', subtrees: ['/s'], forEach });
+    await rig.start({ ...sites, keepExpired: ['/s'] });
+    await expire(rig, '/s/web/a', '/s/web/b');
+    expect(rig.out('web')).toBe('b');
+    await edit(rig, sites);
+    expect([rig.out('web'), rig.out('db')]).toEqual([undefined, '']);
+  });
+});
+
+describe('with keep_expired, a file whose leased keys have all expired within one TTL', () => {
   it('keeps them and says so, takes other changes, and follows the keys when one returns', async () => {
     const rig = await cutOff();
     expect([rig.out('x'), rig.out('y')]).toEqual(['80 a,b', '80 default']);
@@ -44,7 +125,7 @@ describe('a file whose leased keys have all expired within one TTL', () => {
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('80 ');
     await rig.renderer.shutdown();
-    const again = await new Rig({ source: rig.source, files: rig.files }).start(resource('x'));
+    const again = await new Rig({ source: rig.source, files: rig.files }).start(X);
     expect(again.out('x')).toBe('80 ');
   });
 
@@ -52,7 +133,7 @@ describe('a file whose leased keys have all expired within one TTL', () => {
     const rig = await cutOff();
     await rig.renderer.shutdown();
     rig.source.put({ '/port': '81' });
-    const again = await new Rig({ source: rig.source, files: rig.files }).start(resource('x'));
+    const again = await new Rig({ source: rig.source, files: rig.files }).start(X);
     expect([again.out('x'), warningsOf(again)?.length]).toEqual(['81 a,b', 1]);
   });
 
@@ -61,7 +142,7 @@ describe('a file whose leased keys have all expired within one TTL', () => {
     await rig.put({ '/s/meta/heartbeat': '1' });
     expect(rig.out('x')).toBe('80 a,b');
     await rig.renderer.shutdown();
-    const again = await new Rig({ source: rig.source, files: rig.files }).start(resource('x'));
+    const again = await new Rig({ source: rig.source, files: rig.files }).start(X);
     expect(again.out('x')).toBe('80 a,b');
     const { files } = await again.wait(await again.put({ '/s/c': 'c' }), 1);
     expect([again.out('x'), files.length]).toEqual(['80 c', 1]);
@@ -73,7 +154,7 @@ describe('a file whose leased keys have all expired within one TTL', () => {
     const revision = rig.source.put({ '/s/c': 'c' });
     const again = new Rig({ source: rig.source, files: rig.files });
     const seen = again.wait(revision, 1_000).then(() => again.out('x'));
-    await again.start(resource('x'));
+    await again.start(X);
     expect([await seen, warningsOf(again)]).toEqual(['80 c', []]);
   });
 
@@ -93,7 +174,7 @@ describe('a file whose leased keys have all expired within one TTL', () => {
   it('keeps them across a restart as the file of an item, which is unknown until the keys are loaded', async () => {
     const rig = withServers({ '/s/a': 'a', '/s/b': 'b', '/sites/web': '' }).template('x', '*/s/*');
     const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: false };
-    const sites = resource('x', { dest: '/out/{{name}}', forEach });
+    const sites = resource('x', { dest: '/out/{{name}}', forEach, keepExpired: ['/s'] });
     await rig.start(sites);
     await expire(rig, '/s/a', '/s/b');
     await rig.renderer.shutdown();
@@ -107,7 +188,9 @@ describe('a file whose leased keys have all expired within one TTL', () => {
   it('is not removed with its for_each item until an operator accepts that', async () => {
     const rig = withServers({ '/s/web/a': 'a', '/s/web/b': 'b', '/s/db/a': 'd' }).template('x', '*/s/web/*');
     const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
-    await rig.start(resource('x', { dest: '/out/{{name}}', subtrees: ['/s'], forEach }));
+    await rig.start(
+      resource('x', { dest: '/out/{{name}}', subtrees: ['/s'], forEach, keepExpired: ['/s/{{name}}'] }),
+    );
     await expire(rig, '/s/web/a', '/s/web/b');
     expect(rig.out('web')).toBe('b');
     expect(rig.status('x[/s/web]').status?.reason?.message).toContain('within one TTL');

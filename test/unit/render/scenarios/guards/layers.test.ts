@@ -82,12 +82,14 @@ it('a store that is replaced blocks the file', async () => {
 });
 
 it('keys whose leases have all expired are kept', async () => {
-  const { store, start } = layered({
+  const { store, rig } = layered({
     defaults: { '/a/port': '80' },
     store: { '/a/s/1': '1', '/a/s/2': '2' },
   });
   store.isLeased = () => true;
-  const rig = await start('$/a/port */a/s/*');
+  await rig
+    .template('x', '$/a/port */a/s/*')
+    .start(resource('x', { subtrees: ['/a'], keepExpired: ['/a/s'] }));
   store.put({ '/a/s/1': null });
   store.put({ '/a/s/2': null });
   await rig.renderer.idle();

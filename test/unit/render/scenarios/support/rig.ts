@@ -143,6 +143,7 @@ export function resource(name: string, more: Partial<Resource> = {}): Resource {
     minReloadIntervalMs: 0,
     wait: undefined,
     minEntries: 0,
+    keepExpired: [],
     createDestDirs: false,
     onDrift: 'repair',
     missingKey: 'error',
