@@ -62,7 +62,7 @@ test.skipIf(peer('redis-server') === undefined)(
       '0',
     );
     await eventually(() =>
-      expect(hook.events().slice(3).sort()).toEqual([...'cde'].map((name) => `expired /app/${name}`)),
+      expect(hook.events().slice(3).sort()).toEqual(['c', 'd', 'e'].map((name) => `expired /app/${name}`)),
     );
   },
 );
@@ -100,7 +100,7 @@ test.skipIf(etcdWithV2() === undefined)('etcd’s v2 API tells expiry from delet
   await call('PUT', 'b?refresh=true&prevExist=true&ttl=1');
   await hook.gets('expired /app/b');
   // The watch reports only the first of these expiries, and the others must not look like a loss.
-  await Promise.all([...'cdefgh'].map((name) => call('PUT', `${name}?value=v&ttl=3`)));
+  await Promise.all('cdefgh'.split('').map((name) => call('PUT', `${name}?value=v&ttl=3`)));
   await eventually(() =>
     expect(hook.events().filter((event) => /^(expired|delete) \/app\/[c-h]/.test(event))).toHaveLength(6),
   );
