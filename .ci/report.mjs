@@ -47,7 +47,9 @@ for (const step of testSteps) {
 const skipped = [...skippedIn].filter(([id]) => !ran.has(id)).map(([, file]) => file);
 printList(
   'skipped',
-  [...new Set(skipped)].sort().map((file) => `${file}: ${skipped.filter((other) => other === file).length}`),
+  [...new Set(skipped)]
+    .sort((a, b) => a.localeCompare(b))
+    .map((file) => `${file}: ${skipped.filter((other) => other === file).length}`),
 );
 printList('left running', linesOf('left-running'));
 for (const [title, message] of failures.slice(0, MOST_LISTED)) {
