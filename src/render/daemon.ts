@@ -12,7 +12,7 @@ import {
   templateId,
 } from './confdir/index.js';
 import {
-  type ConfdCopy,
+  type ConfigurationCopy,
   isMissingOrReverted,
   type KeyEvent,
   KeyFeed,
@@ -223,23 +223,23 @@ export class Renderer {
 
   /**
    * Locks and loads the state directory, and schedules resyncs. Rendering begins once there is a configuration and a snapshot.
-   * Resolves with the files of conf.d that were in use before the restart.
+   * Resolves with the configuration from before the restart.
    */
-  async start(): Promise<readonly ConfdCopy[]> {
+  async start(): Promise<ConfigurationCopy> {
     const { locks, directory, journals, pauses } = this.#parts;
     await directory.open(locks);
     await journals.load();
     await pauses.load();
     await this.#retention.open(directory);
     this.#scheduleEndOfPause();
-    const { files, templates } = await this.#saved.load();
-    this.#templates.restore(templates);
+    const saved = await this.#saved.load();
+    this.#templates.restore(saved.templates);
     this.#scheduleResync();
     this.#scheduleScan();
     const { keysTimeoutMs } = this.#settings;
     if (keysTimeoutMs !== undefined)
       this.#after('keys', keysTimeoutMs, () => void this.#completeWithoutKeys());
-    return files;
+    return saved;
   }
 
   /** The revision of the newest keys that have arrived. */

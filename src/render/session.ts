@@ -91,8 +91,8 @@ export class RendererSession {
    * `position`, or else at the present.
    */
   async start(position?: SourcePosition): Promise<void> {
-    const files = this.#deps.confdir.parseCopies(await this.renderer.start());
-    this.#configuration = { ...this.#configuration, files };
+    const { files, isEmpty } = await this.renderer.start();
+    this.#configuration = { ...this.#configuration, files: this.#deps.confdir.parseCopies(files), isEmpty };
     await this.#reloader.start(position);
   }
 
@@ -236,8 +236,7 @@ export class RendererSession {
   }
 
   async #load(declaredAt: Promise<SourcePosition | undefined>): Promise<void> {
-    const previous = this.#configuration.files ?? [];
-    this.#configuration = await this.#deps.confdir.read(previous, (specs) =>
+    this.#configuration = await this.#deps.confdir.read(this.#configuration, (specs) =>
       this.renderer.templateErrors(specs),
     );
     // Nothing would stop a hook that starts now.
@@ -247,9 +246,9 @@ export class RendererSession {
     // With --strict, the daemon is about to exit because of these problems, so nothing may be rendered or run.
     if (isFirstLoad && this.#settings.options?.strict === true && this.#configuration.problems.length > 0)
       return;
-    this.hooks
-      .setHooks(this.#configuration.hooks, declaredAt)
-      .catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
+    const { hooks, isEmpty } = this.#configuration;
+    const updated = isEmpty ? this.hooks.suspend() : this.hooks.setHooks(hooks, declaredAt);
+    updated.catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
     await this.renderer.setConfiguration(this.#configuration);
   }
 

@@ -4,7 +4,7 @@ import { withSupervisedCommand } from './exec.js';
 import { type LoadOptions, parseSavedCopies, readFiles, reservedDirectories } from './load.js';
 import { resolveConfiguration } from './resolve.js';
 import type { TemplateSpec } from './template-spec.js';
-import type { ConfdFile, Configuration } from './types.js';
+import type { ConfdFile, Configuration, PreviousConfiguration } from './types.js';
 import { type PathWatcher, type WatchOptions, watchConfdir } from './watch.js';
 
 /** A daemon's access to its configuration directory. */
@@ -16,7 +16,7 @@ export interface ConfigDirectory {
   parseCopies(copies: readonly Pick<ConfdFile, 'name' | 'text' | 'env'>[]): readonly ConfdFile[];
   /** Reads conf.d. A file that is invalid, or whose template is, stays in its `previous` version. */
   read(
-    previous: readonly ConfdFile[],
+    previous: PreviousConfiguration,
     templateErrors: (specs: readonly TemplateSpec[]) => Promise<ReadonlyMap<string, string>>,
   ): Promise<Configuration>;
 }
@@ -31,7 +31,7 @@ export function configDirectory(confdir: string, options: LoadOptions, clock: Cl
       const found = await readFiles(confdir, options, previous);
       const configuration = await resolveConfiguration(found, {
         reserved: reservedDirectories(confdir, options),
-        previous,
+        previous: previous.files ?? [],
         templateErrors: await templateErrors(found.files.flatMap(({ resources }) => resources)),
       });
       return withSupervisedCommand(configuration, options.exec);

@@ -20,6 +20,7 @@ import {
   type Configuration,
   fileProblem,
   NO_DEFINITIONS,
+  type PreviousConfiguration,
   type Problem,
   type ResourceDefaults,
 } from './types.js';
@@ -63,12 +64,12 @@ export async function load(confdir: string, options: LoadOptions = {}): Promise<
 
 /**
  * The first half of {@link load}: parses each file separately, for {@link resolveConfiguration}. The recipes (service
- * definitions) in CONFDIR/services are among the files. `previous` are the files that were in effect until now.
+ * definitions) in CONFDIR/services are among the files.
  */
 export async function readFiles(
   confdir: string,
   options: LoadOptions,
-  previous: readonly ConfdFile[] = [],
+  { files: previous = [], isEmpty: wasEmpty }: PreviousConfiguration = {},
 ): Promise<ConfdFiles> {
   const directory = resolve(confdir, 'conf.d');
   const { recipes, ...custom } = await readCustomRecipes(confdir, previous);
@@ -76,12 +77,10 @@ export async function readFiles(
   try {
     listing = await findTomlFiles(directory);
   } catch (error) {
-    const missing = systemCode(error) === 'ENOENT';
-    return {
-      files: custom.files,
-      problems: [...custom.problems, unreadableDirectory(directory, error)],
-      missing,
-    };
+    const isEmpty =
+      wasEmpty || previous.every(({ resources, hooks }) => resources.length + hooks.length === 0);
+    const problems = [...custom.problems, unreadableDirectory(directory, error, isEmpty)];
+    return { files: custom.files, problems, isEmpty };
   }
   const files: ConfdFile[] = [...custom.files];
   const problems: Problem[] = [...custom.problems, ...listing.problems];
@@ -98,7 +97,8 @@ export async function readFiles(
   }
   if (listing.files.length === 0)
     problems.push(fileProblem(directory, 'Found no templates: put NAME.toml files into it', 'warning'));
-  return { files, problems, missing: listing.files.length === 0 };
+  // The files may be in a subdirectory that can't be read.
+  return { files, problems, isEmpty: listing.files.length + listing.problems.length === 0 };
 }
 
 /**
@@ -181,12 +181,14 @@ export function logProblems({ problems }: Configuration, strict: boolean, log: L
   return problems.filter((problem) => isFatal(problem, strict)).length;
 }
 
-function unreadableDirectory(directory: string, error: unknown): Problem {
+/** A missing directory is an error if resources or hooks are in effect, which then stay so. */
+function unreadableDirectory(directory: string, error: unknown, isEmpty: boolean): Problem {
   const code = systemCode(error);
   if (code === 'ENOENT') {
-    const message =
-      'Found no templates: the directory does not exist; create it, or set its parent with --confdir';
-    return fileProblem(directory, message, 'warning');
+    const message = isEmpty
+      ? 'Found no templates: the directory does not exist; create it, or set its parent with --confdir'
+      : 'the directory is gone: restore it, or create it without files to remove all resources and hooks';
+    return fileProblem(directory, message, isEmpty ? 'warning' : 'error');
   }
   if (code === 'ENOTDIR') {
     return fileProblem(

@@ -3,7 +3,13 @@ import { findSettingConflicts, mergeInstances } from './instances.js';
 import { Ownership, type ReservedDirectory } from './ownership.js';
 import { isRecipe } from './recipes/recipes.js';
 import { templateId } from './template-spec.js';
-import type { ConfdFile, ConfdFiles, Configuration, Problem, Resource } from './types.js';
+import {
+  type ConfdFile,
+  type ConfdFiles,
+  type Configuration,
+  NO_DEFINITIONS,
+  type Resource,
+} from './types.js';
 
 export interface ResolveOptions {
   readonly reserved: readonly ReservedDirectory[];
@@ -20,11 +26,11 @@ export interface ResolveOptions {
  * error are used. A removed file is no longer in effect.
  */
 export async function resolveConfiguration(
-  { files, problems: readProblems, missing }: ConfdFiles,
+  { files, problems: readProblems, isEmpty }: ConfdFiles,
   { reserved, previous = [], templateErrors }: ResolveOptions,
 ): Promise<Configuration> {
-  const hadDefinitions = previous.some(({ resources, hooks }) => resources.length + hooks.length > 0);
-  const problems = missing && hadDefinitions ? readProblems.map(emptyDirectoryError) : [...readProblems];
+  const problems = [...readProblems];
+  if (isEmpty) return { ...NO_DEFINITIONS, problems, files: previous, isEmpty };
   const claims = await Ownership.open(reserved, [...files, ...previous]);
   const isBroken = underAny(problems.filter(({ severity }) => severity === 'error').map(({ file }) => file));
   const parsedFiles = new Set(files.map(({ file }) => file));
@@ -106,16 +112,6 @@ export async function resolveConfiguration(
 
 function hasServices({ resources }: ConfdFile): boolean {
   return resources.some(({ service }) => service !== undefined);
-}
-
-/**
- * Raises the warning about a missing or empty conf.d to an error. If it had files before, a mistake or an unmounted
- * volume is more likely than a request to render nothing.
- */
-function emptyDirectoryError(problem: Problem): Problem {
-  const message =
-    'no files are left here, so the last valid configuration stays in effect: restore them, or add a .toml file with only a comment to render nothing';
-  return { ...problem, severity: 'error', message };
 }
 
 /** Returns a predicate for whether a path is one of `paths` or lies below one of them. */

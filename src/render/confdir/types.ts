@@ -293,9 +293,12 @@ export interface ConfdFiles {
   /** The files without an error. */
   readonly files: readonly ConfdFile[];
   readonly problems: readonly Problem[];
-  /** Whether conf.d is missing or has no files. */
-  readonly missing: boolean;
+  /** See {@link Configuration.isEmpty}. */
+  readonly isEmpty: boolean;
 }
+
+/** What a daemon needs to know of its previous configuration. */
+export type PreviousConfiguration = Pick<Configuration, 'files' | 'isEmpty'>;
 
 /**
  * One version of everything in conf.d, and its problems. Each reload of conf.d creates a new configuration.
@@ -312,4 +315,9 @@ export interface Configuration {
   readonly rejected?: readonly Resource[];
   /** The valid files in effect. A file that now has an error is listed in its previous version. */
   readonly files?: readonly ConfdFile[];
+  /**
+   * conf.d has no file, so nothing is in effect. But it may only be a volume that isn't mounted, so a daemon forgets
+   * nothing, and `files` are those that were last in effect.
+   */
+  readonly isEmpty?: boolean;
 }

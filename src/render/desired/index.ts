@@ -15,7 +15,7 @@ export { type Expanded, Expansion, type KnownItem } from './definitions/expansio
 export { HelperDirectory } from './definitions/helper-directory.js';
 export { ItemSet, skippedItem } from './definitions/items.js';
 export { Loader } from './definitions/loader.js';
-export { type ConfdCopy, SavedConfiguration } from './definitions/saved-configuration.js';
+export { type ConfigurationCopy, SavedConfiguration } from './definitions/saved-configuration.js';
 export { TextDisk } from './definitions/saved-templates.js';
 export { compileWith, Templates } from './definitions/templates.js';
 export type { DesiredDeps } from './deps.js';

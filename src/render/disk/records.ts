@@ -149,8 +149,10 @@ export class Records {
     return record;
   }
 
+  /** Without a state directory, the record of an applied file stays in memory, in case the file is declared again. */
   release(dest: string): void {
-    this.#byDest.delete(dest);
+    if (this.#deps.directory.path !== undefined || this.#byDest.get(dest)?.value.applied === undefined)
+      this.#byDest.delete(dest);
   }
 
   /** Loads the records of all files that were created for items, in no particular order. Unreadable ones are omitted. */

@@ -40,8 +40,10 @@ export class HookSet {
   readonly #deps: HookSetDeps;
   readonly #file: CheckpointFile;
   readonly #mutex = new Mutex();
-  /** Undefined until the first configuration is set. */
+  /** Undefined until the first hooks are set, and after {@link suspend}. */
   #workers: readonly HookWorker[] | undefined;
+  /** Where the hooks were when they were last suspended. There may be no state directory to read that from. */
+  #suspended: readonly HookRecord[] | undefined;
 
   constructor(deps: HookSetDeps) {
     this.#deps = deps;
@@ -62,6 +64,15 @@ export class HookSet {
         ? this.#restore(hooks, position)
         : this.#replace(this.#workers, hooks, position));
       await this.#save();
+    });
+  }
+
+  /** Stops all hooks, but keeps their checkpoints for the next {@link setHooks}, which continues as after a restart. */
+  suspend(): Promise<void> {
+    return this.#mutex.run(async () => {
+      await this.#stop(0);
+      this.#suspended = this.#records();
+      this.#workers = undefined;
     });
   }
 
@@ -136,10 +147,12 @@ export class HookSet {
 
   /** Starts no new runs, and terminates running ones after `graceMs`. The next process delivers the remaining events. */
   close(graceMs = 0): Promise<void> {
-    return this.#mutex.run(async () => {
-      await Promise.all((this.#workers ?? []).map((worker) => worker.close(graceMs)));
-      await this.#save();
-    });
+    return this.#mutex.run(() => this.#stop(graceMs));
+  }
+
+  async #stop(graceMs: number): Promise<void> {
+    await Promise.all((this.#workers ?? []).map((worker) => worker.close(graceMs)));
+    await this.#save();
   }
 
   #find(name: string): HookWorker | undefined {
@@ -150,7 +163,7 @@ export class HookSet {
     hooks: readonly Hook[],
     declaredAt: SourcePosition | undefined,
   ): Promise<readonly HookWorker[]> {
-    const records = await this.#file.load(this.#deps.acceptsSource);
+    const records = this.#suspended ?? (await this.#file.load(this.#deps.acceptsSource));
     if (records === 'damaged') return hooks.map((hook) => this.#start(hook, LOST_CHECKPOINT, declaredAt));
     const matched = matchHooks(hooks, records);
     return hooks.map((hook) =>
@@ -187,13 +200,15 @@ export class HookSet {
   }
 
   async #save(): Promise<void> {
-    // Before the first configuration, saving would erase the checkpoints of the previous process.
-    if (this.#workers === undefined) return;
-    await this.#file.save(() =>
-      (this.#workers ?? []).flatMap(({ hook, checkpoint }): HookRecord[] =>
-        checkpoint === undefined ? [] : [{ ...identityOf(hook), checkpoint }],
-      ),
+    // Before the first hooks are set, saving would erase the checkpoints of the previous process.
+    if (this.#workers !== undefined) await this.#file.save(() => this.#records() ?? []);
+  }
+
+  #records(): readonly HookRecord[] | undefined {
+    const records = this.#workers?.flatMap(({ hook, checkpoint }) =>
+      checkpoint === undefined ? [] : { ...identityOf(hook), checkpoint },
     );
+    return records ?? this.#suspended;
   }
 }
 

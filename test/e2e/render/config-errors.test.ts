@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { Daemon, directoryWith, scratch, writeFiles } from '../../support/daemon.js';
 
 const resource = (name: string, more = ''): string =>
   `[template]\nsrc = "${name}.hbs"\ndest = "${name}.out"\nkeys = ["/${name}"]\n${more}\n`;
@@ -68,4 +68,41 @@ test('a file that is held back follows its keys, and no rollback is suggested', 
   expect(await daemon.confetctl('put', '--wait', '/b', '1')).toMatchObject({ code: 0 });
   writeFiles(directory, FILES);
   expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
+});
+
+test('an empty conf.d is no error: nothing happens, and files and hooks catch up when it is filled again', async () => {
+  const confd = {
+    'conf.d/all.toml': `${resource('a')}[[hook]]\nkeys = ["/sites"]\ncommand = 'echo "$CONFETD_KEY" >>hook.log'\n`,
+    'conf.d/sites.toml': '[template]\nsrc = "a.hbs"\nfor_each = "/sites/*"\ndest = "{{name}}.site"\n',
+  };
+  const cwd = directoryWith({ ...confd, 'templates/a.hbs': 'text' });
+  const own = await Daemon.start({ cwd, args: ['--confdir', '.'] });
+  onTestFinished(async () => void (await own.stop()));
+  const succeed = async (...args: string[]) =>
+    expect(await own.confetctl(...args)).toMatchObject({ code: 0 });
+  const existing = () =>
+    ['a.out', 'x.site', 'y.site', 'z.site'].filter((name) => existsSync(join(cwd, name)));
+  const received = () => readFileSync(join(cwd, 'hook.log'), 'utf8').trim().split('\n');
+  await succeed('put', '--wait', '/sites/x', '1');
+
+  const keys = ['/sites/x'];
+  for (const [gone, added, restarts] of [
+    ['x', 'y', false],
+    ['y', 'z', true],
+  ] as const) {
+    for (const name of Object.keys(confd)) rmSync(join(cwd, name));
+    await succeed('wait', '--local');
+    rmSync(join(cwd, 'a.out'));
+    await succeed('put', `/sites/${added}`, '1');
+    await succeed('del', `/sites/${gone}`);
+    if (restarts) await own.restart();
+    await succeed('wait', '--local');
+    await succeed('status', '--local');
+    expect([existing(), received()]).toEqual([[`${gone}.site`], keys]);
+
+    writeFiles(cwd, confd);
+    await succeed('wait', '--local');
+    keys.push(`/sites/${added}`, `/sites/${gone}`);
+    expect([existing(), received()]).toEqual([['a.out', `${added}.site`], keys]);
+  }
 });

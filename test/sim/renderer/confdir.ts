@@ -1,6 +1,7 @@
 import {
   type ConfigDirectory,
   type Configuration,
+  NO_DEFINITIONS,
   QUIET_PERIOD_MS,
 } from '../../../src/render/confdir/index.js';
 import { type Confd, toConfiguration } from './confd.js';
@@ -22,8 +23,8 @@ export class SimulatedConfdir implements ConfigDirectory {
   }
 
   async digest(): Promise<string> {
-    const { confd, templates, hooks } = this.#world;
-    return JSON.stringify([confd, [...templates], hooks?.edits]);
+    const { confd, templates, hooks, isConfdEmpty } = this.#world;
+    return JSON.stringify([confd, [...templates], hooks?.edits, isConfdEmpty]);
   }
 
   async watch(listeners: Listeners) {
@@ -41,8 +42,9 @@ export class SimulatedConfdir implements ConfigDirectory {
 
   async read(): Promise<Configuration> {
     await this.#process.delay();
-    const { confd, hooks } = this.#world;
-    this.lastRead = confd;
+    const { confd, hooks, isConfdEmpty } = this.#world;
+    this.lastRead = isConfdEmpty ? undefined : confd;
+    if (isConfdEmpty) return { ...NO_DEFINITIONS, problems: [], isEmpty: true };
     return { ...toConfiguration(confd), hooks: hooks?.definitions ?? [] };
   }
 

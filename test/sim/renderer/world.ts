@@ -70,6 +70,8 @@ export class World {
   areRolloutsPaused = false;
   /** The probability that a system call of the service layer fails with EMFILE. */
   shortageRate = 0;
+  /** conf.d has no file for now. `confd` and the hooks are what it gets back. */
+  isConfdEmpty = false;
   #confd: Confd;
   #templateVersions = 0;
   readonly #dice: Dice;

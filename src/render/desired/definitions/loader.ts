@@ -61,7 +61,7 @@ export class Loader {
     this.#deps = deps;
   }
 
-  /** The configuration in use; undefined before the first. */
+  /** The configuration in use; undefined while the first one is loaded, or the first after an empty conf.d. */
   get configuration(): Configuration | undefined {
     return this.#configuration;
   }
@@ -117,6 +117,8 @@ export class Loader {
 
   /** Applies a configuration, reports its errors, and saves it for the next start, which may find errors in conf.d. */
   load(configuration: Configuration): Promise<void> {
+    // As at the start, the files are unknown meanwhile, so that hooks which catch up can't overtake them.
+    if (this.#configuration?.isEmpty && !configuration.isEmpty) this.#configuration = undefined;
     return this.#run(() => this.#load(configuration));
   }
 
@@ -142,16 +144,14 @@ export class Loader {
   /** Schedules an update if the changed keys add or remove items. */
   onKeysChanged(keys: KeysChanged): void {
     const { names, range } = keys;
-    const { expansion, log } = this.#deps;
+    const { expansion } = this.#deps;
     if (names === undefined) expansion.invalidate();
     if (names === undefined ? !expansion.isNeeded : !expansion.onChange(names)) return;
     this.#changes = [...this.#changes, keys].slice(-MAX_CHANGES);
     const isQueued = this.#queued !== undefined;
     this.#queued = { from: this.#queued?.from ?? range.from, to: range.to };
     if (isQueued) return;
-    this.#run(() => this.#updateItems()).catch((error: unknown) =>
-      log.error({ error: messageOf(error) }, 'the items of a for_each could not be applied'),
-    );
+    void this.#run(() => this.#updateItems());
   }
 
   /** Forgets a file that was removed with its item, unless that has changed by then. */
@@ -165,9 +165,9 @@ export class Loader {
     });
   }
 
-  /** Whether all files are known. */
+  /** Whether all files are known, so that the state of other files may be forgotten. */
   get #isComplete(): boolean {
-    return this.isCurrent && this.#deps.expansion.isComplete;
+    return this.isCurrent && !this.#configuration?.isEmpty && this.#deps.expansion.isComplete;
   }
 
   #run<T>(task: () => Promise<T>): Promise<T> {
@@ -199,13 +199,13 @@ export class Loader {
       onLoaded,
     } = this.#deps;
     if (stopping.aborted) return;
-    const { resources, problems, files } = configuration;
+    const { resources, problems, files, isEmpty = false } = configuration;
     expansion.declare(resources);
     definitions.unloadTemplates();
     const update = await this.#expandAll([]);
     this.#configuration = configuration;
     // Templates of a for_each are kept while it has no items, since the keys may not be loaded yet.
-    templates.keepOnly(new Set(resources.map(templateId)));
+    if (!isEmpty) templates.keepOnly(new Set(resources.map(templateId)));
     for (const problem of problems)
       log[problem.severity === 'error' ? 'error' : 'warn']({ file: problem.file }, formatProblem(problem));
     this.#confdErrors = errorsOf(configuration);
@@ -215,11 +215,11 @@ export class Loader {
     onUpdate(update, { from: this.#queued?.from ?? mirror.revision, to: mirror.revision }, this.#changes);
     // Rendering needn't wait for the copy.
     onLoaded();
-    if (files !== undefined) await saved?.save({ files, templates: await templates.copies(clock) });
+    if (files !== undefined) await saved?.save({ files, isEmpty, templates: await templates.copies(clock) });
   }
 
   async #updateItems(): Promise<void> {
-    const { expansion, mirror, stopping, onUpdate } = this.#deps;
+    const { expansion, mirror, log, stopping, onUpdate } = this.#deps;
     const range = this.#queued;
     this.#queued = undefined;
     if (range === undefined || stopping.aborted) return;
@@ -236,7 +236,9 @@ export class Loader {
       );
     } catch (error) {
       expansion.invalidate();
-      throw error;
+      const message = `the items of a for_each can't be applied: ${messageOf(error)}. To try again, send confetd SIGHUP`;
+      log.error({}, message);
+      this.#itemErrors = [{ message, subtrees: expansion.parents.flatMap(({ subtrees }) => subtrees) }];
     } finally {
       this.#running = undefined;
       this.#changes = this.#changes.filter((keys) => !handled.has(keys));

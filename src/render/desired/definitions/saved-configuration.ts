@@ -9,10 +9,12 @@ import type { StateDirectory } from '../../disk/index.js';
 import type { TemplateTexts } from './saved-templates.js';
 
 /** A saved file of conf.d. */
-export type ConfdCopy = Pick<ConfdFile, 'name' | 'text' | 'env'>;
+type ConfdCopy = Pick<ConfdFile, 'name' | 'text' | 'env'>;
 
 export interface ConfigurationCopy {
   readonly files: readonly ConfdCopy[];
+  /** See `Configuration.isEmpty`. */
+  readonly isEmpty: boolean;
   /** By `templateId`. */
   readonly templates: ReadonlyMap<string, TemplateTexts>;
 }
@@ -26,6 +28,7 @@ const MAX_LENGTH = 32 * 1024 * 1024;
 const DocumentSchema = v.object({
   version: v.literal(1),
   files: v.array(v.object({ name: v.string(), text: v.string(), env: v.custom<ConfdCopy['env']>(isRecord) })),
+  isEmpty: v.boolean(),
   texts: v.array(v.string()),
   /** Template → its files → index in `texts`. */
   templates: v.record(v.string(), v.record(v.string(), v.number())),
@@ -61,11 +64,11 @@ export class SavedConfiguration {
         `the saved configuration can't be used, files with an error have no previous version: ${messageOf(error)}`,
       );
     }
-    return { files: [], templates: new Map() };
+    return { files: [], isEmpty: false, templates: new Map() };
   }
 
   /** Never fails, since the running configuration doesn't depend on it. */
-  async save({ files, templates }: ConfigurationCopy): Promise<void> {
+  async save({ files, isEmpty, templates }: ConfigurationCopy): Promise<void> {
     const texts = new Map<string, number>();
     const indexOf = (text: string): number => {
       const index = texts.get(text) ?? texts.size;
@@ -76,6 +79,7 @@ export class SavedConfiguration {
     const document: Document = {
       version: 1,
       files: files.map(({ name, text, env }) => ({ name, text, env })),
+      isEmpty,
       templates: Object.fromEntries(
         [...templates].map(([template, parts]) => [
           below(template),
@@ -108,13 +112,13 @@ export class SavedConfiguration {
     const { version } = v.parse(v.object({ version: v.optional(v.unknown()) }, 'it is damaged'), document);
     if (version !== 1) throw new Error(`its version is ${String(version)}, expected 1`);
     if (!v.is(DocumentSchema, document)) throw new Error('it is damaged');
-    const { files, texts, templates } = document;
+    const { files, isEmpty, texts, templates } = document;
     const read = Object.entries(templates).map(([template, parts]) => {
       const found = Object.entries(parts).map(
         ([path, index]) => [join(this.#directory, path), texts[index] ?? ''] as const,
       );
       return [join(this.#directory, template), new Map(found)] as const;
     });
-    return { files, templates: new Map(read) };
+    return { files, isEmpty, templates: new Map(read) };
   }
 }

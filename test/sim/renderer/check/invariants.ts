@@ -39,6 +39,8 @@ export const INVARIANTS = [
   'a scan restores a missing file',
   'a reload by somebody else causes none',
   'a restart changes nothing',
+  'nothing happens while conf.d is empty',
+  'what an empty conf.d has held up is applied',
   'a service starts after it has rejected a change',
   'staged files are removed',
 ] as const;

@@ -54,6 +54,7 @@ export class LivenessCheck {
     await this.#restart();
     await this.#askAboutEdit();
     await this.#removeFile();
+    await this.#emptyConfd();
     await this.#bootAfterRejection();
     if (hooks !== undefined) await hooks.recover();
     await host.restart(10_000);
@@ -259,6 +260,36 @@ export class LivenessCheck {
     if (host.intervalMs === 0 || files.length === 0) return;
     otherAdmin.write(this.#dice.pick(files), undefined);
     await this.#converge('a scan restores a missing file', SCAN_MS + CHANGE_MS);
+  }
+
+  /** conf.d has no file while keys change and an item is deleted. The next recovery of the hooks shows what they have got. */
+  async #emptyConfd(): Promise<void> {
+    const { host, hooks, keys, clock, checks, destinations, totals } = this.#world;
+    const setEmpty = async (isEmpty: boolean): Promise<void> => {
+      this.#world.isConfdEmpty = isEmpty;
+      this.#world.trace.add('edit', isEmpty ? 'conf.d is empty' : 'conf.d has its files again');
+      host.notifyOfEdit();
+      await sleep(clock, POLL_MS);
+    };
+    const work = () => this.#work() + (totals['runs of hooks'] ?? 0);
+    await setEmpty(true);
+    const before = work();
+    const value = String(keys.revision + 1);
+    const files = destinations.filter(({ key }) => keys.value(key)?.includes(':') === false);
+    checks.rates.onStimulus();
+    keys.put(
+      Object.fromEntries([
+        ...files.map(({ key, isItem }) => [key, isItem && this.#dice.chance(0.3) ? undefined : value]),
+        ...(hooks?.checks ?? []).map(({ hook }) => [`${hook.directory}/1`, value]),
+      ]),
+    );
+    if (this.#dice.chance(0.5)) await host.restart(10_000);
+    await sleep(clock, SCAN_MS + CHANGE_MS);
+    const detail = 'a file was written or reloaded, or a hook has run';
+    this.#world.check('nothing happens while conf.d is empty', work() === before, detail);
+    for (const check of hooks?.checks ?? []) check.onDaemon();
+    await setEmpty(false);
+    await this.#converge('what an empty conf.d has held up is applied', CHANGE_MS);
   }
 
   /** A service rejects a change. Then it is stopped, confetd is restarted, and the service is started, as at a boot. */

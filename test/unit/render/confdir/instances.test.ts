@@ -16,7 +16,7 @@ const declareMain = (settings = '', more = '') =>
   declare('main', MAIN, `{ name = "nginx"${settings} }`, more);
 
 const reload = async ({ files: previous = [] }: Configuration) =>
-  resolveConfiguration(await readFiles(root, {}, previous), { reserved: [], previous });
+  resolveConfiguration(await readFiles(root, {}, { files: previous }), { reserved: [], previous });
 const pidFiles = ({ resources }: Configuration) => resources.map(({ service }) => service?.pidFile);
 
 test('config alone identifies an instance', async () => {

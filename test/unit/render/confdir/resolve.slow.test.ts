@@ -26,11 +26,14 @@ class Daemon {
 
   /** Returns `NAME DEST` for each resource in effect. */
   async read(templateErrors?: ReadonlyMap<string, string>): Promise<readonly string[]> {
-    this.#configuration = await resolveConfiguration(await readFiles(root, this.options), {
-      reserved: reservedDirectories(root, this.options),
-      previous: this.#configuration.files ?? [],
-      ...(templateErrors === undefined ? {} : { templateErrors }),
-    });
+    this.#configuration = await resolveConfiguration(
+      await readFiles(root, this.options, this.#configuration),
+      {
+        reserved: reservedDirectories(root, this.options),
+        previous: this.#configuration.files ?? [],
+        ...(templateErrors === undefined ? {} : { templateErrors }),
+      },
+    );
     return this.#configuration.resources.map(({ name, dest }) => `${name} ${dest}`).sort();
   }
 
@@ -55,6 +58,7 @@ class Daemon {
       hooks: [],
       problems: [],
       files: parseSavedCopies(copies, root, options),
+      isEmpty: this.#configuration.isEmpty ?? false,
     };
     return next;
   }
@@ -149,26 +153,30 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await fresh.read()).toEqual([]);
   });
 
-  it('a conf.d directory that has lost all its files is an error; one with only a comment renders nothing', async () => {
+  it('a conf.d that is gone is an error, and its files stay in effect', async () => {
     await write('a.toml', at('/tmp/a'));
     const daemon = new Daemon();
     await daemon.read();
     await rename(join(root, 'conf.d'), join(root, 'elsewhere'));
-    const expectPreviousKept = async (instance: Daemon): Promise<void> => {
+    for (const instance of [daemon, daemon.restarted()]) {
       expect(await instance.read()).toEqual(['a /tmp/a']);
-      expect(instance.errors).toEqual([expect.stringContaining('no files are left here')]);
-    };
-    await expectPreviousKept(daemon);
-    await expectPreviousKept(daemon.restarted());
-    // The mount point of a volume that isn't mounted is an empty directory.
+      expect(instance.errors).toEqual([expect.stringContaining('the directory is gone')]);
+    }
+  });
+
+  it('an empty conf.d has nothing in effect, even if it then goes, but keeps the last valid versions', async () => {
+    await write('a.toml', `${at('/tmp/a')}[[hook]]\ncommand = "true"\n`);
+    let daemon = new Daemon();
+    await daemon.read();
+    for (const path of ['conf.d/a.toml', 'conf.d']) {
+      await rm(join(root, path), { recursive: true });
+      expect([await daemon.read(), daemon.hooks, daemon.errors]).toEqual([[], [], []]);
+      daemon = daemon.restarted();
+      expect([await daemon.read(), daemon.hooks, daemon.errors]).toEqual([[], [], []]);
+    }
     await mkdir(join(root, 'conf.d'));
-    await expectPreviousKept(daemon);
-    await write('none.toml', '# nothing to render');
-    expect(await daemon.read()).toEqual([]);
-    expect(daemon.errors).toEqual([]);
-    await rm(join(root, 'conf.d/none.toml'));
-    expect(await daemon.read()).toEqual([]);
-    expect(daemon.errors).toEqual([]);
+    await write('a.toml', 'broken');
+    expect([await daemon.read(), daemon.hooks.length]).toEqual([['a /tmp/a'], 1]);
   });
 
   it('a variable that is no longer set has its previous value; a destination that is now reserved is dropped', async () => {
@@ -189,7 +197,7 @@ describe('which version of a file of conf.d is in effect', () => {
     const previous = numbers.map((index) => file(index, index)) as never[];
     const files = numbers.map((index) => file(index, Math.min(index + 1, 1_999))) as never[];
     const { resources } = await resolveConfiguration(
-      { files, problems: [], missing: false },
+      { files, problems: [], isEmpty: false },
       { reserved: [], previous },
     );
     expect(resources.map(({ dest }) => dest)).toEqual(numbers.map((index) => `/none/${index}`));

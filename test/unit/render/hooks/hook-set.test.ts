@@ -25,6 +25,18 @@ describe('delivery', () => {
     expect(host.attempts).toEqual(['a: /a/x', 'b: /a/x', 'b: -/b /b/2']);
   });
 
+  test('suspended hooks run for nothing, and then get what they have missed, even without a saved position', async () => {
+    const { source, clock, disk, host } = await setup(A);
+    await host.hooks.suspend();
+    await source.put('/a/1');
+    await host.hooks.suspend();
+    await clock.advance(1_000);
+    expect([host.attempts, host.hooks.reports()]).toEqual([[], []]);
+    disk.clear();
+    await host.set(A);
+    expect(host.attempts).toEqual(['a: /a/1']);
+  });
+
   test('a failed run is retried together with newer events, with exponential backoff', async () => {
     const { source, clock, host } = await setup(A);
     host.fails = () => host.attempts.length < 10 || host.attempts.length === 11;

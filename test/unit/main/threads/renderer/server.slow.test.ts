@@ -224,7 +224,28 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('does so for the template of a for_each too, whose items are known only later', async () => {
+  it('keeps the last valid conf.d and templates while conf.d is empty, also across a restart', async () => {
+    await declare('a', '{{getv "/app/v"}}');
+    let connection = connect();
+    await connection.call('start', settings());
+    await rm(join(directory, 'conf.d/a.toml'));
+    await connection.call('reload');
+    connection = await restarted(connection);
+    // That the directory goes too doesn't bring the resource back.
+    await rm(join(directory, 'conf.d'), { recursive: true });
+    connection = await restarted(connection);
+    expect(await connection.call('status')).toMatchObject({ resources: [], configErrorCount: 0 });
+
+    await mkdir(join(directory, 'conf.d'));
+    await declare('a', '{{#if}}', 'broken');
+    await connection.call('reload');
+    store.put({ '/app/v': '1' });
+    await connection.call('wait', store.revision, 10_000, {});
+    expect(await out('a')).toBe('1');
+    await connection.shutdown(1000);
+  });
+
+  it('continues with the last valid template of a for_each too, whose items are known only later', async () => {
     await writeFile(
       join(directory, 'conf.d/a.toml'),
       '[template]\nsrc = "a.hbs"\ndest = "{{name}}.out"\nfor_each = "/app/*"\n',

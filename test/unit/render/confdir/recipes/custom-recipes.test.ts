@@ -22,7 +22,7 @@ const PROGRAMS = 'programs = ["billingd"]';
 
 async function read(previous: readonly ConfdFile[] = []): Promise<Configuration> {
   const reserved = reservedDirectories(root, options);
-  return resolveConfiguration(await readFiles(root, options, previous), { reserved, previous });
+  return resolveConfiguration(await readFiles(root, options, { files: previous }), { reserved, previous });
 }
 
 /** Simulates a restart, which starts from copies of the files that were in effect. */

@@ -35,6 +35,30 @@ describe('configurations', () => {
     expect(rig.renderer.status().configErrorCount).toBe(0);
   });
 
+  it('still knows of a due reload after conf.d was empty, even without a state directory', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template('x', '$/a');
+    const x = resource('x', { reloadCmd: 'reload' });
+    rig.onRun = () => 1;
+    await rig.start(x);
+    await rig.renderer.setConfiguration({ resources: [], hooks: [], problems: [], isEmpty: true });
+    await rig.advance(120_000);
+    expect(rig.commands).toEqual(['reload']);
+    await rig.configure(x);
+    await rig.renderer.idle();
+    expect(rig.commands).toEqual(['reload', 'reload']);
+  });
+
+  it("doesn't let a hook overtake the files that return to an empty conf.d", async () => {
+    const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
+    await rig.renderer.setConfiguration({ resources: [], hooks: [], problems: [], isEmpty: true });
+    const revision = await rig.put({ '/a': '2' });
+    const verdict = () => rig.renderer.forHooks.verdict(['/a'], { from: revision, to: revision });
+    const loaded = rig.configure(resource('x'));
+    expect(await verdict()).toEqual({ is: 'pending' });
+    await loaded;
+    expect([(await verdict()).is, rig.out('x')]).toEqual(['applied', '2']);
+  });
+
   it('compiles and renders only what changed', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x'), resource('y'));
