@@ -869,6 +869,7 @@ function daemonPolicy(syncOnly: boolean): Policy {
     scansInSlices: true,
     joinsRollouts: !syncOnly,
     distrustsEmptyStore: true,
+    rejectsUnknownLists: false,
     isDryRun: false,
     logsLikeConfd: false,
   };

@@ -38,6 +38,7 @@ const ONCE: Policy = {
   scansInSlices: false,
   joinsRollouts: false,
   distrustsEmptyStore: false,
+  rejectsUnknownLists: true,
   isDryRun: false,
   logsLikeConfd: true,
 };

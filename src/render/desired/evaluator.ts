@@ -33,7 +33,7 @@ import type { ManagedFile, WarningTopic } from './file/managed-file.js';
 import type { Stamp } from './file-renderer.js';
 import { emptyOutput, modified, tooFewKeys } from './guards.js';
 import { readSetOf } from './keys/read-set.js';
-import { type KeyLookups, listsOf, MAX_RECORDED_LISTS } from './lists.js';
+import { hasListed, type KeyLookups, listsOf, MAX_RECORDED_LISTS } from './lists.js';
 import type { Pauses } from './pauses.js';
 import type { Sensitivity } from './sensitive/sensitivity.js';
 import { isSkipped, skippedWarning } from './skipped.js';
@@ -79,7 +79,7 @@ export interface EvaluatorDeps extends ObserveDeps {
   readonly pauses: Pick<Pauses, 'reason'>;
   readonly sensitivity: Sensitivity;
   readonly onActivity: (activity: Activity) => void;
-  readonly policy: Pick<Policy, 'isDryRun' | 'logsLikeConfd'>;
+  readonly policy: Pick<Policy, 'isDryRun' | 'logsLikeConfd' | 'rejectsUnknownLists'>;
   readonly options: Pick<RenderOptions, 'strict'>;
   readonly hasStateDirectory: boolean;
 }
@@ -158,7 +158,7 @@ export class Evaluator {
     { hasKeyChange, isRenderOnly = false }: EvaluationRequest,
     found: Evaluation,
   ): Promise<Desired> {
-    const { clock, sensitivity, onActivity, options } = this.#deps;
+    const { clock, sensitivity, onActivity, options, policy } = this.#deps;
     const { definition, renderer, guard } = file;
     const { resource, template, templateError } = definition;
     const { dest, subtrees, minEntries, refuseEmpty, absent } = resource;
@@ -196,8 +196,10 @@ export class Evaluator {
     const shortage = tooFewKeys({ count: countKeys(keys, subtrees, minEntries), minEntries, subtrees });
 
     const state = { hasKeyChange, wasRedefined: isRedefined(definition, record.applied) };
+    const mayBeEmpty = (directory: string): boolean =>
+      !policy.rejectsUnknownLists || hasListed(record.applied, resource.prefix + directory);
     const { content, stamp, mistakes } = await renderer
-      .render({ resource, template, keys }, record.applied, state)
+      .render({ resource, template, keys, mayBeEmpty }, record.applied, state)
       .catch(async (error: unknown) => {
         // Missing keys and answers take precedence, because they may have caused the error.
         enforce(shortage);

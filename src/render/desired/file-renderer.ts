@@ -36,7 +36,7 @@ export interface Rendered {
 }
 
 /** The input of one render. Its keys must not change meanwhile, because a render with lookups is asynchronous. */
-export interface RenderInput {
+export interface RenderInput extends Required<Pick<RenderContext, 'mayBeEmpty'>> {
   readonly resource: Resource;
   readonly template: Template;
   readonly keys: Mirror;
@@ -170,7 +170,7 @@ export class FileRenderer {
     try {
       let result: RenderResult;
       try {
-        result = timed.render(this.#contextOf(resource, view, nowMs));
+        result = timed.render(this.#contextOf(input, view, nowMs));
       } catch (error) {
         if (!(error instanceof MissingLookups)) throw error;
         const limits = {
@@ -180,7 +180,7 @@ export class FileRenderer {
           lastAnswers,
           signal,
         };
-        result = await renderWithLookups(timed, this.#contextOf(resource, view, nowMs), resolver, limits);
+        result = await renderWithLookups(timed, this.#contextOf(input, view, nowMs), resolver, limits);
       }
       const content = bytesOf(result.text);
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
@@ -207,12 +207,13 @@ export class FileRenderer {
     return time === '' ? undefined : { code: 'Nondeterministic', src, clock: time };
   }
 
-  #contextOf(resource: Resource, keys: MirrorView, nowMs: number): RenderContext {
+  #contextOf({ resource, mayBeEmpty }: RenderInput, keys: MirrorView, nowMs: number): RenderContext {
     const { clock, memory, env, sensitivity } = this.#deps;
     const { src, dest, item, renderTimeoutMs, maxOutputBytes } = resource;
     const inputs = this.#inputs;
     return {
       keys,
+      mayBeEmpty,
       env: inputs.watch(environmentOf(resource, env)),
       src,
       dest,

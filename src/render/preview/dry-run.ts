@@ -13,13 +13,12 @@ import {
 import { type Dependencies, describeSkipped, type SkippedKey } from '../template/index.js';
 import { type Assembly, assemble, type RenderDeps } from '../wiring.js';
 
-const DRY_RUN: Policy = {
+const DRY_RUN: Omit<Policy, 'distrustsEmptyStore' | 'rejectsUnknownLists'> = {
   runsCommands: false,
   retries: false,
   limitsReloadRate: false,
   scansInSlices: false,
   joinsRollouts: false,
-  distrustsEmptyStore: false,
   isDryRun: true,
   logsLikeConfd: true,
 };
@@ -29,6 +28,8 @@ export interface DryRunSettings {
   readonly redactions?: Redact;
   /** The renderer's state directory, which is only read; undefined if there is none. */
   readonly stateDirectory: string | undefined;
+  /** Whether a daemon makes the preview for a client. */
+  readonly isForClient?: boolean | undefined;
   readonly reserved: readonly ReservedDirectory[];
   /** Whether warnings are treated as errors. */
   readonly strict: boolean;
@@ -70,10 +71,15 @@ export class DryRun {
   constructor(snapshot: Snapshot, deps: RenderDeps, { strict, signal, ...settings }: DryRunSettings) {
     this.#deps = deps;
     this.#keys = new Mirror(snapshot);
+    // With the daemon's state directory, the preview shows what the daemon's guards would do.
+    const hasState = settings.stateDirectory !== undefined;
     this.#parts = assemble(deps, {
       ...settings,
-      // With the daemon's state directory, the preview shows what the daemon's guards would do.
-      policy: { ...DRY_RUN, distrustsEmptyStore: settings.stateDirectory !== undefined },
+      policy: {
+        ...DRY_RUN,
+        distrustsEmptyStore: hasState,
+        rejectsUnknownLists: !hasState && !settings.isForClient,
+      },
       options: { strict },
       mirror: this.#keys,
       stopping: signal,

@@ -138,16 +138,17 @@ export class Previewer {
   }
 
   #dryRun(snapshot: Snapshot): DryRun {
-    const { confdir, stateDirectory, strict, signal, onActivity } = this.#options;
+    const { confdir, stateDirectory, strict, signal, onActivity, isForClient } = this.#options;
     const settings = {
       stateDirectory,
+      isForClient,
       strict,
       signal,
       onActivity,
       templates: this.#templates,
       reserved: confdir === undefined ? [] : reservedDirectories(confdir, {}),
     };
-    const redactions = this.#options.isForClient ? discardInPreview : discard;
+    const redactions = isForClient ? discardInPreview : discard;
     return new DryRun(snapshot, this.#deps, { ...settings, redactions });
   }
 }

@@ -107,6 +107,8 @@ export interface RenderContext {
   readonly dest: string;
   /** The item of a `for_each`, available as `@item` and `@name`. */
   readonly item?: { readonly key: string; readonly name: string };
+  /** Whether a Handlebars loop without an else part only warns if this directory has no keys. By default, it fails. */
+  readonly mayBeEmpty?: (directory: string) => boolean;
   /** Whether warnings must not quote any part of the output. */
   readonly isSensitive?: boolean;
   /** Time for `datetime` in Unix milliseconds. It stays the same until a dependency changes. */

@@ -239,6 +239,7 @@ export class Expressions {
       alternatives,
       isLiteralKey: known.key !== undefined,
       needsEntries: () => frame.usage.has('list', id) || frame.usage.has('field', id),
+      needOfLoops: () => frame.needOfLoops?.(id),
       ...(!isRequired(need) && { overridesOuter, isUnusedOutside: () => isUnusedOutside(first, frame) }),
     };
     const expression = { node: name, text, known: { ...known, id }, sources: id === undefined ? [] : [id] };

@@ -3,8 +3,6 @@ import { type Data, fieldOf, holderOf, type Scope } from './data.js';
 import { Directory } from './directory.js';
 import { describeLocation, type SourceLocation } from './locations.js';
 
-const MAX_MISTAKES = 5;
-
 /** A name at one place in a template. */
 export interface Name {
   /** The whole name as it was written. */
@@ -66,7 +64,7 @@ export class MisplacedNames {
       mistakes.push(
         `${variable} reads only the environment, and ignores ${quotedKey(keys, key)} of another layer: write (getv "${key}") for all layers, or (getenv "${variable}") for the variable alone`,
       );
-    return mistakes.slice(0, MAX_MISTAKES);
+    return mistakes;
   }
 
   /** Returns what the name has to begin with, such as `../`; undefined if nothing suggests a mistake. */

@@ -35,6 +35,8 @@ export interface Path extends Name {
   readonly isLiteralKey?: boolean;
   /** Whether the template loops over the value, or reads its fields. */
   readonly needsEntries?: () => boolean;
+  /** For an argument of a partial: the need of the partial's loops over it, if it has any. */
+  readonly needOfLoops?: () => Need | undefined;
   /** Functions, variables and block parameters that may have been meant. */
   readonly alternatives?: () => readonly string[];
 }
@@ -57,7 +59,9 @@ export function follow(run: HandlebarsRun, start: Data, path: Path): Data {
     else if (!isLast && (index < fields.length - 2 || fields.at(-1) !== 'length')) data = holder.child(name);
     else if (name === 'length' && isLast) data = lengthOf(holder, index === 0 ? path.start : 'named');
     else data = holder.get(name) ?? (path.needsEntries?.() ? holder.groupOfVariables(name) : undefined);
-    if (data === undefined && holder instanceof Directory)
+    // Consul stores an empty folder as a key without a value.
+    const isEmptyFolder = data === '' && isLast && path.need.endsWith('list');
+    if ((data === undefined || isEmptyFolder) && holder instanceof Directory)
       return missingKey(run, start, path, holder.child(name), index);
   }
   if (typeof data === 'object' && !acceptsGroup(path.need) && path.need !== 'condition') {
@@ -113,18 +117,18 @@ function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directo
     below = below.slice(0, -name.length - 1);
     if (below !== '') strictField(keys.get(below)?.value, name);
   }
+  const need = path.needOfLoops?.() ?? path.need;
+  const isLoop = need.endsWith('list');
   // Guards have to know that the template has found an empty list.
-  if (path.need.endsWith('list')) absent.list();
+  if (isLoop) absent.list();
   if (!isRequired(path.need)) return undefined;
-  if (keys.missingKey === 'zero') return path.need === 'list' ? [] : '';
+  if (keys.missingKey === 'zero' || need === 'optional list') return isLoop ? [] : '';
+  const reason = isLoop ? phrase`: there is no key below ${key}` : phrase`: key does not exist: ${key}`;
+  const error = () =>
+    absentError(run, start, { ...path, need }, reason, variableToSet(keys, absent.path, isLiteral));
+  if (isLoop && run.allowEmptyLoop(path, absent.path, error)) return [];
   keys.onMissing?.();
-  throw absentError(
-    run,
-    start,
-    path,
-    phrase`: key does not exist: ${key}`,
-    variableToSet(keys, absent.path, isLiteral),
-  );
+  throw error();
 }
 
 function absentError(

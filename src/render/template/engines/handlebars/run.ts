@@ -16,6 +16,7 @@ import { Handlebars } from './parse.js';
 const MAX_PARTIAL_DEPTH = 32;
 /** Maximum number of calls of partials that an error names. */
 const MAX_NAMED_CALLS = 3;
+const MAX_MISTAKES = 5;
 
 /** The only helper besides Handlebars' own. `{{# N …}}` evaluates site number N; no template can spell this. */
 export const SITE_HELPER = '#';
@@ -67,6 +68,9 @@ export class HandlebarsRun extends RenderRun {
   readonly #root: Scope;
   readonly #main: Program;
   readonly #misplacedNames: MisplacedNames;
+  readonly #mayBeEmpty: RenderContext['mayBeEmpty'];
+  /** The warnings about loops over directories without keys, one for each place in the template. */
+  readonly #emptyLoops = new Map<Name, string>();
   readonly #partials: Record<string, Program> = Object.create(null);
   readonly #options: RuntimeOptions;
 
@@ -75,6 +79,7 @@ export class HandlebarsRun extends RenderRun {
     const root = new Directory(context.keys, '');
     this.#root = new Scope(root);
     this.#misplacedNames = new MisplacedNames(root);
+    this.#mayBeEmpty = context.mayBeEmpty;
     this.scope = this.#root;
     this.#location = start;
     this.#main = main;
@@ -122,8 +127,20 @@ export class HandlebarsRun extends RenderRun {
       () => this.#main(this.#root, this.#options),
       (error) => this.withPosition(error),
     );
-    const mistakes = this.#misplacedNames.mistakes();
+    const mistakes = [...this.#emptyLoops.values(), ...this.#misplacedNames.mistakes()].slice(
+      0,
+      MAX_MISTAKES,
+    );
     return mistakes.length === 0 ? result : { ...result, mistakes };
+  }
+
+  /** If a loop without an else part may take a directory without keys for empty, warns with `error` and returns true. */
+  allowEmptyLoop(name: Name, directory: string, error: () => FunctionError): boolean {
+    if (this.#mayBeEmpty?.(directory) !== true) return false;
+    if (this.#emptyLoops.has(name)) return true;
+    const { text, summary } = phraseOf(error());
+    this.#emptyLoops.set(name, `${describeLocation(this.#location)}: ${this.isSensitive ? summary : text}`);
+    return true;
   }
 
   /** See {@link MisplacedNames}. */

@@ -203,6 +203,7 @@ class Statements {
         );
       const item = { ...givenBy(node), type: traits?.item ?? 'any' };
       frame.usage.add('list', known.id);
+      frame.usage.add(node.inverse ? 'optional loop' : 'loop', known.id);
       const call = this.#withBlock(eachBlock(parts.body, item.id), node.inverse ? value : present(value));
       return { call, contexts: [item, ...frame.contexts], params: [item, UNKNOWN] };
     }
@@ -227,11 +228,16 @@ class Statements {
       this.#sites.fail(node.name, `a partial takes 1 value at most, not ${node.params.length}`);
     const pairs = node.hash?.pairs ?? [];
     const values = [...(param ? [param] : []), ...pairs.map(({ value }) => value)];
+    const ofPartial = new Usage(frame.usage);
+    const needOfLoops: Frame['needOfLoops'] = (id) => {
+      if (ofPartial.has('loop', id)) return 'list';
+      return ofPartial.has('optional loop', id) ? 'optional list' : undefined;
+    };
     // Passing a value on is no use of it: what counts is what the partial does with it.
     const passed = values.map((value) =>
       this.#expressions.argument(
         value,
-        value.type === 'PathExpression' ? { ...frame, usage: new Usage() } : frame,
+        value.type === 'PathExpression' ? { ...frame, usage: new Usage(), needOfLoops } : frame,
         'data',
       ),
     );
@@ -240,7 +246,7 @@ class Statements {
     const context = param ? ids.shift() : frame.contexts[0]?.id;
     if (node.name.type === 'SubExpression') for (const id of [context, ...ids]) frame.usage.add('whole', id);
     else
-      frame.usage.addCall({
+      ofPartial.addCall({
         partial: this.#sites.analysis.usageOf(asPath(node.name).original),
         context,
         named: new Map(pairs.map(({ key }, index) => [key, ids[index]])),

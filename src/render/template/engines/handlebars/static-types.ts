@@ -68,6 +68,8 @@ export interface Frame {
   readonly params: ReadonlyMap<string, Known>;
   /** Collects what the enclosing part of a block does with values. */
   readonly usage: Usage;
+  /** Set for the arguments of a partial: see `Path.needOfLoops`. */
+  readonly needOfLoops?: (id: string | undefined) => 'list' | 'optional list' | undefined;
   /** Number of enclosing blocks. */
   readonly depth: number;
 }

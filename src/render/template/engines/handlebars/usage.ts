@@ -4,9 +4,10 @@
  * - `single`: a name reads it as a single value, to print, test or convert it.
  * - `whole`: a loop, a block or a function such as `toJson` gets it with all its entries.
  * - `list`: a loop or a function such as `join` gets it, which a single value wouldn't suit.
+ * - `loop`, `optional loop`: a loop without or with an else part gets it.
  * - `field`: one of its fields is read.
  */
-type Use = 'print' | 'single' | 'whole' | 'list' | 'field';
+type Use = 'print' | 'single' | 'whole' | 'list' | 'loop' | 'optional loop' | 'field';
 
 /** The `Known.id` of the context with which a partial is called. */
 export const PARTIAL_CONTEXT = '.';

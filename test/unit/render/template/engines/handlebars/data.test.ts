@@ -78,6 +78,51 @@ describe('the keys are the data', () => {
   });
 });
 
+describe('a loop over a directory without keys', () => {
+  const files = {
+    'bare.hbs': '{{#each servers}}x{{/each}}',
+    'outer.hbs': '{{> bare servers=this}}',
+    'else.hbs': '{{#each servers}}x{{else}}none{{/each}}',
+    'print.hbs': '{{servers}}',
+  };
+  const setup = { files, keys: { '/web/a/port': '1', '/web/b/port': '2', '/folder': '', '/name': 'wbe' } };
+  const run = async (source: string, isSensitive = false) =>
+    (await compile(source, setup)).render({ ...renderContext(setup), mayBeEmpty: () => true, isSensitive });
+
+  test.each([
+    ['{{#each wbe}}x{{/each}}', 'wbe is absent: there is no key below "/wbe" (did you mean web?)'],
+    ['{{#each services.api}}x{{/each}}', '"/services/api"'],
+    ['{{#each web}}{{#each servers}}x{{/each}}{{/each}}', '"/web/a/servers"'],
+    ['{{#each (lookup this name)}}x{{/each}}', '"/wbe"'],
+    ['{{#each folder}}x{{/each}}', '"/folder"'],
+    ['{{> bare servers=api}}', '"/api"'],
+    ['{{> outer api}}', '"/api"'],
+  ])('%s is empty and warns once if that is allowed, and fails otherwise', async (source, message) => {
+    expect(await run(source)).toMatchObject({ text: '', mistakes: [expect.stringContaining(message)] });
+    expect(await renderError(source, setup)).toContain(message);
+  });
+
+  test.each([
+    '{{#each api}}x{{else}}none{{/each}}',
+    '{{#each folder}}x{{else}}none{{/each}}',
+    '{{> else servers=api}}',
+  ])('%s is no mistake', async (source) => {
+    expect(await run(source)).toEqual({ text: 'none', warnings: [] });
+  });
+
+  test.each(['{{> print servers=api}}', '{{#each api}}{{/each}}{{join api ","}}'])(
+    '%s fails',
+    async (source) => {
+      await expect(run(source)).rejects.toThrow('api is absent');
+    },
+  );
+
+  test("the warning of a sensitive file doesn't name a key that a value has chosen", async () => {
+    const { mistakes } = await run('{{#each (lookup this name)}}x{{/each}}', true);
+    expect(mistakes).toEqual([expect.not.stringContaining('wbe')]);
+  });
+});
+
 describe('no wrong file', () => {
   test.each([
     ['{{app.nmae}}', 't.hbs:1:3: app.nmae is absent: key does not exist: "/app/nmae" (did you mean name?)'],

@@ -1,0 +1,95 @@
+import { describe, expect, it } from 'vitest';
+import { Status_State as State } from '../../../../../src/proto/generated/render.js';
+import { renderOnce } from '../../../../../src/render/once.js';
+import { checkProposedKeys } from '../../../../../src/render/preview/check-proposal.js';
+import { Previewer } from '../../../../../src/render/preview/previewer.js';
+import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
+import { findingOfProposal } from '../../../../../src/success/proposal.js';
+import { readOnlyDisk } from '../../template/support.js';
+import { Rig, resource, sourceOf } from '../support/rig.js';
+
+const TEMPLATE = 'web={{#each web}}{{this}}{{/each}} api={{#each api}}{{this}}{{/each}}';
+const LB = resource('lb', { prefix: '/lb', subtrees: ['/lb'] });
+const ADVICE = 'add an {{else}} part if the list may be empty';
+const { signal } = new AbortController();
+
+/** Returns a rig with the real Handlebars, and a function that replaces its template. */
+function setUp(keys: Readonly<Record<string, string>> = { '/lb/web/a': '1', '/lb/api/a': '2' }) {
+  const texts: Record<string, string> = {};
+  const deps = { engine: async () => new HandlebarsEngine(readOnlyDisk(texts)) };
+  const rig = new Rig({ source: sourceOf(keys), deps });
+  const write = (text: string): void => {
+    texts[LB.srcPath] = text;
+    rig.template('lb', text);
+  };
+  write(TEMPLATE);
+  return { rig, write };
+}
+
+describe('a loop without an else part over a directory without keys', () => {
+  it('is empty in a daemon, which warns, and keeps following the other keys', async () => {
+    const rig = await setUp().rig.start(LB);
+    await rig.put({ '/lb/api/a': null });
+    expect((await rig.wait(await rig.put({ '/lb/web/a': '3' }), 1_000)).errors).toEqual([]);
+    expect(rig.out('lb')).toBe('web=3 api=');
+    expect(rig.status('lb').status).toMatchObject({
+      state: State.UP_TO_DATE,
+      warnings: [{ code: 'TemplateMistake', message: expect.stringContaining(ADVICE) }],
+    });
+    await rig.put({ '/lb/api/b': '4' });
+    expect([rig.out('lb'), rig.status('lb').status?.warnings]).toEqual(['web=3 api=4', []]);
+  });
+
+  it('is empty on a new host', async () => {
+    const rig = await setUp({ '/lb/web/a': '1' }).rig.start(LB);
+    expect(rig.out('lb')).toBe('web=1 api=');
+  });
+
+  it("doesn't empty the file after an edit has misspelled the list", async () => {
+    const { rig, write } = setUp();
+    await rig.start(LB);
+    write(TEMPLATE.replace('each api', 'each apj'));
+    await rig.configure(LB);
+    await rig.renderer.idle();
+    expect([rig.out('lb'), rig.status('lb').status?.reason?.code]).toEqual(['web=1 api=2', 'KeysMissing']);
+  });
+
+  it.each([
+    ['/state', 'web=1 api=', ''],
+    [undefined, 'web=1 api=2', expect.stringContaining(ADVICE)],
+  ])(
+    'fails a one-shot without a record of the list; state directory: %s',
+    async (stateDirectory, text, error) => {
+      const { rig, write } = setUp();
+      const once = async () => {
+        const settings = { templates: '/c/templates', stateDirectory, signal };
+        return (await renderOnce([LB], rig.source, rig.deps, settings)).files[0]?.error;
+      };
+      await once();
+      rig.source.put({ '/lb/api/a': null });
+      expect([await once(), await once(), rig.out('lb')]).toEqual([error, error, text]);
+      write(`${TEMPLATE}{{#each wbe}}{{/each}}`);
+      expect(await once()).toContain(ADVICE);
+    },
+  );
+
+  it.each([
+    [true, 'warned'],
+    [false, 'failed'],
+  ])('is previewed as by a daemon only if one previews: %s', async (isForClient, finding) => {
+    const rig = await setUp().rig.start(LB);
+    const { files } = await checkProposedKeys(
+      {
+        previewer: new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal, isForClient }),
+        load: () => rig.source.load(),
+        mayRead: async (all) => all.map(() => true),
+        provenance: (dests) => rig.renderer.provenance(dests),
+        outdated: [],
+        options: {},
+      },
+      [LB],
+      [{ key: '/lb/api/a', value: undefined }],
+    );
+    expect(files.map(findingOfProposal)).toEqual([finding]);
+  });
+});
