@@ -1,3 +1,5 @@
+import { AssertionError } from './assert.js';
+
 /**
  * Every error that a user or client may see has one of these codes. Where it leaves the process (as a gRPC status, an
  * HTTP response or an exit code), the code is translated once; no code parses messages. docs/reference/exit-codes.md explains each
@@ -100,6 +102,12 @@ export function systemError(code: string, message: string): Error {
 /** The `code` of a Node system error (`ENOSPC`, `EADDRINUSE`, …), if it is one. */
 export function systemCode(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+}
+
+/** Whether an error comes from a mistake in the code. Node.js gives a code to those that bad input causes. */
+export function isBug(error: unknown): boolean {
+  const types = [AssertionError, TypeError, RangeError, ReferenceError];
+  return types.some((type) => error instanceof type) && systemCode(error) === undefined;
 }
 
 /** Whether an addon can't be loaded on this system. No advice about the file or the disk at hand would help then. */

@@ -48,6 +48,7 @@ export {
   type ErrorPosition,
   GRPC_STATUS,
   isAddonError,
+  isBug,
   isErrorCode,
   messageOf,
   positionOf,

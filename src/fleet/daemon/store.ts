@@ -93,13 +93,13 @@ export class FleetStore {
   async #open(): Promise<FleetDeps | undefined> {
     const { member, source, clock, log } = this.#options;
     const { signal } = this.#abort;
-    if (member !== undefined) return fleetDeps(member, clock);
+    if (member !== undefined) return fleetDeps(member, clock, log);
     if (source.type !== 'etcdv3') return undefined;
     let lastMessage = '';
     for (let failures = 0; !signal.aborted; failures++) {
       try {
         const client = (await this.client()).withTimeout(REQUEST_TIMEOUT_MS);
-        return fleetDeps(clientApi(client), clock);
+        return fleetDeps(clientApi(client), clock, log);
       } catch (error) {
         const message = messageOf(error);
         if (message !== lastMessage)
@@ -112,9 +112,9 @@ export class FleetStore {
   }
 }
 
-function fleetDeps(api: FleetApi, clock: Clock): FleetDeps {
+function fleetDeps(api: FleetApi, clock: Clock, log: Log): FleetDeps {
   const random = new NodeRandom();
   const leases = new ProcessLeases(currentProcess(), random.uint32());
-  const deps = { api, leases, clock, random };
+  const deps = { api, leases, clock, random, log };
   return { ...deps, session: new Session(deps) };
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
-import { type Backoff, backoffMs, messageOf } from '../../lib/index.js';
-import { type Log, sleep, type Timer } from '../../lib/io/index.js';
+import { type Backoff, backoffMs, isBug, messageOf } from '../../lib/index.js';
+import { type Log, logUnexpected, sleep, type Timer } from '../../lib/io/index.js';
 import { bytesOf, printableLine, truncated } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
 import { MAX_WAIT_KEYS, putOp } from '../../proto/index.js';
@@ -221,8 +221,10 @@ export class HostsWait {
             failure: [],
           });
         published = value;
-      } catch {
+      } catch (error) {
         // The next iteration tries again. If the store stays unavailable, the lock ends.
+        if (isBug(error))
+          logUnexpected(this.#deps.log, "the hosts that a hook waits for can't be published", error);
       }
     }
   }

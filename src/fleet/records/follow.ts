@@ -1,5 +1,12 @@
-import { type Backoff, backoffMs, ConfetdError } from '../../lib/index.js';
-import { type Clock, type Random, sleep, unlessAborted } from '../../lib/io/index.js';
+import { type Backoff, backoffMs, ConfetdError, isBug } from '../../lib/index.js';
+import {
+  type Clock,
+  type Log,
+  logUnexpected,
+  type Random,
+  sleep,
+  unlessAborted,
+} from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { type ByteRange, type Entry, type FleetApi, type KeyChange, toEntry } from '../api.js';
 
@@ -7,6 +14,7 @@ export interface FollowDeps {
   readonly api: Pick<FleetApi, 'range' | 'watch'>;
   readonly clock: Clock;
   readonly random: Random;
+  readonly log?: Log;
 }
 
 export interface FollowListener {
@@ -36,6 +44,7 @@ export async function follow(
     try {
       await listAndWatch(range, listener, deps.api, signal);
     } catch (error) {
+      if (deps.log && isBug(error)) logUnexpected(deps.log, "the fleet's records can't be followed", error);
       if (!signal.aborted) listener.interrupted?.(error);
     }
     if (clock.monotonicMs() - startMs > STABLE_MS) failures = 0;

@@ -1,5 +1,5 @@
-import { type Backoff, backoffMs } from '../../lib/index.js';
-import { sleep } from '../../lib/io/index.js';
+import { type Backoff, backoffMs, isBug } from '../../lib/index.js';
+import { logUnexpected, sleep } from '../../lib/io/index.js';
 import type { RolloutReport, SlotOutcome } from '../../render/index.js';
 import { renewLease } from '../leases/lease.js';
 import type { AdmittedChange } from './admission.js';
@@ -64,11 +64,14 @@ export class ReportWriter {
   }
 
   async #run(): Promise<void> {
-    const { api, clock, random } = this.#deps;
+    const { api, clock, random, log } = this.#deps;
     for (let failures = 0; this.#report !== undefined; ) {
       const [report, isLast] = [this.#report, this.#isClosed];
       this.#backoff = new AbortController();
-      const isWritten = await this.#attempt(report).catch(() => false);
+      const isWritten = await this.#attempt(report).catch((error: unknown) => {
+        if (isBug(error)) logUnexpected(log, "the result of a rollout can't be reported", error);
+        return false;
+      });
       if (isWritten && this.#report === report) this.#report = undefined;
       if (isWritten) continue;
       if (isLast) break;

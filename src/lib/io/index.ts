@@ -20,7 +20,7 @@ export { type Disk, type DiskFile, type ReadOnlyDisk, readFile, writeFile } from
 export type { Dns, SrvTarget } from './dns.js';
 export type { HttpRequest, HttpResponse, SendHttp } from './http.js';
 export { KeepAlive, type KeepAliveLimits } from './keep-alive.js';
-export { isLogged, type Log, type LogLevel, logTo, silentLog } from './log.js';
+export { isLogged, type Log, type LogLevel, logTo, logUnexpected, silentLog } from './log.js';
 export type { Memory } from './memory.js';
 export type { Random } from './random.js';
 export { rateLimitedLog } from './rate-limited-log.js';

@@ -18,6 +18,11 @@ export function isLogged(log: Log, level: keyof Log): boolean {
   return log[level] !== discard;
 }
 
+/** Logs an exception that nothing has an explanation for, with the stack that a report of the bug needs. */
+export function logUnexpected(log: Log, what: string, error: unknown): void {
+  log.error({ stack: error instanceof Error ? error.stack : undefined }, `${what}: ${String(error)}`);
+}
+
 /** The lowest level that is logged. */
 export type LogLevel = keyof Log | 'silent';
 

@@ -1,4 +1,4 @@
-import { codeOf, messageOf, positionOf, systemCode } from '../../lib/index.js';
+import { codeOf, isBug, messageOf, positionOf, systemCode } from '../../lib/index.js';
 import type { Prerequisite } from '../service/index.js';
 import type { Reason } from './reasons/table.js';
 
@@ -35,6 +35,7 @@ export class ReasonError extends Error {
 export function reasonOf(error: unknown): Reason {
   if (error instanceof ReasonError) return error.reason;
   const detail = messageOf(error);
+  if (isBug(error)) return { code: 'UnexpectedError', detail };
   switch (codeOf(error)) {
     case 'template':
       return { code: 'TemplateFailed', detail, position: positionOf(error) };

@@ -92,12 +92,12 @@ export class Batch {
     return finished;
   }
 
-  /** Fails files whose records can't be saved, since the next process wouldn't know what has become of them. */
-  failUnsaved(unsaved: ReadonlyMap<string, Reason>): void {
+  /** Fails the files at these destinations, even if they had succeeded. One that has a reason already keeps it. */
+  fail(reasons: ReadonlyMap<string, Reason>): void {
     const failed = new Set(destsOf(this.#results.filter((result) => 'reason' in result)));
     this.#results = [
-      ...this.#results.filter(({ dest }) => failed.has(dest) || !unsaved.has(dest)),
-      ...[...unsaved].flatMap(([dest, reason]): Result[] =>
+      ...this.#results.filter(({ dest }) => failed.has(dest) || !reasons.has(dest)),
+      ...[...reasons].flatMap(([dest, reason]): Result[] =>
         failed.has(dest) ? [] : [{ dest, type: 'failed', reason }],
       ),
     ];

@@ -1,4 +1,5 @@
 /** The first half of a reconcile: renders files, compares them with their destinations, and sorts them by the outcome. */
+import { messageOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { Mirror } from '../backends/index.js';
 import {
@@ -54,7 +55,7 @@ export async function takeOver(
   file.wasMarked = await writer.isMarked(file.dest);
 }
 
-/** Never rejects. */
+/** An exception fails only the file that was being evaluated. */
 export async function evaluateAll(
   taken: ReadonlyMap<ManagedFile, Dirty>,
   snapshot: KeySnapshot,
@@ -148,7 +149,13 @@ export async function evaluateAll(
   const evaluating: Promise<EvaluatedFile<Change>>[] = [];
   for (const [file, dirty] of taken) {
     if (evaluating.length % SLICE === 0 && evaluating.length > 0) await clock.yield();
-    evaluating.push(evaluate(file, dirty));
+    evaluating.push(
+      evaluate(file, dirty).catch((error: unknown) => {
+        file.onSkipped();
+        const reason = { code: 'UnexpectedError', detail: messageOf(error) } as const;
+        return { dest: file.dest, changeset: changesetOf(file.resource), type: 'failed', reason };
+      }),
+    );
   }
   const found = await Promise.all(evaluating);
   // A file that has failed may not have been restored, and a [[group]] is never reloaded in parts.

@@ -1,5 +1,5 @@
 import { backoffMs, Mutex, messageOf } from '../../lib/index.js';
-import type { Clock, Log, Random } from '../../lib/io/index.js';
+import { type Clock, type Log, logUnexpected, type Random } from '../../lib/io/index.js';
 import {
   type Dirty,
   type KeySnapshot,
@@ -422,21 +422,25 @@ export class ReloadGroup {
 
   /** Evaluates the dirty files, and applies a batch of those that differ. Adds the evaluated files to `taken`. */
   async #evaluateAndApply(taken: Map<ManagedFile, Dirty>): Promise<{ batch: Batch; evaluated?: Evaluated }> {
-    const { clock, log, transactions } = this.#deps;
+    const { clock, log, transactions, stopping } = this.#deps;
     this.#state = { is: 'busy', batch: undefined };
     const due = this.#pacing.dueRetry;
     const transaction = new FileTransaction(this.key, undefined, transactions);
+    const failures = new Map<string, Reason>();
     const evaluated = await this.#evaluate(taken, due).catch((error: unknown) => {
-      log.debug(
-        { group: this.key, error: messageOf(error) },
-        "the files of a reload group can't be evaluated",
-      );
+      if (stopping.aborted) return undefined;
+      logUnexpected(log, "the files of a reload group can't be evaluated", error);
+      for (const file of taken.keys()) file.onSkipped();
+      for (const { dest } of [...taken.keys(), ...this.#service.dueFiles])
+        failures.set(dest, { code: 'UnexpectedError', detail: messageOf(error) });
       return undefined;
     });
     const settings = this.#settings();
     if (evaluated === undefined) {
       this.#state = { is: 'idle', wakeAtMs: clock.monotonicMs() + RETRY_BACKOFF.maxMs };
-      return { batch: new Batch(transaction, settings) };
+      const batch = new Batch(transaction, settings);
+      batch.fail(failures);
+      return { batch };
     }
 
     const isRetry = [...taken.values()].some(({ request }) => request === 'retry');

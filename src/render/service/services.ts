@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Mutex } from '../../lib/index.js';
+import { Mutex, messageOf } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { activate } from './activation/activate.js';
 import { DeferredCheck, REFUSED } from './activation/deferred-check.js';
@@ -205,15 +205,18 @@ class ManagedService implements Service {
       const lookup = await this.#observer.observe(this.#subject(spec), signal);
       return this.#drains.observe({ spec, lookup, driver, wasSeen: this.#observer.wasSeen }, request, signal);
     };
+    const pending = (cause: string) =>
+      ({
+        state: { state: 'pending', reason: `${this.#spec.name} can't be examined just now${cause}` },
+      }) as const;
     const observation = await this.#drainMutex
       .run(() =>
         withDeadline(os.clock, DRAIN_TIMEOUT_MS, undefined, (signal) =>
           unlessAborted(observe(signal), signal),
         ),
       )
-      .catch(() => undefined);
-    const reason = `${this.#spec.name} can't be examined just now`;
-    return observation ?? { state: { state: 'pending', reason } };
+      .catch((error: unknown) => pending(`: ${messageOf(error)}`));
+    return observation ?? pending('');
   }
 
   async readiness({ hasWritten, ...request }: ReadinessRequest): Promise<Readiness> {

@@ -117,6 +117,13 @@ export const FAILED = {
     steps: (_, situation) => [retryAfterCorrection(situation)],
   }),
 
+  /** An exception that no step has an explanation for. */
+  UnexpectedError: entry<{ detail: string }>({
+    summary: 'confetd has met an unexpected error',
+    message: ({ detail }) => `unexpected error: ${detail}`,
+    steps: () => [{ text: 'confetd tries again. If the error stays, please report it as a bug' }],
+  }),
+
   /** If `output` names lines of the file, it is reduced to those, and `isLocated` is set. */
   CheckFailed: entry<CommandResult & { isLocated: boolean; hint?: string | undefined }>({
     summary: 'check failed',

@@ -9,6 +9,7 @@ import {
   keptWhileStopped,
   type RecordUpdate,
   type Reload,
+  reasonOf,
 } from '../../model/index.js';
 import { prerequisitesIn, probeKey, type ServiceSpec } from '../../service/index.js';
 import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.js';
@@ -92,7 +93,7 @@ export function keepOrRollBack(
 
 /**
  * Reloads the files that are in place but may not be loaded, such as those that a rollback has restored. A failure leads
- * to a backoff, and shows in the records. Never rejects.
+ * to a backoff, and shows in the records or the results. Never rejects.
  */
 export async function reloadIfDue(batch: Batch, group: LoadParts): Promise<void> {
   const { service, pacing } = group;
@@ -102,7 +103,11 @@ export async function reloadIfDue(batch: Batch, group: LoadParts): Promise<void>
   if (!isRollback && !pacing.mayReload(batch.settings)) return;
   const reload = await service
     .whileLoading(() => reloadInPlace(batch, group, isRollback))
-    .catch(() => undefined);
+    .catch((error: unknown) => {
+      if (!group.stopping.aborted)
+        batch.fail(new Map(service.dueFiles.map(({ dest }) => [dest, reasonOf(error)])));
+      return undefined;
+    });
   if (reload === undefined) pacing.backOff('environment');
   else if (!reload.isInterrupted) pacing.onReloaded([], reload);
 }

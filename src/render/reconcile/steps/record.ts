@@ -46,10 +46,11 @@ export async function record(
     if (!keepsJournal) await transaction.end(unsaved);
   } catch (error) {
     const reason = reasonOf(error);
-    batch.failUnsaved(new Map(batch.results.map(({ dest }) => [dest, reason])));
+    batch.fail(new Map(batch.results.map(({ dest }) => [dest, reason])));
     return reason;
   }
-  batch.failUnsaved(unsaved);
+  // The next process wouldn't know what has become of these files.
+  batch.fail(unsaved);
   return undefined;
 }
 

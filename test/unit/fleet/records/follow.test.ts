@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { withPrefix } from '../../../../src/fleet/api.js';
 import { follow } from '../../../../src/fleet/records/follow.js';
+import { logTo } from '../../../../src/lib/io/log.js';
 import { DeleteRangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { bytes, put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
@@ -33,4 +34,27 @@ test('has the keys of the range after changes, and reads them again after an int
   await clock.until(done);
   await clock.until(member.put(put('/a/3', 'x')));
   expect(seen).toEqual(['list /a/1', 'watch /a/1,/a/2', 'interrupted', 'list /a/2', 'watch ']);
+});
+
+test('logs an exception of its listener, but not an outage', async () => {
+  const { clock, random, connect } = await fleetStore();
+  const connection = connect();
+  const stop = new AbortController();
+  const logged: string[] = [];
+  const log = logTo((level, _fields, message) => logged.push(`${level}: ${message}`));
+  const update = (): void => {
+    stop.abort();
+    throw new TypeError('a bug');
+  };
+  connection.cut();
+  const done = follow(
+    withPrefix('/a/'),
+    { update },
+    { api: connection.api, clock, random, log },
+    stop.signal,
+  );
+  await clock.advance(10_000);
+  connection.restore();
+  await clock.until(done);
+  expect(logged).toEqual([expect.stringMatching(/^error: .*TypeError: a bug/)]);
 });
