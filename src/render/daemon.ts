@@ -127,6 +127,8 @@ export class Renderer {
   #snapshot: KeySnapshot | undefined;
   /** The configuration whose keys the feed follows. */
   #followed: Configuration | undefined;
+  /** By blocked file, the subtrees that an edit has hidden from it. The feed follows them, since a deletion ends the block. */
+  readonly #hidden = new Map<ManagedFile, readonly string[]>();
   readonly #checkService = coalesced(async (group: ReloadGroup) => {
     if (this.#stopping.signal.aborted) return;
     if (await group.checkHealth()) this.#parts.reporter.onHealthChanged(group);
@@ -164,6 +166,8 @@ export class Renderer {
     this.#parts = assemble(deps, {
       ...{ policy: this.#policy, options, stateDirectory, reserved, mirror, onEvent, stopping },
       templates: this.#templates,
+      source,
+      includes: ({ epoch }, subtrees) => epoch === mirror.epoch && covers(subtrees),
       history: source.history,
       redactions: this.#redactions,
       stopped: this.#stopped.signal,
@@ -674,11 +678,28 @@ export class Renderer {
     const { configuration } = this.#loader;
     if (configuration !== this.#followed && configuration !== undefined) {
       this.#followed = configuration;
-      this.#feed.follow(configuration.resources.flatMap(({ subtrees }) => subtrees));
+      this.#follow();
     }
     this.#retention.accept(this.#loader.undeclared(this.#retention.dests));
     this.#schedulePoll();
     this.#progress.update();
+  }
+
+  #follow(): void {
+    for (const file of this.#hidden.keys()) if (!this.#controller.files.has(file)) this.#hidden.delete(file);
+    const declared = (this.#followed?.resources ?? []).flatMap(({ subtrees }) => subtrees);
+    this.#feed.follow([...declared, ...[...this.#hidden.values()].flat()]);
+  }
+
+  #followHidden(files: readonly ManagedFile[]): void {
+    let isChanged = false;
+    for (const file of files) {
+      const hidden = file.reason?.code === 'KeysMissing' ? file.reason.hidden : undefined;
+      isChanged ||= this.#hidden.has(file) !== (hidden !== undefined);
+      if (hidden === undefined) this.#hidden.delete(file);
+      else this.#hidden.set(file, hidden);
+    }
+    if (isChanged) this.#follow();
   }
 
   /** Reloads changed templates before a group is reconciled, so that no file is rendered from an old one. */
@@ -717,6 +738,7 @@ export class Renderer {
     // Files that lose their expired keys after a render need another one, which callers wait for as well.
     const changed = this.#retention.recheck(finished.map(({ dest }) => dest));
     this.#controller.markDirty(this.#filesAt(changed), { range: this.#now() });
+    this.#followHidden(finished);
     for (const file of new Set([...finished, ...this.#filesAt(reloaded)])) this.#forgetIfPruned(file);
     this.#scheduleDns(files.map(({ file }) => file));
     this.#schedulePoll();

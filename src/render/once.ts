@@ -98,6 +98,7 @@ export async function renderOnce(
     policy: { ...ONCE, runsCommands: options?.syncOnly !== true },
     templates: compiled,
     reserved: templates === undefined ? [] : reservedDirectories(dirname(templates), {}),
+    source,
     history: source.history,
     stopping: signal,
   });

@@ -10,6 +10,8 @@ import {
   Evaluator,
   Expansion,
   FileSet,
+  HiddenKeys,
+  type HiddenKeysDeps,
   type KnownItem,
   ManagedFile,
   Pauses,
@@ -68,7 +70,9 @@ export interface RenderDeps extends DesiredDeps {
   readonly slots?: RolloutSlots | undefined;
 }
 
-export interface AssemblySettings extends Pick<ReporterDeps, 'onEvent' | 'onActivity'> {
+export interface AssemblySettings
+  extends Pick<ReporterDeps, 'onEvent' | 'onActivity'>,
+    Pick<HiddenKeysDeps, 'source' | 'includes'> {
   readonly policy: Policy;
   readonly options: Partial<RenderOptions> | undefined;
   readonly templates: Templates;
@@ -141,6 +145,8 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const fileDeps = {
     ...{ clock, log, memory, resolver, env, sensitivity, pemParser, history, stopping },
     lastAnswers,
+    services,
+    hiddenKeys: new HiddenKeys({ source: settings.source, includes: settings.includes, clock, stopping }),
     distrustsEmptyStore: policy.distrustsEmptyStore,
     distrustsEmptyLists: !options.startsCommand,
     acceptsSource: options.acceptSource,

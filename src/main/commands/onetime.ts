@@ -9,7 +9,7 @@ import {
 } from '../../config/index.js';
 import { givenEnvironment } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
-import { type Source, storeOf, subtreesToRequest } from '../../render/backends/index.js';
+import { isWithin, type Source, storeOf, subtreesToRequest } from '../../render/backends/index.js';
 import { type Configuration, load, logProblems, type Resource } from '../../render/confdir/index.js';
 import { type OnceFile, type OnceResult, type OnceSettings, usesColor } from '../../render/index.js';
 import { execAtExit } from './exec.js';
@@ -103,7 +103,7 @@ async function renderAll(config: Config): Promise<number> {
 
 /**
  * Requests the keys for the loaded configuration now, so that they arrive while the renderer's modules
- * are loaded. Returns a source with these keys.
+ * are loaded. Returns a source that has them ready, and reads other keys on demand.
  */
 function prefetch(
   source: Source,
@@ -111,10 +111,15 @@ function prefetch(
   signal: AbortSignal,
   onLoaded: () => void,
 ): Pick<Source, 'load' | 'history'> {
-  const snapshot = source.load(subtreesToRequest(source, resources), signal);
+  const requested = subtreesToRequest(source, resources);
+  const snapshot = source.load(requested, signal);
   // The caller of `load` gets the error. Until then, it must not count as an unhandled rejection.
   snapshot.then(onLoaded, () => undefined);
-  return { load: () => snapshot, history: source.history };
+  return {
+    load: (subtrees, deadline) =>
+      subtrees.every((subtree) => isWithin(requested, subtree)) ? snapshot : source.load(subtrees, deadline),
+    history: source.history,
+  };
 }
 
 /** Implements `--failure-mode fail-fast`: stops after the first resource that fails. */

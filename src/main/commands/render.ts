@@ -190,6 +190,7 @@ export async function runRender(
       deps: withDeps,
       confdir: isFromArguments ? undefined : resolve(flags.confdir),
       stateDirectory,
+      source,
       strict,
       signal,
       onActivity: progress.onActivity,

@@ -75,7 +75,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
       const previewer =
         stateDirectory === undefined
           ? undefined
-          : new Previewer({ deps, confdir, stateDirectory, strict: false, signal });
+          : new Previewer({ deps, confdir, stateDirectory, source, strict: false, signal });
       return await checkBackendKeys(source, resources, previewer, signal);
     } finally {
       timeout.cancel();

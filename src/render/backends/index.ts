@@ -13,7 +13,7 @@
  * 3. Turn its flags into those settings in main/: see "Add a backend" in docs/CONTRIBUTING.md.
  */
 
-export { denialOf, subtreesToRequest } from './denials.js';
+export { denialOf, isWithin, subtreesToRequest } from './denials.js';
 export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js';
 export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';

@@ -38,6 +38,7 @@ export class Mirror {
   #epoch = 0;
   #layers: readonly LayerKeys[] | undefined;
   #denials: Snapshot['denials'];
+  #isIntact: boolean | undefined;
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
   /** Whether the source has reported that its keys can't be trusted. */
@@ -83,6 +84,10 @@ export class Mirror {
     return this.#denials;
   }
 
+  get isIntact(): boolean | undefined {
+    return this.#isIntact;
+  }
+
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
     this.#build(snapshot.pairs);
@@ -93,6 +98,7 @@ export class Mirror {
     this.#since = snapshot.revision;
     this.#layers = snapshot.layers;
     this.#denials = snapshot.denials;
+    this.#isIntact = snapshot.isIntact;
     this.#epoch++;
     this.newest = undefined;
   }
@@ -225,6 +231,7 @@ export class Mirror {
     copy.#since = this.#since;
     copy.#layers = this.#layers;
     copy.#denials = this.#denials;
+    copy.#isIntact = this.#isIntact;
     copy.#epoch = this.#epoch;
     copy.newest = this.newest;
     copy.isCorrupt = this.isCorrupt;

@@ -70,6 +70,8 @@ export interface Snapshot extends SourcePosition {
   readonly pairs: readonly Pair[];
   /** Outer subtrees first. With several backends, each layer has its own. */
   readonly denials?: readonly Denial[] | undefined;
+  /** For local files: whether none of them has been emptied, so that keys which are gone were deleted on purpose. */
+  readonly isIntact?: boolean | undefined;
   /** If the subscription was resumed at an earlier revision: the revision that it would otherwise have started at. */
   readonly currentRevision?: number | undefined;
   /** The origin of {@link SourceListener.resumeFrom}, if that is another store whose history this one continues. */
@@ -79,7 +81,7 @@ export interface Snapshot extends SourcePosition {
 }
 
 /** The keys of one of several backends, including those that a higher layer overrides. They never change. */
-export interface LayerKeys extends Pick<Snapshot, 'origin' | 'denials'> {
+export interface LayerKeys extends Pick<Snapshot, 'origin' | 'denials' | 'isIntact'> {
   get(name: string): Pair | undefined;
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
   scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void;

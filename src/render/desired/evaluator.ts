@@ -322,8 +322,9 @@ export class Evaluator {
     const wasRedefined = isRedefined(definition, record.applied);
     if (differs && file !== undefined)
       enforce(await guard.checkReplacement(record, lookups, renderer.skipped, file, wasRedefined));
-    const { populated, absent } = guard.pass(record, lookups);
+    const { populated, absent, misspelled } = guard.pass(record, lookups);
     found.updates.push({ dest, type: 'Evaluated', reason: undefined, populated });
+    found.warnings.set('misspelled keys', misspelled);
     found.warnings.set('absent keys', absent).set('drift', drift.warning(clock.monotonicMs()));
     if (!differs) return;
 

@@ -121,7 +121,7 @@ export interface KeyUse {
   readonly found: boolean;
 }
 
-interface Takeover {
+export interface Takeover {
   readonly use: KeyUse;
   /** This guard has blocked the file before, so the store is being filled. */
   readonly wasBlocked: boolean;
@@ -136,7 +136,7 @@ export interface KeysInput {
   readonly takeover?: Takeover | undefined;
   /** The entries of `keys` whose keys are gone, although they weren't seen being deleted. */
   readonly vanished: readonly string[];
-  /** The lists or the value that an edit of the template or the resource would lose. */
+  /** The lists that an edit of the template or the resource would lose. */
   readonly edited?: MissingKeys | undefined;
 }
 

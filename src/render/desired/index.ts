@@ -49,6 +49,7 @@ export { combineUndos, endingOf, undoOf } from './file/undo.js';
 export { environmentOf, LOOKUP_RETRY_MS, LOOKUP_TIMEOUT_MS } from './file-renderer.js';
 export { type KeysChanged, type Range, UNKNOWN_ORIGIN } from './keys/changes.js';
 export { type KeyEvent, KeyFeed } from './keys/feed.js';
+export { HiddenKeys, type HiddenKeysDeps } from './keys/hidden-keys.js';
 export { KeyIndex } from './keys/key-index.js';
 export { KeyRetention } from './keys/retention.js';
 export { selectorOfSubtrees } from './keys/selector.js';

@@ -10,10 +10,35 @@ import {
   hasKeys,
   populatedIn,
 } from '../guards/index.js';
-import type { EntryWarning, FileRecord, GuardReason, MissingKeys, Warning } from '../model/index.js';
+import type {
+  EntryWarning,
+  FileRecord,
+  FileVersion,
+  GuardReason,
+  MissingKeys,
+  Warning,
+} from '../model/index.js';
+import type { Services } from '../service/index.js';
 import type { Dependencies, SkippedKey } from '../template/index.js';
-import { absentKeys, type KeyUse, keysMissing, overlaps, sourceBehind, sourceChanged } from './guards.js';
-import { emptiedDirectories, emptyLists, type KeyLookups, listsOf, lostItems, lostLists } from './lists.js';
+import {
+  absentKeys,
+  type KeyUse,
+  keysMissing,
+  overlaps,
+  sourceBehind,
+  sourceChanged,
+  type Takeover,
+} from './guards.js';
+import type { HiddenKeys } from './keys/hidden-keys.js';
+import {
+  emptiedDirectories,
+  emptyLists,
+  formerSubtrees,
+  type KeyLookups,
+  listsOf,
+  lostItems,
+  lostLists,
+} from './lists.js';
 import { misspelledKey } from './misspelled-key.js';
 
 /** Matches a pattern from its first segment with a wildcard. The part before is the directory in which it searches. */
@@ -33,11 +58,13 @@ export interface KeyGuardDeps {
   readonly acceptsSource: boolean;
   /** Earlier revisions of the keys, if the source can be asked for them. */
   readonly history: History | undefined;
+  readonly hiddenKeys: HiddenKeys;
+  readonly services: Services;
   readonly stopping: AbortSignal;
 }
 
 /**
- * Protects one file from keys that are older than it, or have been lost, and from edits that lose a list or a value.
+ * Protects one file from keys that are older than it, or have been lost, and from edits that lose a list.
  * `guards.ts` and `lists.ts` decide; this class remembers what those decisions need. It changes no record:
  * `model/record.ts` derives from its verdicts what has to survive a restart.
  */
@@ -51,9 +78,16 @@ export class KeyGuard {
   readonly #everPopulated = new Set<string>();
   /** The entries of `keys` that had no key when the blocked file was taken over. */
   #absent: EntryWarning | undefined;
+  /** The version from before an edit, until the file is replaced again, or no key of that edit seems misspelled. */
+  #beforeEdit: FileVersion | undefined;
 
   constructor(deps: KeyGuardDeps) {
     this.#deps = deps;
+  }
+
+  /** Whether the last render that wasn't blocked has had the warning `KeyMisspelled`. */
+  get hasMisspelling(): boolean {
+    return this.#beforeEdit !== undefined;
   }
 
   onUpToDate(revision: number): void {
@@ -81,7 +115,7 @@ export class KeyGuard {
     file: FileNow,
     wasRedefined: boolean,
   ): Promise<GuardReason | undefined> {
-    const { applied, lostKeys } = record;
+    const { applied } = record;
     // If an old copy of the data directory was put back, the file is newer than the keys until the member has caught up.
     const isFirst = this.#upToDateAt === undefined && !this.#deps.acceptsSource;
     const hasChanged =
@@ -92,41 +126,36 @@ export class KeyGuard {
     const behind = hasChanged ? this.checkSource(record, lookups.keys, true) : undefined;
     if (behind !== undefined) return behind;
 
-    const { distrustsEmptyLists } = this.#deps;
     const isTakeover = this.#appliesTo(lookups) && isUnknown(record);
-    const vanished = await this.#vanished(record, lookups, wasRedefined);
+    const isAccepted = applied === undefined || applied.origin === '' || this.#acceptsSource;
+    this.#beforeEdit = wasRedefined && !isAccepted ? applied : undefined;
+    const vanished = isAccepted ? undefined : await this.#vanished(applied, record, lookups, wasRedefined);
     return keysMissing({
       origin: vanished?.origin ?? lookups.keys.origin,
-      takeover: isTakeover
-        ? {
-            use: this.#inStore(keyUse(lookups), lookups),
-            wasBlocked: distrustsEmptyLists && lostKeys,
-            // The files of confd's resources, which name no service, are replaced as confd does.
-            emptyLists:
-              distrustsEmptyLists && lookups.resource.service !== undefined
-                ? emptyLists(listsOf(lookups, skipped))
-                    .slice(0, MAX_LISTS)
-                    .map(({ path }) => path)
-                : [],
-          }
-        : undefined,
-      edited: this.#lostByEdit(record, lookups, skipped, wasRedefined),
+      takeover: isTakeover ? await this.#takeover(record, lookups, skipped, file) : undefined,
+      edited: isAccepted ? undefined : await this.#lostByEdit(applied, lookups, skipped, wasRedefined),
       vanished: vanished?.entries ?? [],
     });
   }
 
-  /** Takes note of a render that wasn't blocked. Returns its warning, and the new `populated` of the record. */
+  /** Takes note of a render that wasn't blocked. Returns its warnings, and the new `populated` of the record. */
   pass(
     record: FileRecord,
     lookups: KeyLookups,
-  ): { readonly absent: EntryWarning | undefined } & Pick<FileRecord, 'populated'> {
+  ): { readonly absent: EntryWarning | undefined; readonly misspelled: Warning | undefined } & Pick<
+    FileRecord,
+    'populated'
+  > {
     const { resource, keys, dependencies } = lookups;
     const read = dependencies?.found === true ? entriesRead(lookups) : [];
     if (resource.subtrees.length > 1)
       for (const subtree of populatedEntries(keys, resource)) this.#everPopulated.add(subtree);
     this.#epoch = keys.epoch;
     this.#absent = this.#absentWarning(record, lookups);
-    return { absent: this.#absent, populated: populatedIn(keys, read) };
+    const misspelling = this.#beforeEdit && misspelledKey(this.#beforeEdit, lookups);
+    if (misspelling === undefined) this.#beforeEdit = undefined;
+    const misspelled = misspelling && ({ code: 'KeyMisspelled', ...misspelling } as const);
+    return { absent: this.#absent, misspelled, populated: populatedIn(keys, read) };
   }
 
   /** Warns if a file is about to be replaced after the last of its keys, of an entry of `keys` or of a list was deleted. */
@@ -164,17 +193,44 @@ export class KeyGuard {
     return distrustsEmptyStore && !acceptsSource && !resource.absent && keys.origin !== ENVIRONMENT;
   }
 
-  #lostByEdit(
-    { applied }: FileRecord,
+  async #takeover(
+    { lostKeys }: FileRecord,
+    lookups: KeyLookups,
+    skipped: ReadonlyMap<string, SkippedKey>,
+    { content }: FileNow,
+  ): Promise<Takeover> {
+    const { distrustsEmptyLists, services } = this.#deps;
+    const { dest, service } = lookups.resource;
+    const use = this.#inStore(keyUse(lookups), lookups);
+    // The files of confd's resources, which name no service, are replaced as confd does.
+    const empty = service === undefined ? [] : emptyLists(listsOf(lookups, skipped)).slice(0, MAX_LISTS);
+    const isIdle = async () =>
+      service && services(service).isIdleMainFile?.({ dest, before: content, after: content });
+    const waitsForLists =
+      distrustsEmptyLists && use.found && (lostKeys || empty.length > 0) && !(await isIdle());
+    return waitsForLists
+      ? { use, wasBlocked: lostKeys, emptyLists: empty.map(({ path }) => path) }
+      : { use, wasBlocked: false, emptyLists: [] };
+  }
+
+  async #lostByEdit(
+    applied: FileVersion,
     lookups: KeyLookups,
     skipped: ReadonlyMap<string, SkippedKey>,
     wasRedefined: boolean,
-  ): MissingKeys | undefined {
-    if (applied === undefined || applied.origin === '' || this.#acceptsSource) return undefined;
-    if (lookups.resource.absent) return lostItems(applied, lookups);
-    return wasRedefined
-      ? (lostLists(applied, lookups, skipped) ?? misspelledKey(applied, lookups))
-      : undefined;
+  ): Promise<MissingKeys | undefined> {
+    const { resource, keys } = lookups;
+    if (!resource.absent && !wasRedefined) return undefined;
+    const find = (former?: Mirror): MissingKeys | undefined =>
+      resource.absent
+        ? lostItems(applied, lookups, former)
+        : lostLists(applied, lookups, skipped, { former, misspelling: misspelledKey(applied, lookups) });
+    const lost = find();
+    const hidden = formerSubtrees(resource, applied);
+    const former = lost && hidden.length > 0 ? await this.#deps.hiddenKeys.read(keys, hidden) : undefined;
+    if (former === undefined) return lost;
+    const confirmed = find(former);
+    return confirmed && { ...confirmed, hidden };
   }
 
   /**
@@ -183,15 +239,19 @@ export class KeyGuard {
    * of the others would hide its loss.
    */
   async #vanished(
-    { applied, populated }: FileRecord,
-    { resource, keys, dependencies }: KeyLookups,
+    applied: FileVersion,
+    { populated }: FileRecord,
+    lookups: KeyLookups,
     wasRedefined: boolean,
   ) {
-    const isAccepted = applied === undefined || applied.origin === '' || this.#acceptsSource;
-    if (isAccepted || this.#epoch === keys.epoch) return undefined;
+    const { resource, keys, dependencies } = lookups;
+    if (this.#epoch === keys.epoch) return undefined;
+    // Keys that an edit has stopped reading are left to the guard against such edits.
+    if (resource.absent && formerSubtrees(resource, applied).length > 0) return undefined;
+    const entries = wasRedefined && !resource.absent ? entriesRead(lookups) : resource.subtrees;
     for (const layer of keys.layers) {
       const { origin } = layer;
-      const lost = resource.subtrees
+      const lost = entries
         .filter(
           (subtree) =>
             (resource.absent && layer === keys) || populated.includes(entryIn(layer, keys, subtree)),
@@ -200,7 +260,7 @@ export class KeyGuard {
           (subtree) =>
             !hasKeys(layer, subtree) || (!resource.absent && !wasRedefined && foundNone(dependencies)),
         );
-      if (lost.length === 0 || origin === ENVIRONMENT) continue;
+      if (lost.length === 0 || origin === ENVIRONMENT || layer.isIntact) continue;
       if (hasHistory(origin) && (await this.#existedAt(origin, lost, this.#upToDateAt || applied.revision)))
         continue;
       return { origin, entries: lost.map(entryName) };

@@ -3,10 +3,10 @@
 import { compileGlob } from '../../lib/index.js';
 import { inSubtrees, type Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
-import type { FileVersion, KeyList, MissingKeys } from '../model/index.js';
+import type { FileVersion, KeyList, MissingKeys, Misspelling } from '../model/index.js';
 import type { Dependencies, SkippedKey } from '../template/index.js';
 import { matchesOf } from './definitions/items.js';
-import { forEachOf, scopeOf } from './file/definition.js';
+import { forEachOf, parseScope, scopeOf } from './file/definition.js';
 import { MirrorView } from './keys/view.js';
 
 /** The number of lists that a file's record keeps. The loss of a later one isn't noticed. */
@@ -29,7 +29,9 @@ export function listsOf(lookups: KeyLookups, skipped: Skipped): readonly KeyList
     kind,
     path,
     reads,
-    isEmpty: size === 0 || (size <= skipped.size && entriesOf({ kind, path }, lookups).every(isSkipped)),
+    isEmpty:
+      size === 0 ||
+      (size <= skipped.size && entriesOf({ kind, path }, lookups.keys, lookups.resource).every(isSkipped)),
   }));
 }
 
@@ -42,47 +44,75 @@ export function emptyLists(lists: readonly KeyList[]): readonly KeyList[] {
 }
 
 /**
+ * The subtrees from which the `applied` version was made, if an edit of `keys`, `prefix` or `for_each` may have hidden
+ * them from the resource.
+ */
+export function formerSubtrees(resource: Resource, applied: FileVersion | undefined): readonly string[] {
+  if (applied === undefined) return [];
+  if (!resource.absent) return applied.scope === scopeOf(resource) ? [] : parseScope(applied).subtrees;
+  return applied.forEach === '' || applied.forEach === forEachOf(resource)
+    ? []
+    : [formerForEach(applied).forEach.root];
+}
+
+/**
  * Compares the render of an edited template or resource with the `applied` version. A typing mistake has two effects:
- * the entries of one list are no longer read, and another list is new and empty. Either alone is an ordinary edit.
- * A template may read the same keys in a condition and in several loops, so only a new read makes up for a lost one.
+ * the entries of one list are no longer read, and another list is new and empty, or a key seems misspelled. Either alone
+ * is an ordinary edit. A template may read the same keys in a condition and in several loops, so only a new read makes
+ * up for a lost one. Without `former`, the keys in the {@link formerSubtrees}, a hidden list counts as having entries.
  */
 export function lostLists(
   applied: FileVersion,
   lookups: KeyLookups,
   skipped: Skipped,
+  {
+    former,
+    misspelling,
+  }: { readonly former: Mirror | undefined; readonly misspelling: Misspelling | undefined },
 ): MissingKeys | undefined {
-  const { resource, dependencies } = lookups;
+  const { resource, keys, dependencies } = lookups;
   const lists = listsOf(lookups, skipped);
   const empty = emptyLists(lists);
-  if (empty.length === 0) return undefined;
+  if (empty.length === 0 && misspelling === undefined) return undefined;
 
-  const currentIds = idsOf(lists);
   const previousKeys = new Set(applied.readSet?.keys);
   const newlyRead = withAncestors([
-    ...readMoreOften(lists, applied.lists).flatMap((list) => entriesOf(list, lookups)),
+    ...readMoreOften(lists, applied.lists).flatMap((list) => entriesOf(list, keys, resource)),
     ...[...(dependencies?.keys ?? [])].filter((key) => !skipped.has(key) && !previousKeys.has(key)),
   ]);
   const hasNewScope = applied.scope !== scopeOf(resource);
   const lost = readMoreOften(applied.lists, lists).filter((list) => {
-    const entries = entriesOf(list, lookups);
+    const entries = entriesOf(list, keys, resource);
     if (entries.length > 0) return entries.some((entry) => !newlyRead.has(entry));
-    // If the template still reads the list, its keys were deleted, unless the resource's `keys` now hide them.
-    return !currentIds.has(idOf(list)) || (hasNewScope && !inSubtrees(resource.subtrees, directoryOf(list)));
+    const isHidden = hasNewScope && !inSubtrees(resource.subtrees, directoryOf(list));
+    return isHidden && (former === undefined || entriesOf(list, former, parseScope(applied)).length > 0);
   });
+  if (lost.length === 0) return undefined;
 
   // A list with the same name counts as new if the edit has emptied it, as a wrong type does.
   const [previousIds, lostIds] = [idsOf(applied.lists), idsOf(lost)];
   const added = empty.filter((list) => !previousIds.has(idOf(list)) || lostIds.has(idOf(list)));
-  if (lost.length === 0 || added.length === 0) return undefined;
-  return { kind: 'edited', keys: added.map(({ path }) => path), lost: lost.map(({ path }) => path) };
+  const paths = lost.map(({ path }) => path);
+  if (added.length > 0) return { kind: 'edited', keys: added.map(({ path }) => path), lost: paths };
+  return misspelling && { kind: 'edited', keys: [misspelling.key], lost: paths };
 }
 
 /** Like {@link lostLists}, for a file that is to be removed: its `for_each` was edited, and now matches nothing. */
-export function lostItems(applied: FileVersion, { resource, keys }: KeyLookups): MissingKeys | undefined {
-  const forEach = forEachOf(resource);
-  if (applied.forEach === '' || applied.forEach === forEach) return undefined;
+export function lostItems(
+  applied: FileVersion,
+  { resource, keys }: KeyLookups,
+  former: Mirror | undefined,
+): MissingKeys | undefined {
+  if (formerSubtrees(resource, applied).length === 0) return undefined;
   const isEmpty = matchesOf({ prefix: resource.prefix, forEach: resource.pattern }, keys).length === 0;
-  return isEmpty ? { kind: 'edited', keys: [forEach], lost: [applied.forEach] } : undefined;
+  const isLost = isEmpty && (former === undefined || matchesOf(formerForEach(applied), former).length > 0);
+  return isLost ? { kind: 'edited', keys: [forEachOf(resource)], lost: [applied.forEach] } : undefined;
+}
+
+function formerForEach(applied: FileVersion) {
+  const { prefix } = parseScope(applied);
+  const glob = applied.forEach.slice(prefix.length);
+  return { prefix, forEach: { glob, root: prefix + directoryOf({ kind: 'glob', path: glob }) } };
 }
 
 /** The directories of the lists that had entries in the `applied` version, and have none in this render. */
@@ -108,10 +138,11 @@ function readMoreOften(lists: readonly KeyList[], other: readonly KeyList[]): re
   return lists.filter((list) => !list.isEmpty && list.reads > (reads.get(idOf(list)) ?? 0));
 }
 
-/** The full names of a list's current entries, as far as the resource can see them. */
+/** The full names of a list's current entries, as far as they are in the subtrees. */
 function entriesOf(
   { kind, path }: ListName,
-  { keys, resource: { subtrees } }: KeyLookups,
+  keys: Mirror,
+  { subtrees }: Pick<Resource, 'subtrees'>,
 ): readonly string[] {
   const view = new MirrorView(keys, { prefix: '', subtrees });
   return kind === 'glob'

@@ -1,5 +1,5 @@
 import { closestMatch } from '../../lib/text/index.js';
-import type { FileVersion, MissingKeys } from '../model/index.js';
+import type { FileVersion, Misspelling } from '../model/index.js';
 import { isInReadSet } from './keys/read-set.js';
 import { MirrorView } from './keys/view.js';
 import { type KeyLookups, unreadDirectories } from './lists.js';
@@ -16,7 +16,7 @@ const MAX_NAME_LENGTH = 100;
 export function misspelledKey(
   { readSet, lists }: FileVersion,
   { resource: { subtrees }, keys, dependencies }: KeyLookups,
-): MissingKeys | undefined {
+): Misspelling | undefined {
   if (readSet === undefined || dependencies === undefined) return undefined;
   const view = new MirrorView(keys, { prefix: '', subtrees });
   const lost = limited(
@@ -31,7 +31,7 @@ export function misspelledKey(
   );
   for (const key of limited(missing)) {
     const intended = closestMatch(key, lost);
-    if (intended !== undefined) return { kind: 'misspelled', keys: [key], lost: [intended] };
+    if (intended !== undefined) return { key, intended };
   }
   return undefined;
 }

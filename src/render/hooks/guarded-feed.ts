@@ -106,7 +106,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const hasGap = isBehind || batch.gap !== undefined || (this.#blockage?.gap ?? 'blocked') !== 'blocked';
     // A store is trusted if there is no gap, because its history has then shown each deletion.
     const input = this.#lossInput(
-      ({ origin }) => hasHistory(origin) && (isOwnMember || (isFirst && !hasGap)),
+      ({ origin, isIntact }) => isIntact ?? (hasHistory(origin) && (isOwnMember || (isFirst && !hasGap))),
     );
     if (isFirst || isBehind || batch.gap?.cause === 'replaced')
       this.#emptied = emptiedEntries(input, saved?.populated ?? []);

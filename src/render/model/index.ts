@@ -39,6 +39,7 @@ export {
   stateOf,
   type Warning,
 } from './reasons/table.js';
+export type { Misspelling } from './reasons/warnings.js';
 export {
   type CommandKind,
   type CommandRecord,

@@ -1,4 +1,4 @@
-import { Mirror, type Snapshot } from '../backends/index.js';
+import { Mirror, type Snapshot, type Source } from '../backends/index.js';
 import type { ReservedDirectory, Resource } from '../confdir/index.js';
 import type { Definition, Evaluation, Expanded, ManagedFile, Redact, Templates } from '../desired/index.js';
 import { type Observed, StateDirectory, StoredRecord } from '../disk/index.js';
@@ -30,6 +30,8 @@ export interface DryRunSettings {
   readonly stateDirectory: string | undefined;
   /** Whether a daemon makes the preview for a client. */
   readonly isForClient?: boolean | undefined;
+  /** Asked for the keys that an edit has hidden. Without it, they are assumed to exist. */
+  readonly source?: Pick<Source, 'load' | 'history'> | undefined;
   readonly reserved: readonly ReservedDirectory[];
   /** Whether warnings are treated as errors. */
   readonly strict: boolean;
@@ -68,13 +70,14 @@ export class DryRun {
   readonly #deps: Pick<RenderDeps, 'files' | 'clock' | 'log'>;
   readonly #parts: Assembly;
 
-  constructor(snapshot: Snapshot, deps: RenderDeps, { strict, signal, ...settings }: DryRunSettings) {
+  constructor(snapshot: Snapshot, deps: RenderDeps, { strict, signal, source, ...settings }: DryRunSettings) {
     this.#deps = deps;
     this.#keys = new Mirror(snapshot);
     // With the daemon's state directory, the preview shows what the daemon's guards would do.
     const hasState = settings.stateDirectory !== undefined;
     this.#parts = assemble(deps, {
       ...settings,
+      source,
       policy: {
         ...DRY_RUN,
         distrustsEmptyStore: hasState,

@@ -7,7 +7,7 @@ import type { Activity, Reason } from '../model/index.js';
 import type { RenderDeps } from '../wiring.js';
 import { type CheckRequest, checkFiles, type ProposedFile, type Verdict } from './checks.js';
 import { checkConflicts } from './conflicts.js';
-import { DryRun, type PreviewFile } from './dry-run.js';
+import { DryRun, type DryRunSettings, type PreviewFile } from './dry-run.js';
 import { changedKeys } from './key-changes.js';
 import { checkKeyPairs, findOtherHalves } from './key-pairs.js';
 import { problemAt } from './locate-error.js';
@@ -17,7 +17,7 @@ import type { Sandbox } from './sandbox/types.js';
 
 export type { PreviewFile };
 
-export interface PreviewOptions {
+export interface PreviewOptions extends Pick<DryRunSettings, 'source'> {
   readonly deps: RenderDeps;
   /** The directory that contains conf.d and templates; undefined if the resources don't come from one. */
   readonly confdir: string | undefined;
@@ -100,12 +100,16 @@ export class Previewer {
     return { before, after, names, pruned };
   }
 
-  /** The files that are blocked because they would lose keys, and the errors of items. Needs a state directory. */
+  /** The files that would lose keys, whether they are blocked or only warn, and the errors of items. Needs a state directory. */
   async findLosses(snapshot: Snapshot, declared: readonly Resource[]): Promise<Losses> {
     const preview = await this.at(snapshot, declared);
     const files = await preview.render(() => true, { disk: true, ignoreGroups: true });
     const { errors, problems } = preview;
-    return { files: files.filter(({ blocked }) => blocked?.code === 'KeysMissing'), errors, problems };
+    const losesKeys = ({ blocked, warnings }: PreviewFile): boolean =>
+      blocked === undefined
+        ? warnings.some(({ code }) => code === 'KeyMisspelled')
+        : blocked.code === 'KeysMissing';
+    return { files: files.filter(losesKeys), errors, problems };
   }
 
   /** See {@link findOtherHalves}. */
@@ -138,10 +142,10 @@ export class Previewer {
   }
 
   #dryRun(snapshot: Snapshot): DryRun {
-    const { confdir, stateDirectory, strict, signal, onActivity, isForClient } = this.#options;
+    const { confdir, stateDirectory, source, strict, signal, onActivity, isForClient } = this.#options;
     const settings = {
       stateDirectory,
-      isForClient,
+      source,
       strict,
       signal,
       onActivity,

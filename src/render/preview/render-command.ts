@@ -62,7 +62,7 @@ export async function renderAtRevision(
   return { revision: preview.revision, files, errors: preview.errors, warnings: preview.warnings, snapshot };
 }
 
-/** Marks the files as blocked that a daemon would keep, because they would lose keys. `previewer` has the daemon's state. */
+/** Adds the blocks and the warnings that a daemon would have for files that lose keys. `previewer` has the daemon's state. */
 export async function withLosses(
   result: RenderCommandOutput & { readonly snapshot: Snapshot },
   { previewer, resources, context }: RenderRequest,

@@ -143,7 +143,7 @@ function unrenderedFile(
 
 /**
  * Returns a warning for each resource that has no keys in the backend, and an error if they are denied. With a
- * `previewer` that has the daemon's state, also returns an error for each file that is blocked because it would lose keys.
+ * `previewer` that has the daemon's state, also returns the blocks and the warnings of files that would lose keys.
  * @throws `source` if the keys can't be loaded.
  */
 export async function checkBackendKeys(
@@ -165,8 +165,11 @@ export async function checkBackendKeys(
     await source.load(combinedSubtrees(resources), signal),
     resources,
   );
-  for (const { resource, blocked } of losses.files) {
+  for (const { resource, blocked, warnings } of losses.files) {
     const { dest, position } = resource;
+    for (const { code, message } of warnings)
+      if (code === 'KeyMisspelled')
+        problems.push({ severity: 'warning', ...position, message: `${dest}: ${message}` });
     if (blocked !== undefined)
       problems.push({
         severity: 'error',

@@ -47,6 +47,8 @@ describe('a source that comes back empty doesn’t empty a file', { timeout: 90_
     lose(path);
     await daemon.printed(KEYS_LOST);
     expect(rendered(directory)).toBe('a=1 \n');
+    replace('app: {}');
+    await daemon.renders('\n');
     replace('app: {b: 2}');
     await daemon.renders('b=2 \n');
     replace('app: {}');
@@ -67,6 +69,27 @@ describe('a source that comes back empty doesn’t empty a file', { timeout: 90_
     expect(rendered(directory)).toBe('a=1 \n');
     expect((await once('-accept-source')).code).toBe(0);
     expect(rendered(directory)).toBe('\n');
+  });
+
+  test('a one-shot applies a list that was emptied in a file with other keys, but not a file without any', async () => {
+    const directory = confdir('', { 'keys.yaml': 'app: {a: 1}', 'other.yaml': 'x: 1' });
+    const once = async (keys: string, ...flags: string[]) => {
+      writeFileSync(join(directory, 'keys.yaml'), keys);
+      const { code } = await confetd(directory, [
+        'file',
+        '-file',
+        'keys.yaml',
+        '-onetime',
+        '-state-dir=state',
+        ...flags,
+      ]);
+      return [code, rendered(directory)];
+    };
+    await once('app: {a: 1}', '-file', 'other.yaml');
+    expect(await once('', '-file', 'other.yaml')).toEqual([1, 'a=1 \n']);
+    await once('app: {a: 2}');
+    expect(await once('app: []')).toEqual([1, 'a=2 \n']);
+    expect(await once('{app: [], unread: 1}')).toEqual([0, '\n']);
   });
 
   test.skipIf(peer('etcd') === undefined)(

@@ -18,9 +18,10 @@ export type ReadKeysResult =
       readonly converted: ReadonlySet<string>;
       /** The files that contain a document. A file that was truncated has none. */
       readonly documents: ReadonlySet<string>;
+      readonly hasEmptyFile: boolean;
       readonly error?: never;
     }
-  | { readonly keys?: never; readonly converted?: never; readonly documents?: never; readonly error: string };
+  | { readonly error: string };
 
 /**
  * Reads the keys of all files, where later files override earlier ones; in directories only files with matching names
@@ -35,6 +36,7 @@ export async function readKeys(
   const keys = new Map<string, string>();
   const converted = new Set<string>();
   const documents = new Set<string>();
+  let hasEmptyFile = false;
   /** The path that is being read, and the one of `paths` that it belongs to. */
   let current = '';
   let root = '';
@@ -53,9 +55,10 @@ export async function readKeys(
           else converted.delete(key);
         }
         if (parsed.hasDocument) documents.add(file);
+        hasEmptyFile ||= !/\S/.test(text);
       }
     }
-    return { keys, converted, documents };
+    return { keys, converted, documents, hasEmptyFile };
   } catch (error) {
     return { error: `${current}: ${describeError(error)}${formatHint(current, root, strict)}` };
   }

@@ -30,6 +30,8 @@ interface FileSubscriber {
   started: boolean;
   /** Whether the current outage has been reported to it. */
   disconnected: boolean;
+  /** Whether its last snapshot was intact. */
+  isIntact?: boolean;
 }
 
 /**
@@ -54,6 +56,9 @@ export class FileSource implements Source {
   #queued: Promise<string | undefined> | undefined;
   /** The files that contained a document at the last successful read. */
   #documents: ReadonlySet<string> = new Set();
+  /** The most files that have contained a document at the same time. */
+  #maxDocuments = 0;
+  #isIntact = false;
   #closed = false;
 
   /**
@@ -73,7 +78,7 @@ export class FileSource implements Source {
     const error = await unlessAborted(this.#refresh(), signal);
     if (signal.aborted) throw new ConfetdError('source', 'the files were not read in time');
     if (error !== undefined) throw new ConfetdError('source', error);
-    return this.#revisions.snapshot(subtrees);
+    return this.#snapshot(subtrees);
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
@@ -99,6 +104,10 @@ export class FileSource implements Source {
     this.#subscribers.clear();
     await this.#stopWatching();
     await this.#refreshMutex.idle();
+  }
+
+  #snapshot(subtrees: readonly Subtree[]): Snapshot {
+    return { ...this.#revisions.snapshot(subtrees), isIntact: this.#isIntact };
   }
 
   async #startWatching(): Promise<{ close(): Promise<void> }> {
@@ -129,15 +138,18 @@ export class FileSource implements Source {
   }
 
   async #read(): Promise<string | undefined> {
-    const { keys, converted, documents, error } = await readKeys(this.#paths, this.#filter, this.#strict);
+    const result = await readKeys(this.#paths, this.#filter, this.#strict);
     if (this.#closed) return 'the source is closed';
-    if (keys === undefined) {
-      for (const subscriber of this.#subscribers) reportOutage(subscriber, error);
-      return error;
+    if (result.error !== undefined) {
+      for (const subscriber of this.#subscribers) reportOutage(subscriber, result.error);
+      return result.error;
     }
+    const { keys, converted, documents, hasEmptyFile } = result;
     const changes = this.#revisions.update(keys, converted);
     const isFileLost = [...this.#documents].some((file) => !documents.has(file));
     this.#documents = documents;
+    this.#maxDocuments = Math.max(this.#maxDocuments, documents.size);
+    this.#isIntact = keys.size > 0 && !hasEmptyFile && documents.size === this.#maxDocuments;
     for (const subscriber of this.#subscribers) this.#notify(subscriber, changes, isFileLost);
     return undefined;
   }
@@ -151,8 +163,10 @@ export class FileSource implements Source {
     subscriber.disconnected = false;
     subscriber.started = true;
     const relevant = changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
-    if (!started || ((disconnected || isFileLost) && relevant.some(({ type }) => type === 'delete'))) {
-      listener.snapshot(this.#revisions.snapshot(subtrees));
+    const mayHaveLost = (disconnected || isFileLost) && relevant.some(({ type }) => type === 'delete');
+    if (!started || mayHaveLost || (this.#isIntact && !subscriber.isIntact)) {
+      subscriber.isIntact = this.#isIntact;
+      listener.snapshot(this.#snapshot(subtrees));
       return;
     }
     if (changes.length > 0) {

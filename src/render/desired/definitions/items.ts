@@ -81,7 +81,13 @@ export class ItemSet {
 
 /** The keys and directories that match a `for_each`. Fails if the glob is malformed, or its keys couldn't be read. */
 export function matchesOf(
-  { prefix, forEach }: Pick<Resource, 'prefix' | 'forEach'>,
+  {
+    prefix,
+    forEach,
+  }: {
+    readonly prefix: string;
+    readonly forEach: { readonly glob: string; readonly root: string } | undefined;
+  },
   mirror: Mirror,
 ): string[] {
   if (forEach === undefined) return [];

@@ -22,6 +22,12 @@ export function scopeOf({ src, prefix, subtrees }: Resource): string {
   return JSON.stringify([src, prefix, subtrees]);
 }
 
+/** Where the resource of a version has looked for keys. */
+export function parseScope({ scope }: FileVersion): Pick<Resource, 'prefix' | 'subtrees'> {
+  const [, prefix = '', subtrees = []] = JSON.parse(scope || '[]');
+  return { prefix, subtrees };
+}
+
 /** The `for_each` that a file comes from, with the prefix; '' if there is none. */
 export function forEachOf({ prefix, pattern }: Resource): string {
   return pattern === undefined ? '' : prefix + pattern.glob;

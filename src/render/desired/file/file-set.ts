@@ -4,7 +4,7 @@ import type { Warning } from '../../model/index.js';
 import type { KeysChanged } from '../keys/changes.js';
 import { KeyIndex } from '../keys/key-index.js';
 import { selectorOfReadSet } from '../keys/read-set.js';
-import { selectorOf } from '../keys/selector.js';
+import { selectorOf, selectorOfSubtrees } from '../keys/selector.js';
 import type { ManagedFile } from './managed-file.js';
 import { PendingRevisions } from './pending-revisions.js';
 
@@ -84,6 +84,7 @@ export class FileSet {
   endEvaluation(file: ManagedFile): void {
     const selectors = [
       selectorOf(file.resource, file.relevantLookups),
+      selectorOfSubtrees(file.formerSubtrees),
       ...file.earlierReadSets.map(selectorOfReadSet),
     ];
     this.#byKey.set(file, {

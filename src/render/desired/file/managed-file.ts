@@ -26,6 +26,7 @@ import { FileRenderer, type FileRendererDeps } from '../file-renderer.js';
 import { KeyGuard, type KeyGuardDeps } from '../key-guard.js';
 import type { KeysChanged } from '../keys/changes.js';
 import { isInReadSet, readSetOf } from '../keys/read-set.js';
+import { formerSubtrees } from '../lists.js';
 import { LookupGuard, type LookupGuardDeps } from '../lookup-guard.js';
 import { type Definition, decidingSubtrees, isRedefined, scopeOf } from './definition.js';
 import { Destination } from './destination.js';
@@ -49,6 +50,7 @@ export type WarningTopic =
   | 'nondeterminism'
   | 'converted keys'
   | 'mistakes'
+  | 'misspelled keys'
   | 'lookups'
   | `${'deleted' | 'skipped' | 'absent' | 'retained'} keys`;
 
@@ -230,6 +232,11 @@ export class ManagedFile {
     return this.#dependsOn === 'subtrees' ? undefined : this.renderer.dependencies;
   }
 
+  /** The keys that an edit has hidden from the resource, for as long as their deletion may release the file. */
+  get formerSubtrees(): readonly string[] {
+    return this.#dependsOn === 'subtrees' ? formerSubtrees(this.resource, this.record.value.applied) : [];
+  }
+
   get knownReads(): KnownReads {
     return this.#knownReads;
   }
@@ -301,7 +308,8 @@ export class ManagedFile {
 
   /** Whether the latest render has read a key, or one of {@link earlierReadSets} has it. */
   hasRead(name: string): boolean {
-    if (!inSubtrees(decidingSubtrees(this.resource), name)) return false;
+    if (!inSubtrees(decidingSubtrees(this.resource), name) && !inSubtrees(this.formerSubtrees, name))
+      return false;
     if (this.resource.absent) return true;
     // A key that only shows that a parent directory exists may change a file, but is no reason to report its old problem.
     const isKept = this.reason !== undefined && this.reloadFailure === undefined;
@@ -340,9 +348,8 @@ export class ManagedFile {
   /** Marks the file dirty if it depends on one of the changed keys, and returns those keys. */
   onKeysChanged(keys: KeysChanged, candidates: Iterable<string>): readonly string[] {
     const lookups = this.relevantLookups;
-    const names = [...candidates].filter(
-      (name) => lookups?.isAffectedBy(name) ?? inSubtrees(this.resource.subtrees, name),
-    );
+    const subtrees = [...this.resource.subtrees, ...this.formerSubtrees];
+    const names = [...candidates].filter((name) => lookups?.isAffectedBy(name) ?? inSubtrees(subtrees, name));
     if (names.length === 0) return names;
     const isCurrent =
       this.#finished !== undefined && this.reason === undefined && this.pendingRevision === undefined;
@@ -419,7 +426,9 @@ export class ManagedFile {
     this.#hasStaleLookups = this.#dirty?.range !== undefined;
     if (code === 'SourceBehind' || code === 'SourceChanged' || code === 'SourceCorrupt')
       this.#dependsOn = 'revision';
-    else this.#dependsOn = code === 'TooFewKeys' || code === 'KeysMissing' ? 'subtrees' : 'lookups';
+    else if (code === 'TooFewKeys' || code === 'KeysMissing' || this.guard.hasMisspelling)
+      this.#dependsOn = 'subtrees';
+    else this.#dependsOn = 'lookups';
     const { absent, prefix } = this.resource;
     const lookups = absent ? undefined : this.renderer.dependencies;
     this.#lastRead = lookups && { lookups, readSet: rendered?.readSet ?? readSetOf(prefix, lookups) };

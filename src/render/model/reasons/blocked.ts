@@ -187,8 +187,6 @@ export const BLOCKED = {
           return unknown(`its template finds no valid key in ${keys.join(', ')}`, 'one in each list');
         case 'edited':
           return `since its template or resource was edited, it finds no valid key in ${keyList({ keys })}, and would lose the entries of ${keyList({ keys: lost })}: ${dest} is left as it is`;
-        case 'misspelled':
-          return `since its template or resource was edited, it reads ${keyList({ keys })}, which doesn't exist, instead of ${keyList({ keys: lost })}: ${dest} is left as it is`;
         case 'expired':
           return `${outageText(keys)}: ${dest} isn't removed`;
         case 'vanished':
@@ -202,12 +200,10 @@ export const BLOCKED = {
             {
               text: 'Check the names and types in the template, and prefix, keys and for_each in the resource',
             },
-            ...acceptSource('If the list is meant to be empty', situation),
-          ];
-        case 'misspelled':
-          return [
-            { text: 'Correct the name, or store the new key' },
-            ...acceptSource('If the default is meant to apply', situation),
+            ...acceptSource(
+              'If the edit is right, delete the old keys. To apply it while they exist',
+              situation,
+            ),
           ];
         case 'expired':
           return [acceptLoss(situation)];
@@ -254,10 +250,12 @@ export interface MissingKeys {
   /**
    * `emptyStore`, `emptyEntry` and `emptyList`: there is no record of the file. `vanished`: nobody saw the
    * keys being deleted. `expired`: the `for_each` item is gone because all of its leases have expired. `edited`: a new
-   * template or resource reads empty lists in place of the `lost` ones. `misspelled`: likewise for a single key.
+   * template or resource reads empty lists, or a misspelled key, in place of the `lost` lists.
    */
-  readonly kind: 'emptyStore' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired' | 'edited' | 'misspelled';
+  readonly kind: 'emptyStore' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired' | 'edited';
   readonly lost?: readonly string[];
+  /** The subtrees that the edit may have hidden from the resource, if they can still be read. */
+  readonly hidden?: readonly string[];
   /** Set for a hook: the number of keys that have yet to return; 0 if that is unknown. */
   readonly missing?: number;
   /** The names concerned. */

@@ -13,6 +13,12 @@ const GAP_CAUSES = {
   dropped: 'too many were waiting for it',
 };
 
+/** An edited template or resource reads `key`, which doesn't exist, in place of the similar name `intended`. */
+export interface Misspelling {
+  readonly key: string;
+  readonly intended: string;
+}
+
 /** Something that an operator should know, whatever the state is. */
 export const WARNINGS = {
   /** The file is in place, but there is no proof that the service has loaded it and is healthy. */
@@ -136,6 +142,14 @@ export const WARNINGS = {
     quotes: 'ownFile',
     caveat: 'warned',
     message: detailOf,
+  }),
+
+  KeyMisspelled: entry<Misspelling>({
+    summary: 'its template may have misspelled a key',
+    quotes: 'names',
+    caveat: 'warned',
+    message: ({ key, intended }) =>
+      `since its template or resource was edited, it reads ${key}, which doesn't exist, instead of ${intended}: correct the name, store the new key, or delete the old one`,
   }),
 
   ValuesConverted: entry<{ keys: readonly string[] }>({

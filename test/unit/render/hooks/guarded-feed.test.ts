@@ -68,6 +68,15 @@ test('a hook can ask for puts that change nothing', () => {
   expect(seen).toEqual(['unchanged /a/1 v']);
 });
 
+test.each([true, false])(
+  'a file of keys without those of a hook blocks it unless it is intact: %s',
+  (isIntact) => {
+    const { feed } = setup('file:a', [pair('1')]);
+    feed.snapshot({ origin: 'file:a', revision: 2, pairs: [], isIntact });
+    expect(feed.block?.kind).toBe(isIntact ? undefined : 'vanished');
+  },
+);
+
 describe('a source that has lost its keys', () => {
   const pairs = THREE.map((name) => pair(name));
 

@@ -34,6 +34,8 @@ export interface Configuration {
   readonly logs: ReadonlySet<string>;
   /** False if a file is left out, because it can't be read or isn't understood. */
   readonly isComplete: boolean;
+  /** Whether an `include` leads to a file that doesn't exist. */
+  readonly lacksFile: boolean;
   /** Whether none of the changed files is left out. */
   readonly hasAllChanges: boolean;
 }
@@ -84,6 +86,7 @@ class Reader {
   /** The files that are being read. One that includes itself is invalid. */
   readonly #open = new Set<string>();
   #isComplete = true;
+  #lacksFile = false;
   #hasAllChanges = true;
 
   constructor(main: string, snapshot: Snapshot, overlay: Overlay, entersBlocks: boolean) {
@@ -104,6 +107,7 @@ class Reader {
       references: this.#references,
       logs: this.#logs,
       isComplete: this.#isComplete && this.#paths.size > 0,
+      lacksFile: this.#lacksFile,
       hasAllChanges: this.#hasAllChanges && !this.#snapshot.isExhausted,
     };
   }
@@ -114,6 +118,7 @@ class Reader {
       await this.#snapshot.step();
       dest = await this.#snapshot.destinationAt(path);
       const file = await (dest === undefined ? this.#snapshot.read(path) : this.#readChanged(dest, position));
+      this.#lacksFile ||= file === undefined;
       if (file === undefined) return;
       this.#paths.add(path);
       if (!file.isComplete || this.#open.has(path)) return this.#leaveOut(dest);

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { inSubtrees, type Snapshot, type SourceListener } from '../../../../../src/render/backends/index.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { Templates } from '../../../../../src/render/index.js';
+import { renderOnce } from '../../../../../src/render/once.js';
 import { DryRun } from '../../../../../src/render/preview/index.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
 
 const KEYS = { subtrees: ['/s', '/t', '/name'] };
 const TEMPLATE = '$/name */s/* */t/* */t/spare/*';
@@ -106,7 +108,7 @@ it('the deletion of a list’s keys is applied together with an unrelated edit',
 it('the block outlasts changes of the old list, and an operator accepts only one edit', async () => {
   const rig = await started();
   await edit(rig, TYPO);
-  await rig.put({ '/s/a': null });
+  await rig.put({ '/s/a': null, '/s/b': '3' });
   expect(rig.status('x').lastError).toBe(
     'since its template or resource was edited, it finds no valid key in /z/*, and would lose the entries of /s/*: /out/x is left as it is',
   );
@@ -138,4 +140,113 @@ it('a misspelt for_each removes no file until it is accepted, even with min_entr
   await rig.renderer.accept('');
   await rig.renderer.idle();
   expect(rig.out('a')).toBeUndefined();
+});
+
+/** Like a real source, it delivers only the keys that it is asked for. Its revisions mean nothing to another process. */
+class SelectiveSource extends ManualSource {
+  override origin = 'consul:a';
+  denied = '/denied';
+
+  override async load(subtrees: readonly string[] = ['']): Promise<Snapshot> {
+    if (subtrees.includes(this.denied)) throw new Error('permission denied');
+    return only(subtrees, this.snapshotNow());
+  }
+
+  override subscribe(subtrees: readonly string[], listener: SourceListener) {
+    return super.subscribe(subtrees, {
+      ...listener,
+      snapshot: (snapshot) => listener.snapshot(only(subtrees, snapshot)),
+      changes(batch) {
+        const changes = batch.changes.filter((one) =>
+          inSubtrees(subtrees, one.type === 'put' ? one.pair.key : one.key),
+        );
+        if (changes.length > 0) listener.changes({ ...batch, changes });
+      },
+    });
+  }
+}
+
+function only(subtrees: readonly string[], snapshot: Snapshot): Snapshot {
+  return { ...snapshot, pairs: snapshot.pairs.filter(({ key }) => inSubtrees(subtrees, key)) };
+}
+
+const itemsIn = (root: string): Partial<Resource> => {
+  const forEach = { glob: `${root}/*`, root, subtrees: [`${root}/{{name}}`], prune: true };
+  return { dest: '/out/{{name}}', subtrees: [root], forEach };
+};
+
+describe.each<[string, Partial<Resource>, string, Partial<Resource>, string | undefined]>([
+  ['the template', KEYS, '*/z/* */t/*', KEYS, ' 2'],
+  ['keys', KEYS, '*/s/* */t/*', { subtrees: ['/t'] }, ' 2'],
+  ['the template and keys', KEYS, '*/z/* */t/*', { subtrees: ['/t', '/z'] }, ' 2'],
+  ['prefix', { subtrees: ['/s'] }, '*/s/* */t/*', { prefix: '/new', subtrees: ['/new'] }, ' 4'],
+  ['for_each', itemsIn('/s'), '*/s/* */t/*', itemsIn('/z'), undefined],
+])(
+  'the block for an edit of %s lasts until the keys of the lost list are gone',
+  (_what, before, template, after, result) => {
+    async function blocked() {
+      const source = new SelectiveSource();
+      source.put({ '/s/x': '1', '/t/a': '2', '/new/t/a': '4' });
+      const rig = await new Rig({ source }).template('x', '*/s/* */t/*').start(resource('x', before));
+      const old = rig.out('x');
+      await edit(rig, template, after);
+      // The source answers the subscription that includes the hidden keys.
+      source.sendSnapshot();
+      await rig.renderer.idle();
+      expect([rig.statuses()[0]?.state, rig.out('x')]).toEqual(['blocked', old]);
+      return { rig, source, old };
+    }
+
+    it('in a daemon, which then stops following them', async () => {
+      const { rig, source, old } = await blocked();
+      await rig.put({ '/s/x': '5' });
+      expect(rig.out('x')).toBe(old);
+      const waited = await rig.wait(source.put({ '/s/x': null }), 1);
+      expect([waited.errors, rig.out('x')]).toEqual([[], result]);
+      await rig.renderer.idle();
+      expect(source.followed.at(-1)).toEqual([...(after.subtrees ?? [])].sort());
+    });
+
+    it('after a restart', async () => {
+      const { rig, source, old } = await blocked();
+      const next = await restarted(rig, after);
+      source.sendSnapshot();
+      await next.renderer.idle();
+      expect(next.out('x')).toBe(old);
+      await next.put({ '/s/x': null });
+      expect(next.out('x')).toBe(result);
+    });
+
+    it('while the daemon is stopped', async () => {
+      const { rig, source } = await blocked();
+      source.keys.delete('/s/x');
+      expect((await restarted(rig, after)).out('x')).toBe(result);
+    });
+
+    it('in a one-shot', async () => {
+      const { rig, source, old } = await blocked();
+      await rig.renderer.shutdown();
+      const settings = {
+        templates: '/c/templates',
+        stateDirectory: '/state',
+        signal: new AbortController().signal,
+      };
+      const once = async () => [
+        (await renderOnce([resource('x', after)], source, rig.deps, settings)).ok,
+        rig.out('x'),
+      ];
+      expect(await once()).toEqual([false, old]);
+      source.keys.delete('/s/x');
+      expect(await once()).toEqual([true, result]);
+    });
+  },
+);
+
+it('hidden keys that can’t be read count as existing, and aren’t followed', async () => {
+  const source = new SelectiveSource();
+  source.put({ '/s/a': '1', '/t/a': '2' });
+  const rig = await new Rig({ source }).template('x', '*/s/* */t/*').start(resource('x', KEYS));
+  source.denied = '/s';
+  await edit(rig, '*/s/* */t/*', { subtrees: ['/t'] });
+  expect([...stateOf(rig), source.followed.at(-1)]).toEqual(['blocked', '1 2', ['/t']]);
 });

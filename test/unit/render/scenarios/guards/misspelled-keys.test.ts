@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { renderOnce } from '../../../../../src/render/once.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 const TEMPLATE = '$/shop/name ?/shop/max_body ?/shop/unset';
@@ -14,23 +15,35 @@ async function edited(template: string, before = TEMPLATE): Promise<Rig> {
 const stateOf = (rig: Rig) => [rig.status('x').state, rig.out('x')];
 
 it.each(['/shop/maxbody', '/shop/maxBody', '/shpo/max_body', 'shop/max_body'])(
-  'an edit that reads the default of %s in place of a value is blocked until it is accepted',
+  'an edit that reads the default of %s in place of a value is applied with a warning that names both',
   async (key) => {
     const rig = await edited(`$/shop/name ?${key}`);
-    expect(stateOf(rig)).toEqual(['blocked', 'n 10m default']);
-    await rig.renderer.accept('/out/x');
-    await rig.renderer.idle();
+    await rig.renderer.resync();
     expect(stateOf(rig)).toEqual(['up_to_date', 'n default']);
+    expect(rig.status('x').warning).toContain(
+      `it reads ${key}, which doesn't exist, instead of /shop/max_body`,
+    );
   },
 );
 
-it('the block names both keys, and ends when the new one exists', async () => {
+it.each([
+  ['the new key is stored', { '/shop/maxbody': 'default' }],
+  ['the old key is deleted', { '/shop/max_body': null }],
+  ['the file changes again', { '/shop/name': 'm' }],
+])('the warning ends when %s', async (_what, keys) => {
   const rig = await edited('$/shop/name ?/shop/maxbody');
-  expect(rig.status('x').lastError).toBe(
-    "since its template or resource was edited, it reads /shop/maxbody, which doesn't exist, instead of /shop/max_body: /out/x is left as it is",
-  );
-  await rig.put({ '/shop/maxbody': '5m' });
-  expect(stateOf(rig)).toEqual(['up_to_date', 'n 5m']);
+  await rig.put(keys);
+  expect(rig.status('x')).toMatchObject({ state: 'up_to_date', warning: '' });
+});
+
+it.each([false, true])('a one-shot applies such an edit, and fails if strict is %s', async (strict) => {
+  const rig = await edited(TEMPLATE);
+  await rig.renderer.shutdown();
+  rig.template('x', '?/shop/maxbody');
+  const { signal } = new AbortController();
+  const settings = { templates: '/c/templates', stateDirectory: '/state', options: { strict }, signal };
+  const { ok } = await renderOnce([resource('x')], rig.source, rig.deps, settings);
+  expect([ok, rig.out('x')]).toEqual([!strict, 'default']);
 });
 
 it.each([
@@ -39,12 +52,26 @@ it.each([
   ['reads a similar key that exists', '?/shop/max-body', '20m', TEMPLATE],
   ['renames a key that has no value', '$/shop/name ?/shop/un_set', 'n default', TEMPLATE],
   ['removes one of two similar settings', '?/shop/names', 'default', '$/shop/name ?/shop/names'],
-])('an edit is applied if it %s', async (_what, template, content, before) => {
-  expect(stateOf(await edited(template, before))).toEqual(['up_to_date', content]);
+])('an edit is applied without that warning if it %s', async (_what, template, content, before) => {
+  const rig = await edited(template, before);
+  expect(stateOf(rig)).toEqual(['up_to_date', content]);
+  expect(rig.status('x').warning).not.toContain('instead of');
 });
 
 // That is what a render of `{{#if shpo}}{{#each shop}}…{{/each}}{{/if}}` reads.
 it('an edit is blocked if a misspelled condition skips a loop', async () => {
   expect((await edited('?/shpo', '*/shop/*')).status('x').state).toBe('blocked');
   expect((await edited('?/maintenance', '*/shop/*')).status('x').state).toBe('up_to_date');
+});
+
+it('a misspelled key blocks an edit that also loses a list, until the keys of that list are gone', async () => {
+  const rig = await new Rig({ source: sourceOf({ '/enabled': 'on', '/web/a': '1' }) })
+    .template('x', '?/enabled */web/*')
+    .start(resource('x'));
+  await rig.template('x', '?/enabeld').configure(resource('x'));
+  await rig.renderer.idle();
+  expect(rig.status('x').lastError).toContain('in /enabeld, and would lose the entries of /web/*');
+  await rig.put({ '/web/a': null });
+  expect(stateOf(rig)).toEqual(['up_to_date', 'default']);
+  expect(rig.status('x').warning).toContain('instead of /enabled');
 });

@@ -30,6 +30,15 @@ describe("the first takeover of a service's file", () => {
     expect(rig.out('x')).toBe('a ');
   });
 
+  it('waits for any key, but for no list, if the file is a main file without servers', async () => {
+    const rig = wiped({}).template('x', '*/a/* */b/*');
+    Object.assign(rig.service, { isIdleMainFile: async () => true });
+    await rig.start(resource('x', { ...WEB, subtrees: ['/a', '/b'] }));
+    expect(rig.status('x').state).toBe('blocked');
+    await rig.put({ '/a/1': 'a' });
+    expect([rig.status('x').state, rig.out('x')]).toEqual(['up_to_date', 'a ']);
+  });
+
   it('lets a list become empty afterwards', async () => {
     const rig = await half('*/s/a/* %/s').start(resource('x', WEB));
     await rig.put({ '/s/a/1': null });
