@@ -101,7 +101,7 @@ export class Activator {
     return { name: commandText(command), spec: undefined, service: commandService(run, command, timeoutMs) };
   }
 
-  async activate<Refusal>(request: ActivationRequest<Refusal>): Promise<Activated<Refusal>> {
+  async reload<Refusal>(request: ActivationRequest<Refusal>): Promise<Activated<Refusal>> {
     const { clock, sensitivity, listener, stopping } = this.#deps;
     const { reloader, files, purpose } = request;
     const beganAtMs = clock.monotonicMs();

@@ -151,7 +151,7 @@ async function activateChanges(
     preparation: prepared,
     check: prepared?.defersCheck ? () => runVerifyCommands(changes, group, 'deferred') : undefined,
   } as const;
-  const activated = await activate(request, batch, group, due, base);
+  const activated = await observedReload(request, batch, group, due, base);
   const { reload, verdict } = activated;
   // A file that nothing has examined must not stay in place until the next process starts.
   if (verdict === 'unchecked') return { ...activated, refusal: reload.isInterrupted ? TRY_AGAIN : undefined };
@@ -188,7 +188,7 @@ async function reloadInPlace(
   // A rollback can only bring back what has worked before the change.
   const before = isRollback && batch.probed?.size ? batch.probed : undefined;
   const probes = service.probesFor([]).filter((probe) => before === undefined || before.get(probeKey(probe)));
-  return (await activate({ reloader, files, purpose, probes, isResumed }, batch, group, due, undefined))
+  return (await observedReload({ reloader, files, purpose, probes, isResumed }, batch, group, due, undefined))
     .reload;
 }
 
@@ -196,7 +196,7 @@ async function reloadInPlace(
  * Runs a reload between two observations of the files that it loads, and records what the service is then known to have.
  * `due` are the files that waited for a reload. `baseGeneration`: see `Prepared`.
  */
-async function activate(
+async function observedReload(
   request: Omit<ActivationRequest<BatchFailure>, 'onRestart'>,
   batch: Batch,
   { managedFiles, records, service, activator, disk }: LoadParts,
@@ -214,7 +214,7 @@ async function activate(
   batch.hasReloaded = true;
   // If confetd is killed after it has stopped the service, this record makes its next process start the service.
   const onRestart = () => records.writeAhead(files.map(({ dest }) => ({ dest, type: 'Restarting' })));
-  const activated = await activator.activate({ ...request, onRestart });
+  const activated = await activator.reload({ ...request, onRestart });
   const { reload } = activated;
   const hasFailed = !reload.isInterrupted && failureOfChange(reload) !== undefined;
   const isRolledBack = hasFailed && files.some(({ restoreOnFailure }) => restoreOnFailure);

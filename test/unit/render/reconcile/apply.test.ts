@@ -17,11 +17,7 @@ const STEPS: readonly (readonly [string, (rig: Rig) => unknown, readonly string[
   ['swap', () => vi.spyOn(FileTransaction.prototype, 'swap').mockRejectedValueOnce(ERROR), []],
   ['verify', () => vi.spyOn(Checker.prototype, 'verify').mockRejectedValueOnce(ERROR), []],
   // Nothing shows whether the service has read the new file, so the restored one is loaded.
-  [
-    'load',
-    () => vi.spyOn(Activator.prototype, 'activate').mockRejectedValueOnce(ERROR),
-    ['rollback x=1 y=1'],
-  ],
+  ['load', () => vi.spyOn(Activator.prototype, 'reload').mockRejectedValueOnce(ERROR), ['rollback x=1 y=1']],
 ];
 
 describe.each(STEPS)('an unexpected error in the step %s', (_step, fail, loads) => {
