@@ -43,7 +43,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   deployment,
   // Imported late, so that the other parts don't load Vitest, which the helpers of these three use.
   kubernetes: async (bench) => (await import('./scenarios/kubernetes.js')).kubernetes(bench),
-  follower: async (bench) => (await import('./scenarios/follower.js')).follower(bench),
+  'list-sync': async (bench) => (await import('./scenarios/list-sync.js')).listSync(bench),
   rollouts: async (bench) => (await import('./scenarios/rollouts.js')).rollouts(bench),
   render,
   scale,

@@ -65,7 +65,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The keys at {{ $labels.prefix }} no longer follow their source'
-          description: 'Files may list servers that are gone, and lack new ones. `confetctl status` names the follower and the cause.'
+          description: 'Files may list servers that are gone, and lack new ones. `confetctl status` names the list sync and the cause.'
 
       - alert: ConfetdHookFailed
         expr: confetd_hook_state{state=~"failed|blocked"} == 1

@@ -61,7 +61,7 @@ In the second table, one load balancer switches four times between two pairs of 
     title: 'Endpoints from Kubernetes',
     about: `We run [the Kubernetes example](../examples/kubernetes/README.md) with 4,000 endpoints, of which one comes and goes. We measure from the request to Kubernetes until a client of HAProxy sees the change. The script that confetd is compared with rewrites the file, checks it and reloads HAProxy.`,
   },
-  follower: {
+  'list-sync': {
     title: 'One change in a long list',
     about: `\`confetctl apply --prune --drain --follow\` gets lists of 4,000 servers, of which one comes and goes. We add up the processor time of that command, of the daemon with its store, and of HAProxy. The script that confetd is compared with rewrites the file, checks it and reloads HAProxy. The second row includes what follows the change, such as confetd’s drain, which the script doesn’t have.`,
   },

@@ -106,6 +106,6 @@ async function measure({ report, rounds }: Bench): Promise<void> {
 }
 
 /** Measures what a change of one server in a long list costs, with `apply --follow` and with a plain script. */
-export function follower(bench: Bench): Promise<void> {
+export function listSync(bench: Bench): Promise<void> {
   return withHaproxyInPath(() => withCleanups(() => measure(bench)));
 }

@@ -7,8 +7,8 @@
  * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
  * - Queues (`queue/`): hosts wait in order for the slots of a rollout, and for the lock of a hook.
  * - Registration (`registration/`): a key that exists as long as a service passes its health check.
- * - Followers (`followers/`): one `confetctl apply --follow` at a time writes a prefix, under a lease that survives it.
- *   Each daemon reports the prefixes that no follower keeps current.
+ * - List syncs (`list-syncs/`): one `confetctl apply --follow` at a time writes a prefix, under a lease that survives it.
+ *   Each daemon reports the prefixes that no list sync keeps current.
  *
  * All of them reach the store through `api.ts`, and renew their leases with `leases/lease.ts`.
  *
@@ -23,17 +23,6 @@ export { FleetReports } from './daemon/reports.js';
 export { FleetRequests } from './daemon/requests.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
 export { FleetStore, type LocalMember } from './daemon/store.js';
-export { CLAIM_TTL_MS, PrefixClaim } from './followers/claim.js';
-export { isFollowerLease, type KeyLease, keyLease } from './followers/key-lease.js';
-export {
-  type Follower,
-  forgetFollowed,
-  listFollowed,
-  readFollowed,
-  readFollowerKeys,
-} from './followers/records.js';
-export { FollowerReporter } from './followers/reporter.js';
-export { StaleLists } from './followers/stale-lists.js';
 export {
   type Cause,
   groupByCause,
@@ -87,8 +76,19 @@ export {
   type Variant,
   variantsOf,
 } from './hosts/totals.js';
-export { ALIVE_PREFIX, followerKey, HOSTS_PREFIX, hostKeys } from './keys.js';
+export { ALIVE_PREFIX, HOSTS_PREFIX, hostKeys, listSyncKey } from './keys.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './leases/process-leases.js';
+export { CLAIM_TTL_MS, PrefixClaim } from './list-syncs/claim.js';
+export { isListSyncLease, type KeyLease, keyLease } from './list-syncs/key-lease.js';
+export {
+  forgetFollowed,
+  type ListSync,
+  listFollowed,
+  readFollowed,
+  readListSyncKeys,
+} from './list-syncs/records.js';
+export { ListSyncReporter } from './list-syncs/reporter.js';
+export { StaleLists } from './list-syncs/stale-lists.js';
 export {
   DEPLOY_PERMISSIONS,
   DRAIN_PERMISSIONS,

@@ -18,13 +18,13 @@ export const HOOK_LOCKS_PREFIX = `${RESERVED_DIRECTORY}hooks/locks/`;
 export const HOOK_AWAITED_PREFIX = `${RESERVED_DIRECTORY}hooks/awaited/`;
 /**
  * `followers/PREFIX/` is the claim of the `confetctl apply` that keeps the keys of that prefix equal to a source. The keys
- * that don't end with a slash are those of followers/records.ts.
+ * that don't end with a slash are those of list-syncs/records.ts.
  */
-export const FOLLOWERS_PREFIX = `${RESERVED_DIRECTORY}followers/`;
+export const LIST_SYNCS_PREFIX = `${RESERVED_DIRECTORY}followers/`;
 
 /** The key ends with a slash, so it is a prefix of the keys for all paths below this one, and of no others. */
-export function followerKey(path: string): string {
-  return `${FOLLOWERS_PREFIX}${path.replace(/^\//, '')}`.replace(/\/?$/, '/');
+export function listSyncKey(path: string): string {
+  return `${LIST_SYNCS_PREFIX}${path.replace(/^\//, '')}`.replace(/\/?$/, '/');
 }
 
 /** The keys of all records of a host. */

@@ -6,9 +6,9 @@ export const FINDINGS = [
   'failed',
   // A template or a `for_each` leaves out a value of the change.
   'skipped',
-  // No follower keeps a followed prefix current. Only a command that concerns all files counts this.
+  // No list sync keeps a followed prefix current. Only a command that concerns all files counts this.
   'stale',
-  // A follower would undo the change.
+  // A list sync would undo the change.
   'undone',
   // A file has a check that couldn't run.
   'unchecked',

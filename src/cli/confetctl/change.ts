@@ -96,7 +96,7 @@ const CLAUSES: Readonly<Record<Finding, string>> = {
   failed: 'there are errors',
   skipped: 'a value is skipped',
   stale: 'a list is stale',
-  undone: 'a follower would undo the change',
+  undone: 'a list sync would undo the change',
   unchecked: 'a check could not run',
   edited: 'an edit by hand would be overwritten',
   unconfirmed: 'a service is stopped, is unverified, or doesn’t include its file',

@@ -67,7 +67,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
   },
   'Files, hooks and hosts': {
     ...DAEMON_COMMANDS,
-    forget: lazyCommand(forget, 'forget', 'removes hosts or followers that no longer exist from the status'),
+    forget: lazyCommand(forget, 'forget', 'removes hosts or list syncs that no longer exist from the status'),
   },
   Services: {
     'service list': lazyCommand(recipes, 'serviceList', 'lists the services for which confetd has a recipe'),

@@ -56,7 +56,7 @@ export function occurrencesOf(host: string, details: HostDetails = NO_DETAILS): 
 
 /** Whether a problem belongs to a followed prefix, which is the reason's `item`, and not to the hosts that report it. */
 export function isStaleList({ code }: Pick<ReportedReason, 'code'>): boolean {
-  return code === 'FollowerFailing' || code === 'FollowerGone';
+  return code === 'ListSyncFailing' || code === 'ListSyncGone';
 }
 
 /** Returns the causes, the most severe first. Every occurrence is in exactly one of them, or in one of their consequences. */

@@ -55,7 +55,7 @@ export const HostDetailsSchema = v.object({
   hookCount: CountSchema,
   /** The first errors of conf.d, the templates and the source of the keys. */
   errors: StringsSchema,
-  /** The first prefixes that no follower keeps current; absent if there are none. */
+  /** The first prefixes that no list sync keeps current; absent if there are none. */
   staleLists: v.optional(listOf(ReportedReasonSchema)),
   /** The first warnings of files. Those that put in doubt that a service has loaded its file come first. */
   warnings: listOf(v.object({ dest: v.string(), reason: ReportedReasonSchema })),

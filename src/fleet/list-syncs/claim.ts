@@ -3,18 +3,18 @@ import { bytesOf, byteText, truncated } from '../../lib/text/index.js';
 import { type Compare, RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { putOp } from '../../proto/index.js';
 import { type FleetApi, singleKey, withPrefix } from '../api.js';
-import { FOLLOWERS_PREFIX, followerKey } from '../keys.js';
+import { LIST_SYNCS_PREFIX, listSyncKey } from '../keys.js';
 import { OnDemandLease } from '../leases/lease.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { hasLease, notPutAfter } from '../queue/txn.js';
 import { readKey } from '../records/single-key.js';
 
-/** A follower on another host takes over this long after the holder has died. */
+/** A list sync on another host takes over this long after the holder has died. */
 export const CLAIM_TTL_MS = 10_000;
-const ALL_CLAIMS = RangeRequest.fromPartial(withPrefix(FOLLOWERS_PREFIX));
+const ALL_CLAIMS = RangeRequest.fromPartial(withPrefix(LIST_SYNCS_PREFIX));
 const MAX_ATTEMPTS = 5;
 
-/** The right to write a prefix. Of the followers whose prefixes overlap, only one has it at a time. */
+/** The right to write a prefix. Of the list syncs whose prefixes overlap, only one has it at a time. */
 export class PrefixClaim {
   readonly #api: FleetApi;
   readonly #leases: ProcessLeases;
@@ -25,7 +25,7 @@ export class PrefixClaim {
   constructor(api: FleetApi, leases: ProcessLeases, prefix: string, account: string) {
     this.#api = api;
     this.#leases = leases;
-    this.#key = followerKey(prefix);
+    this.#key = listSyncKey(prefix);
     this.#account = account;
     this.#lease = new OnDemandLease(CLAIM_TTL_MS / 1_000, { api, leases });
   }
@@ -59,7 +59,7 @@ export class PrefixClaim {
       });
       if (succeeded) return undefined;
     }
-    return 'other followers are starting';
+    return 'other list syncs are starting';
   }
 
   async release(): Promise<void> {
@@ -70,11 +70,11 @@ export class PrefixClaim {
   }
 }
 
-/** Of the followers' keys, only claims end with a slash. */
+/** Of the list syncs' keys, only claims end with a slash. */
 function overlaps(key: string, wanted: string): boolean {
   return key.endsWith('/') && (key.startsWith(wanted) || wanted.startsWith(key));
 }
 
 function prefixOf(claim: string): string {
-  return `/${claim.slice(FOLLOWERS_PREFIX.length)}`;
+  return `/${claim.slice(LIST_SYNCS_PREFIX.length)}`;
 }

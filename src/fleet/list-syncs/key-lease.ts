@@ -1,34 +1,34 @@
 import { createHash } from 'node:crypto';
 import { codeOf, messageOf } from '../../lib/index.js';
 import type { FleetApi } from '../api.js';
-import { followerKey } from '../keys.js';
+import { listSyncKey } from '../keys.js';
 import { renewLease } from '../leases/lease.js';
 
 /** Enough for the seconds of a day. */
 const TTL_BITS = 17n;
 
 export interface KeyLease {
-  /** The lease that the follower's keys get; 0 for none. */
+  /** The lease that the list sync's keys get; 0 for none. */
   readonly lease: bigint;
-  /** Whether the follower may change and delete the keys that have this lease. */
+  /** Whether the list sync may change and delete the keys that have this lease. */
   readonly owns: (lease: bigint) => boolean;
   /** Renews the lease, or creates it. Returns whether it is new, and therefore has no keys. */
   renew(): Promise<boolean>;
 }
 
 function hashOf(prefix: string): bigint {
-  return createHash('sha256').update(followerKey(prefix)).digest().readBigUInt64BE() >> (TTL_BITS + 1n);
+  return createHash('sha256').update(listSyncKey(prefix)).digest().readBigUInt64BE() >> (TTL_BITS + 1n);
 }
 
-/** Returns {@link KeyLease.owns} for the followers of a prefix, whatever their --ttl is. */
-export function isFollowerLease(prefix: string): KeyLease['owns'] {
+/** Returns {@link KeyLease.owns} for the list syncs of a prefix, whatever their --ttl is. */
+export function isListSyncLease(prefix: string): KeyLease['owns'] {
   const hash = hashOf(prefix);
   return (lease) => lease === 0n || lease >> TTL_BITS === hash;
 }
 
 /**
- * The lease of a follower's keys; none if `ttlMs` is 0. Its ID consists of a hash of the prefix and the TTL. A restarted
- * follower thus renews the same lease without writing a key, and recognizes its keys even if --ttl has changed.
+ * The lease of a list sync's keys; none if `ttlMs` is 0. Its ID consists of a hash of the prefix and the TTL. A restarted
+ * list sync thus renews the same lease without writing a key, and recognizes its keys even if --ttl has changed.
  * Leases have no owner, so another user can create this one first, or attach a key to it.
  */
 export function keyLease(
@@ -44,7 +44,7 @@ export function keyLease(
   const checkTtl = (actual: number): void => {
     if (actual > knownTtl)
       warn(
-        `warning: the keys would outlast this follower by ${actual} s instead of ${ttl} s. Unless that is the store's minimum, somebody else has created their lease: \`confetctl lease revoke ${id}\` deletes them, and the follower writes them again`,
+        `warning: the keys would outlast this list sync by ${actual} s instead of ${ttl} s. Unless that is the store's minimum, somebody else has created their lease: \`confetctl lease revoke ${id}\` deletes them, and the list sync writes them again`,
       );
     knownTtl = actual;
   };
@@ -56,7 +56,7 @@ export function keyLease(
   };
   return {
     lease,
-    owns: isFollowerLease(prefix),
+    owns: isListSyncLease(prefix),
     async renew() {
       if (lease === 0n) return false;
       const result = await renewLease(api, lease).catch(explainDenial);

@@ -1,16 +1,16 @@
-// What followers publish beside the claim of their prefix, `followers/PREFIX/`:
+// What list syncs publish beside the claim of their prefix, `followers/PREFIX/`:
 //
-// - `followed` says that the prefix should have a follower. The key outlives a crash, and has the lease of --ttl, if any.
+// - `followed` says that the prefix should have a list sync. The key outlives a crash, and has the lease of --ttl, if any.
 // - `current` has a lease that is renewed only while a source's list is in the store. The store thus decides when a list
-//   is stale, whatever the hosts' clocks say, and an idle follower writes nothing.
-// - `process-ID` exists while a follower runs, and says why it doesn't keep the list current.
+//   is stale, whatever the hosts' clocks say, and an idle list sync writes nothing.
+// - `process-ID` exists while a list sync runs, and says why it doesn't keep the list current.
 
 import * as v from 'valibot';
 import { bytesOf, printableLine, truncated } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { deleteOp } from '../../proto/index.js';
 import { type Entry, type FleetApi, toEntry, withPrefix } from '../api.js';
-import { FOLLOWERS_PREFIX, followerKey } from '../keys.js';
+import { LIST_SYNCS_PREFIX, listSyncKey } from '../keys.js';
 import { AuthorSchema, IgnoredRecord, parseRecord } from '../records/parse.js';
 
 export const STALE_AFTER_MS = 30_000;
@@ -20,14 +20,14 @@ export const FOLLOWED = 'followed';
 export const CURRENT = 'current';
 export const PROCESS = 'process-';
 
-const FollowerSchema = v.object({
+const ListSyncSchema = v.object({
   /** Such as `deploy@lb1`. */
   by: AuthorSchema,
-  /** The follower's --prefix and --prune. */
+  /** The list sync's --prefix and --prune. */
   prefix: v.string(),
   prunes: v.boolean(),
 });
-export type Follower = Readonly<v.InferOutput<typeof FollowerSchema>>;
+export type ListSync = Readonly<v.InferOutput<typeof ListSyncSchema>>;
 
 const ProcessSchema = v.object({
   by: AuthorSchema,
@@ -38,17 +38,17 @@ const ProcessSchema = v.object({
     ),
   ),
 });
-export type FollowerProcess = Readonly<v.InferOutput<typeof ProcessSchema>>;
+export type ListSyncProcess = Readonly<v.InferOutput<typeof ProcessSchema>>;
 
 export interface FollowedPrefix {
   /** Begins and ends with a slash. */
   readonly path: string;
-  /** The follower that has written last, or else the first that has started. */
-  readonly follower: Follower;
-  /** Whether a follower with a working source holds the claim. */
+  /** The list sync that has written last, or else the first that has started. */
+  readonly listSync: ListSync;
+  /** Whether a list sync with a working source holds the claim. */
   readonly isClaimed: boolean;
   readonly isStale: boolean;
-  readonly running: readonly (FollowerProcess & Pick<Entry, 'lease'>)[];
+  readonly running: readonly (ListSyncProcess & Pick<Entry, 'lease'>)[];
 }
 
 /** Evaluates keys below `followers/`. Malformed records are left out, and so are copies that lack their lease. */
@@ -62,26 +62,26 @@ export function listFollowed(entries: Iterable<Entry>): readonly FollowedPrefix[
   }
   return [...directories].flatMap(([directory, records]) => {
     const followed = records.get(FOLLOWED);
-    const follower = followed && parseRecord(FollowerSchema, followed);
-    if (follower === undefined || follower instanceof IgnoredRecord) return [];
+    const listSync = followed && parseRecord(ListSyncSchema, followed);
+    if (listSync === undefined || listSync instanceof IgnoredRecord) return [];
     // A user must not speak for the prefix of another.
-    if (followerKey(follower.prefix) !== directory) return [];
+    if (listSyncKey(listSync.prefix) !== directory) return [];
     const running = [...records].flatMap(([name, entry]) => {
       if (!name.startsWith(PROCESS)) return [];
       const record = parseRecord(ProcessSchema, entry);
       return record instanceof IgnoredRecord ? [] : { ...record, lease: entry.lease };
     });
-    const path = `/${directory.slice(FOLLOWERS_PREFIX.length)}`;
-    return { path, follower, isClaimed: records.has(''), isStale: !records.has(CURRENT), running };
+    const path = `/${directory.slice(LIST_SYNCS_PREFIX.length)}`;
+    return { path, listSync, isClaimed: records.has(''), isStale: !records.has(CURRENT), running };
   });
 }
 
-/** The keys of the followers of a prefix, and of the prefixes below it. */
-export async function readFollowerKeys(
+/** The keys of the list syncs of a prefix, and of the prefixes below it. */
+export async function readListSyncKeys(
   api: Pick<FleetApi, 'range'>,
   prefix = '/',
 ): Promise<readonly Entry[]> {
-  return (await api.range(RangeRequest.fromPartial(withPrefix(followerKey(prefix))))).kvs.map(toEntry);
+  return (await api.range(RangeRequest.fromPartial(withPrefix(listSyncKey(prefix))))).kvs.map(toEntry);
 }
 
 /** Undefined if exactly this prefix isn't followed. */
@@ -89,12 +89,12 @@ export async function readFollowed(
   api: Pick<FleetApi, 'range'>,
   prefix: string,
 ): Promise<FollowedPrefix | undefined> {
-  const all = listFollowed(await readFollowerKeys(api, prefix));
-  return all.find(({ path }) => followerKey(path) === followerKey(prefix));
+  const all = listFollowed(await readListSyncKeys(api, prefix));
+  return all.find(({ path }) => listSyncKey(path) === listSyncKey(prefix));
 }
 
-/** Records that a prefix needs no follower. A follower that still runs writes the records again. */
+/** Records that a prefix needs no list sync. A list sync that still runs writes the records again. */
 export async function forgetFollowed(api: Pick<FleetApi, 'txn'>, prefix: string): Promise<void> {
-  const success = [FOLLOWED, CURRENT].map((name) => deleteOp({ key: bytesOf(followerKey(prefix) + name) }));
+  const success = [FOLLOWED, CURRENT].map((name) => deleteOp({ key: bytesOf(listSyncKey(prefix) + name) }));
   await api.txn({ compare: [], success, failure: [] });
 }

@@ -2,40 +2,40 @@ import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
 import { bytesOf, truncated, withoutVolatile } from '../../lib/text/index.js';
 import { putOp } from '../../proto/index.js';
 import type { Entry, FleetApi } from '../api.js';
-import { followerKey } from '../keys.js';
+import { listSyncKey } from '../keys.js';
 import { OnDemandLease } from '../leases/lease.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { CLAIM_TTL_MS } from './claim.js';
 import {
   CURRENT,
   FOLLOWED,
-  type Follower,
-  type FollowerProcess,
   forgetFollowed,
+  type ListSync,
+  type ListSyncProcess,
   MAX_PROBLEM_LENGTH,
   PROCESS,
   readFollowed,
-  readFollowerKeys,
+  readListSyncKeys,
   STALE_AFTER_MS,
 } from './records.js';
 
 const RENEWAL_MS = CLAIM_TTL_MS / 4;
 const CLOSE_TIMEOUT_MS = 2_000;
 
-interface FollowerReporterDeps {
+interface ListSyncReporterDeps {
   readonly api: FleetApi;
   readonly leases: ProcessLeases;
   readonly clock: Clock;
-  /** The lease of the follower's keys; 0 for none. */
+  /** The lease of the list sync's keys; 0 for none. */
   readonly keyLease: bigint;
-  /** Why this follower doesn't keep the list current; undefined if it does. Other users can read the text. */
+  /** Why this list sync doesn't keep the list current; undefined if it does. Other users can read the text. */
   readonly problem: () => string | undefined;
 }
 
-/** Publishes the state of one follower, as records.ts describes. */
-export class FollowerReporter {
-  readonly #follower: Follower;
-  readonly #deps: FollowerReporterDeps;
+/** Publishes the state of one list sync, as records.ts describes. */
+export class ListSyncReporter {
+  readonly #listSync: ListSync;
+  readonly #deps: ListSyncReporterDeps;
   readonly #processLease: OnDemandLease;
   readonly #currentLease: OnDemandLease;
   #wake = new AbortController();
@@ -43,8 +43,8 @@ export class FollowerReporter {
   #isClosed = false;
   #done: Promise<void> | undefined;
 
-  constructor(follower: Follower, deps: FollowerReporterDeps) {
-    this.#follower = follower;
+  constructor(listSync: ListSync, deps: ListSyncReporterDeps) {
+    this.#listSync = listSync;
     this.#deps = deps;
     this.#processLease = new OnDemandLease(CLAIM_TTL_MS / 1_000, deps);
     this.#currentLease = new OnDemandLease(STALE_AFTER_MS / 1_000, deps);
@@ -62,15 +62,15 @@ export class FollowerReporter {
     if ((this.#deps.problem() === undefined) !== this.#wasWorking) this.#wake.abort();
   }
 
-  /** After a clean stop of its last follower, a prefix needs none. Returns whether the store has been told. */
+  /** After a clean stop of its last list sync, a prefix needs none. Returns whether the store has been told. */
   async close({ isClean }: { readonly isClean: boolean }): Promise<boolean> {
     const { api, leases, clock } = this.#deps;
-    const { prefix } = this.#follower;
+    const { prefix } = this.#listSync;
     this.#isClosed = true;
     this.#wake.abort();
     const leave = async (): Promise<boolean> => {
       await this.#done;
-      // In this order, one of two followers that stop together sees that it is the last.
+      // In this order, one of two list syncs that stop together sees that it is the last.
       if (await this.#processLease.renew()) await this.#processLease.revoke();
       const followed = isClean ? await readFollowed(api, prefix) : undefined;
       if (followed?.running.every(({ lease }) => leases.holder(lease) === undefined))
@@ -89,7 +89,7 @@ export class FollowerReporter {
     }
   }
 
-  /** The follower's claim and its writes meet the same errors of the store, and report them. */
+  /** The list sync's claim and its writes meet the same errors of the store, and report them. */
   async #tryToPublish(): Promise<void> {
     await this.#publish().catch(() => undefined);
   }
@@ -97,20 +97,20 @@ export class FollowerReporter {
   /** Renews the leases, and writes those records that differ from the store's. */
   async #publish(): Promise<void> {
     const { api, keyLease } = this.#deps;
-    const { by, prefix } = this.#follower;
-    const directory = followerKey(prefix);
+    const { by, prefix } = this.#listSync;
+    const directory = listSyncKey(prefix);
     const problem = this.#deps.problem();
     this.#wasWorking = problem === undefined;
 
     const lease = await renewed(this.#processLease);
-    const own: FollowerProcess = { by, problem: problem && truncated(problem, MAX_PROBLEM_LENGTH) };
+    const own: ListSyncProcess = { by, problem: problem && truncated(problem, MAX_PROBLEM_LENGTH) };
     const wanted = [{ key: directory + PROCESS + lease.toString(16), value: JSON.stringify(own), lease }];
-    const stored = new Map((await readFollowerKeys(api, prefix)).map((entry) => [entry.key, entry]));
-    // Only a new prefix gets time for its first list, so a follower that keeps crashing hides nothing.
+    const stored = new Map((await readListSyncKeys(api, prefix)).map((entry) => [entry.key, entry]));
+    // Only a new prefix gets time for its first list, so a list sync that keeps crashing hides nothing.
     if (problem === undefined || !stored.has(directory + FOLLOWED))
       wanted.push(
         { key: directory + CURRENT, value: '', lease: await renewed(this.#currentLease) },
-        { key: directory + FOLLOWED, value: JSON.stringify(this.#follower), lease: keyLease },
+        { key: directory + FOLLOWED, value: JSON.stringify(this.#listSync), lease: keyLease },
       );
     const success = wanted
       .filter((record) => !isEquivalent(record, stored.get(record.key)))

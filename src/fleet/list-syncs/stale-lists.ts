@@ -3,12 +3,12 @@ import { type Clock, sleep } from '../../lib/io/index.js';
 import { plural, printableLine, truncated } from '../../lib/text/index.js';
 import { Reason, type StaleList } from '../../proto/generated/render.js';
 import { type Entry, withPrefix } from '../api.js';
-import { FOLLOWERS_PREFIX } from '../keys.js';
+import { LIST_SYNCS_PREFIX } from '../keys.js';
 import { type FollowDeps, follow } from '../records/follow.js';
 import { type FollowedPrefix, listFollowed, STALE_AFTER_MS } from './records.js';
 
 const MAX_LISTS = 100;
-const MAX_NAMED_FOLLOWERS = 2;
+const MAX_NAMED_LIST_SYNCS = 2;
 const MAX_PREFIX_LENGTH = 200;
 /** How often the listener is told that the lists have aged. */
 const AGING_MS = 30_000;
@@ -23,7 +23,7 @@ interface StaleListsOptions {
   readonly onChange: () => void;
 }
 
-/** Watches the followers' records for a daemon's status. Ages come from this host's monotonic clock alone. */
+/** Watches the list syncs' records for a daemon's status. Ages come from this host's monotonic clock alone. */
 export class StaleLists {
   readonly #options: StaleListsOptions;
   readonly #closed = new AbortController();
@@ -43,7 +43,7 @@ export class StaleLists {
     const deps = await store.open();
     if (deps === undefined) return;
     await follow(
-      withPrefix(FOLLOWERS_PREFIX),
+      withPrefix(LIST_SYNCS_PREFIX),
       {
         update: (entries) => this.#update(entries.values()),
         interrupted: (error) => {
@@ -100,17 +100,17 @@ export class StaleLists {
 function explain(
   prefix: string,
   ageSeconds: number,
-  { follower, running }: FollowedPrefix,
+  { listSync, running }: FollowedPrefix,
   storeFlags: readonly string[],
 ): Reason {
   const heading = `the list at ${prefix} is stale, and at least ${roundedDown(ageSeconds)} old`;
   if (running.length === 0)
     return Reason.fromPartial({
-      code: 'FollowerGone',
+      code: 'ListSyncGone',
       item: prefix,
-      message: `${heading}: its follower, ${follower.by}, isn't running, or is cut off`,
+      message: `${heading}: its list sync, ${listSync.by}, isn't running, or is cut off`,
       steps: [
-        { text: 'Start the follower again' },
+        { text: 'Start the list sync again' },
         {
           text: 'If the prefix no longer needs one',
           command: 'forget',
@@ -120,13 +120,13 @@ function explain(
       ],
     });
   const causes = new Set(
-    running.map(({ by, problem }) => `follower ${by}: ${problem ?? 'no recent report'}`),
+    running.map(({ by, problem }) => `list sync ${by}: ${problem ?? 'no recent report'}`),
   );
   return Reason.fromPartial({
-    code: 'FollowerFailing',
+    code: 'ListSyncFailing',
     item: prefix,
-    message: `${heading}: ${[...causes].sort().slice(0, MAX_NAMED_FOLLOWERS).join('; ')}`,
-    steps: [{ text: "See the follower's log, which has the source's own messages" }],
+    message: `${heading}: ${[...causes].sort().slice(0, MAX_NAMED_LIST_SYNCS).join('; ')}`,
+    steps: [{ text: "See the list sync's log, which has the source's own messages" }],
   });
 }
 

@@ -124,7 +124,7 @@ function missingVariablesError(): ConfetdError {
   );
 }
 
-/** Creates the components that coordinate with other hosts: rollouts, hooks, reports, requests and followers. */
+/** Creates the components that coordinate with other hosts: rollouts, hooks, reports, requests and list syncs. */
 function createFleetComponents(
   server: DaemonServer,
   render: Pick<

@@ -86,7 +86,7 @@ export interface Reason {
   errno: string;
   /** ConfigInvalid and TemplateFailed: the last valid version of what has the error stays in use. */
   usesLastValid: boolean;
-  /** TemplateFailed: the key of the file's `for_each` item. FollowerFailing, FollowerGone: the prefix. */
+  /** TemplateFailed: the key of the file's `for_each` item. ListSyncFailing, ListSyncGone: the prefix. */
   item: string;
   /** A warning that is normal with --demo, whose samples need no services. It is shown as a note, but --strict counts it. */
   isExpected: boolean;
@@ -555,7 +555,7 @@ export interface RenderStatusResponse {
   staleLists: StaleList[];
 }
 
-/** A prefix that no follower (`confetctl apply --follow` or `--interval`) has kept equal to a source for 30 s. */
+/** A prefix that no list sync (`confetctl apply --follow` or `--interval`) has kept equal to a source for 30 s. */
 export interface StaleList {
   /** Empty if the user may not read its keys. */
   prefix: string;

@@ -44,7 +44,7 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
   });
   const staleList = {
     name: 'confetd_render_stale_list_age_seconds',
-    help: 'Age of a list that no follower has kept current for 30 s. Other lists have no series.',
+    help: 'Age of a list that no list sync has kept current for 30 s. Other lists have no series.',
     labelNames: ['prefix', 'reason'],
   };
   registry.gauge(staleList, async () =>

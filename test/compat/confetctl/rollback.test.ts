@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { followerKey } from '../../../src/fleet/keys.js';
+import { listSyncKey } from '../../../src/fleet/keys.js';
 import { confetctl } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peers } from '../../support/peers.js';
@@ -61,19 +61,19 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
     expect(await all()).toEqual(['a/b', '1', 'port', '1', 'port2', '2']);
   });
 
-  test('warns if a follower of a source is going to undo it', async () => {
+  test('warns if a list sync is going to undo it', async () => {
     const revision = await put('followed/a', '1');
     await put('other', '1');
     await put('followed/a', '2');
-    const follower = { by: 'root@lb1', prefix: `${prefix}followed/`, prunes: true };
-    await ctl('put', '--ttl=600', followerKey(follower.prefix), follower.by);
-    await ctl('put', '--ttl=600', `${followerKey(follower.prefix)}current`, '1');
-    await ctl('put', `${followerKey(follower.prefix)}followed`, JSON.stringify(follower));
+    const listSync = { by: 'root@lb1', prefix: `${prefix}followed/`, prunes: true };
+    await ctl('put', '--ttl=600', listSyncKey(listSync.prefix), listSync.by);
+    await ctl('put', '--ttl=600', `${listSyncKey(listSync.prefix)}current`, '1');
+    await ctl('put', `${listSyncKey(listSync.prefix)}followed`, JSON.stringify(listSync));
     const stderr = async (key: string) =>
       (await ctl('rollback', prefix + key, `--revision=${revision}`)).stderr;
     expect(await stderr('followed/a')).toContain(`warning: ${prefix}followed/ follows a source`);
     expect(await stderr('other')).toBe('');
-    await ctl('del', '--prefix', followerKey(follower.prefix));
+    await ctl('del', '--prefix', listSyncKey(listSync.prefix));
   });
 
   test('uses several transactions if --max-txn-ops requires it, and reports their revisions', async () => {

@@ -110,8 +110,8 @@ pid_file = "${directory}/pid"
         ...['--auto-tls', '--listen-client-http-urls', `https://127.0.0.1:${await claimPort()}`],
       ],
     });
-    const deadFollower = JSON.stringify({ by: 'ci@lb1', prefix: '/web/', prunes: true });
-    await daemon.confetctl('put', '/_confetd/followers/web/followed', deadFollower);
+    const deadListSync = JSON.stringify({ by: 'ci@lb1', prefix: '/web/', prunes: true });
+    await daemon.confetctl('put', '/_confetd/followers/web/followed', deadListSync);
     metrics = await eventually(
       async () => {
         const now = await scrape(daemon.endpoint);
@@ -123,7 +123,7 @@ pid_file = "${directory}/pid"
           0,
         );
         expect(samplesOf(now, 'confetd_render_stale_list_age_seconds')).toMatchObject([
-          { labels: { prefix: '/web/', reason: 'FollowerGone' } },
+          { labels: { prefix: '/web/', reason: 'ListSyncGone' } },
         ]);
         return now;
       },

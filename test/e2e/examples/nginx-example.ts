@@ -13,11 +13,11 @@ export async function prepare(example: Example, confetd = CONFETD): Promise<void
   onFinished(async () => void (await example.run('kill $(cat nginx.pid)')));
 }
 
-/** Waits until the follower has printed each line of a block, with any numbers. `…` stands for other lines. */
-export async function expectPrinted(follower: Child, block: string): Promise<void> {
+/** Waits until the list sync has printed each line of a block, with any numbers. `…` stands for other lines. */
+export async function expectPrinted(listSync: Child, block: string): Promise<void> {
   const general = (text: string): string => text.replace(/\d[\d.]*/g, 'N');
   for (const line of block.trim().split(/\n(?:…\n)?/))
-    await follower.until(() => general(follower.output).includes(general(line)), line);
+    await listSync.until(() => general(listSync.output).includes(general(line)), line);
 }
 
 /** The body of nginx's response for a service, or curl's error. */
@@ -54,16 +54,16 @@ export async function storedServers(example: Example, prefix = '/services/'): Pr
 export async function followReadme(example: Example, blocksThatAdd = ['comes']): Promise<void> {
   await prepare(example);
   await example.type('start');
-  const follower = example.start('follow');
+  const listSync = example.start('follow');
   await example.shows('list');
   await underTraffic(example, async () => {
     for (const label of blocksThatAdd) await example.type(label);
     await example.shows('both');
     await example.type('goes');
-    await expectPrinted(follower, example.block('gone'));
+    await expectPrinted(listSync, example.block('gone'));
     await example.shows('kept');
     await example.type('fails');
-    await expectPrinted(follower, example.block('failure'));
+    await expectPrinted(listSync, example.block('failure'));
     expect(await storedServers(example)).toHaveLength(1);
     await example.shows('kept');
   });

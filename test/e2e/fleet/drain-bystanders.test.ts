@@ -67,10 +67,10 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a blocked file and stuck hooks are 
     register.signal('SIGTERM');
     expect((await register.result).stderr).toContain('/web/b: drained');
 
-    const follower = begin(...apply, '--follow');
-    follower.write(`${JSON.stringify(both)}\n`);
-    follower.end();
-    const { stderr } = await follower.result;
+    const listSync = begin(...apply, '--follow');
+    listSync.write(`${JSON.stringify(both)}\n`);
+    listSync.end();
+    const { stderr } = await listSync.result;
     expect(stderr).toContain('hanging');
     expect(stderr).not.toContain('stored, but');
   });

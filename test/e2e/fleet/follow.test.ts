@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Client } from '../../../src/client/index.js';
 import { clientApi } from '../../../src/fleet/api.js';
-import { keyLease } from '../../../src/fleet/followers/key-lease.js';
+import { keyLease } from '../../../src/fleet/list-syncs/key-lease.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
@@ -21,7 +21,7 @@ import { peers } from '../../support/peers.js';
 import { eachStore } from '../../support/stores.js';
 import { Backend, Balancer } from './balancers.js';
 
-function follower({ endpoint }: { readonly endpoint: string }, ...args: string[]): Child {
+function listSync({ endpoint }: { readonly endpoint: string }, ...args: string[]): Child {
   const child = spawnConfetctl(['--endpoints', endpoint, 'apply', '--prefix=/web/', '--prune', ...args], {
     open: true,
   });
@@ -54,7 +54,7 @@ async function checkedFile(pattern: string) {
 
 describe('apply follows a source', () => {
   test.each(eachStore())(
-    'followers of one prefix take turns on $name, with the role for deployments',
+    'list syncs of one prefix take turns on $name, with the role for deployments',
     async (kind) => {
       const store = await kind.start('--bcrypt-cost=4');
       onTestFinished(async () => void (await store.stop()));
@@ -71,7 +71,7 @@ describe('apply follows a source', () => {
       for (const line of setup)
         expect(await store.confetctl(...line.split(' '))).toMatchObject({ exitCode: 0 });
       const start = (ttl: number, ...args: string[]) =>
-        follower(store, '--user=ci:pw', `--ttl=${ttl}`, ...args);
+        listSync(store, '--user=ci:pw', `--ttl=${ttl}`, ...args);
       const first = start(60, ...echo({ '/web/a': '1', '/web/b': '2' }));
       await first.printed('2 added, 0 changed, 0 deleted');
       const [second, below] = [
@@ -92,7 +92,7 @@ describe('apply follows a source', () => {
   test('commands know whether the source works', async () => {
     const daemon = await startDaemon();
     const ctl = (line: string) => daemon.confetctl(...line.split(' '));
-    const child = follower(daemon, '--follow', '-');
+    const child = listSync(daemon, '--follow', '-');
     send(child, { '/web/a': '10.0.0.1:80' });
     await child.printed('1 added');
     expect(await ctl('del /web/a --drain')).toMatchObject({
@@ -130,7 +130,7 @@ describe('apply follows a source', () => {
   test('the keys of a dead host leave the file, and those of a restarted one stay although its source fails', async () => {
     const { daemon, shows } = await checkedFile('/web/*/*');
     const start = (host: string, ...args: string[]) =>
-      follower(daemon, `--prefix=/web/${host}/`, '--ttl=6', ...args);
+      listSync(daemon, `--prefix=/web/${host}/`, '--ttl=6', ...args);
     const a = start('a', ...echo({ web: { a: { x: 1, y: 2 } } }));
     const b = start('b', ...echo({ web: { b: { x: 3, y: 4 } } }));
     await shows('1;2;3;4;');
@@ -143,13 +143,13 @@ describe('apply follows a source', () => {
   });
 
   test.each(eachStore())(
-    'a follower writes only with a working source and the claim, on $name',
+    'a list sync writes only with a working source and the claim, on $name',
     async (kind) => {
       const store = await kind.start();
       onTestFinished(async () => void (await store.stop()));
       const values = async (prefix: string) =>
         (await store.confetctl('get', '--prefix', prefix, '--print-value-only')).stdout;
-      const [a, b] = [follower(store, '--follow', '-'), follower(store, '--follow', '-')];
+      const [a, b] = [listSync(store, '--follow', '-'), listSync(store, '--follow', '-')];
       send(a, { '/web/a': 'old' });
       await a.printed('1 added');
       send(b, { '/web/b': 'new' });
@@ -167,7 +167,7 @@ describe('apply follows a source', () => {
       send(a, { '/web/a': 'old', '/web/d': 'listed' });
       await a.printed('(+ /web/a, - /web/b, - /web/c)');
       await a.printed('another program has leased (~ /web/d)');
-      // The follower doesn't notice the loss of its claim before the next renewal.
+      // The list sync doesn't notice the loss of its claim before the next renewal.
       await store.confetctl('put', '--ttl=600', '/_confetd/followers/web/', 'other');
       send(a, {});
       await a.printed(/lost its claim|followed by another host/);
@@ -177,7 +177,7 @@ describe('apply follows a source', () => {
 
   test('a list is stored although the check rejects it, and outlasts the loss of its lease and an outage', async () => {
     const { daemon, shows } = await checkedFile('/web/*');
-    const child = follower(daemon, '--ttl=4', '--follow', '-');
+    const child = listSync(daemon, '--ttl=4', '--follow', '-');
     send(child, { '/web/a': 'secret' });
     await shows('secret;');
     send(child, { '/web/a': 'bad' });
@@ -216,7 +216,7 @@ describe('apply follows a source', () => {
       'auth enable',
     ];
     for (const line of setup) await daemon.confetctl(...line.split(' '));
-    const child = follower(daemon, '--user=ci:pw', '--ttl=4', ...echo({ '/web/a': '1' }));
+    const child = listSync(daemon, '--user=ci:pw', '--ttl=4', ...echo({ '/web/a': '1' }));
     await child.printed('1 added');
     await eventually(() => expect(child.stderr).toContain('9999 s instead of 4 s'));
     await daemon.confetctl('--user=root:pw', 'put', `--lease=${lease.toString(16)}`, '/other', '1');
@@ -248,7 +248,7 @@ describe('apply follows a source', () => {
   test.each(['SIGTERM', 'SIGKILL'] as const)('%s also ends the processes of the command', async (signal) => {
     const { daemon } = await checkedFile('/web/*');
     const path = join(scratch(), 'pid');
-    const child = follower(
+    const child = listSync(
       daemon,
       '--follow',
       '--',
@@ -269,7 +269,7 @@ describe('apply follows a source', () => {
       const [balancer, a, b] = [await Balancer.create('nginx'), await Backend.start(), await Backend.start()];
       const daemon = await startDaemon(balancer.directory);
       const only = ({ address }: Backend) => ({ '/web/s': JSON.stringify({ address }) });
-      const child = follower(daemon, '--drain', '--follow', '-');
+      const child = listSync(daemon, '--drain', '--follow', '-');
       await daemon.confetctl('put', '--wait', '/web/s', only(a)['/web/s']);
       await balancer.start();
       const { result } = await a.hold(balancer);

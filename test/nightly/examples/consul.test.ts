@@ -51,7 +51,7 @@ test.skipIf(program === '')(
       await expectAnswers(release);
     };
 
-    // The first follower has the claim, because it has written before the second one starts.
+    // The first list sync has the claim, because it has written before the second one starts.
     const other = await startInstance(server.url, 'other', 'api');
     one.start('follow', { CONSUL_HTTP_ADDR: agents[0].url });
     await expectAnswers('other', 'api');

@@ -21,7 +21,7 @@ describe('the Docker example', { timeout: 300_000 }, () => {
     await prepare(example);
     Object.assign(example.env, one.env);
     await one.sh(example.block('start'));
-    const follower = example.start('follow');
+    const listSync = example.start('follow');
     await example.shows('list');
 
     Object.assign(example.env, two.env);
@@ -42,7 +42,7 @@ describe('the Docker example', { timeout: 300_000 }, () => {
 
       // Docker hangs for longer than the keys' TTL.
       one.daemon.signal('SIGSTOP');
-      await follower.printed('./docker-servers: exit');
+      await listSync.printed('./docker-servers: exit');
       const watch = await example.run('timeout 13 confetctl watch --prefix /hosts/');
       expect(watch).toMatchObject({ code: 124, stdout: '' });
       expect(await storedServers(example, '/hosts/')).toHaveLength(2);
@@ -50,7 +50,7 @@ describe('the Docker example', { timeout: 300_000 }, () => {
       one.daemon.signal('SIGCONT');
 
       await one.sh(example.block('goes'));
-      await expectPrinted(follower, example.block('gone'));
+      await expectPrinted(listSync, example.block('gone'));
       await eventually(() => expect(example.read('web.conf')).not.toContain(`${one.address}:`));
       await example.type('dies');
       await example.shows('expired');

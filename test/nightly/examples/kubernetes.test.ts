@@ -17,8 +17,8 @@ describe('the Kubernetes example', { timeout: 300_000 }, () => {
     await example.startDaemon();
     await example.type('pods');
     await example.type('account');
-    const follower = example.start('follow');
-    await eventually(() => example.read('haproxy.cfg'), { what: () => follower.output });
+    const listSync = example.start('follow');
+    await eventually(() => example.read('haproxy.cfg'), { what: () => listSync.output });
     await example.type('haproxy');
     await example.shows('only a');
     const firstWorkers = workers();
@@ -33,10 +33,10 @@ describe('the Kubernetes example', { timeout: 300_000 }, () => {
     };
     await Promise.all([send(), example.shows('a goes').finally(() => (sending = false))]);
     expect([...responses].sort()).toEqual(['a\n', 'b\n']);
-    await expectPrinted(follower, example.block('changes'));
+    await expectPrinted(listSync, example.block('changes'));
 
     await kube.outage(async () => {
-      await follower.printed(/connection to the server .* was refused/);
+      await listSync.printed(/connection to the server .* was refused/);
       expect(await request()).toBe('b\n');
     });
     await putSlice(kube, 'confetd-demo', 'web-6', { addressType: 'IPv6', endpoints: [endpoint('fd00::5')] });
@@ -45,7 +45,7 @@ describe('the Kubernetes example', { timeout: 300_000 }, () => {
     await expect.poll(() => example.read('haproxy.cfg')).not.toContain('fd00');
 
     await example.run('./demo-endpoint.sh 8002 false');
-    await follower.printed('min_entries');
+    await listSync.printed('min_entries');
     expect(await request()).toBe('b\n');
     await example.run('./demo-endpoint.sh 8001 true');
     await example.shows('only a');

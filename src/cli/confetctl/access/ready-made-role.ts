@@ -2,7 +2,7 @@ import {
   DEPLOY_PERMISSIONS,
   DRAIN_PERMISSIONS,
   type FleetPermissions,
-  followerKey,
+  listSyncKey,
 } from '../../../fleet/index.js';
 import { isRemoteEtcdError, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { type Permission, Permission_Type as Type } from '../../../proto/generated/etcd_auth.js';
@@ -26,7 +26,7 @@ export async function addReadyMadeRole(
     );
   const wanted = [
     ...paths.flatMap(pathPermissions),
-    ...deploy.map((path) => forPrefix(followerKey(path), Type.Readwrite)),
+    ...deploy.map((path) => forPrefix(listSyncKey(path), Type.Readwrite)),
     ...fleetPermissions(deploy.length > 0 ? DEPLOY_PERMISSIONS : DRAIN_PERMISSIONS),
   ];
   const created = await invocation.call(AuthService.roleAdd, { name }, 'write').catch((error: unknown) => {

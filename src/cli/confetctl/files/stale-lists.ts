@@ -1,4 +1,4 @@
-// How a daemon's status shows the prefixes that no follower keeps current.
+// How a daemon's status shows the prefixes that no list sync keeps current.
 
 import type { GoJson } from '../../../lib/text/index.js';
 import type { RenderStatusResponse } from '../../../proto/generated/render.js';

@@ -28,15 +28,15 @@ export const forget = command({
   synopsis: 'HOST|/PREFIX...',
   description:
     'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed, and a member with files fails drains and strict waits for as long as it is down. `status` reports a member as down until `member remove`, even if it is forgotten. forget also removes a record that `status` reports as ignored.\n\n' +
-    'An argument that begins with a slash is the prefix of a follower that has died. Its keys stay, and are no longer reported as stale.',
+    'An argument that begins with a slash is the prefix of a list sync that has died. Its keys stay, and are no longer reported as stale.',
   examples: [
     ['confetctl forget web4', 'remove the host web4'],
-    ['confetctl forget /web/', 'stop expecting a follower for /web/'],
+    ['confetctl forget /web/', 'stop expecting a list sync for /web/'],
   ],
   async run(invocation) {
     const args = [...new Set(invocation.args)];
     if (args.length === 0)
-      throw badArguments('forget takes the names of hosts, or the prefixes of followers');
+      throw badArguments('forget takes the names of hosts, or the prefixes of list syncs');
     const prefixes = args.filter((argument) => argument.startsWith('/'));
     const names = args.filter((argument) => !prefixes.includes(argument));
     const client = await invocation.client();
@@ -66,10 +66,10 @@ export const forget = command({
         printableLine(`no host ${name}; there are: ${truncatedList([...presence.keys()], MAX_NAMES)}`),
       );
     }
-    for (const prefix of prefixes) await requireDeadFollower(client, prefix);
+    for (const prefix of prefixes) await requireDeadListSync(client, prefix);
     for (const prefix of prefixes) {
       await forgetFollowed(client, prefix);
-      await invocation.print(`the follower of ${printableLine(prefix)} is forgotten; its keys stay\n`);
+      await invocation.print(`the list sync of ${printableLine(prefix)} is forgotten; its keys stay\n`);
     }
     for (const name of names) {
       // The host may have come back meanwhile. A key that doesn't exist has no lease either.
@@ -88,15 +88,15 @@ export const forget = command({
   },
 });
 
-async function requireDeadFollower(client: Client, prefix: string): Promise<void> {
+async function requireDeadListSync(client: Client, prefix: string): Promise<void> {
   const followed = await readFollowed(client, prefix);
   const name = printableLine(prefix);
   if (followed === undefined)
-    throw failure(`${name} has no follower: give the prefix as the status names it`);
+    throw failure(`${name} has no list sync: give the prefix as the status names it`);
   const [running] = followed.running;
   if (running !== undefined)
     throw failure(
-      `the follower of ${name}, ${running.by}, is running and would report again: stop it, or if it has just died, try again in 10 s`,
+      `the list sync of ${name}, ${running.by}, is running and would report again: stop it, or if it has just died, try again in 10 s`,
     );
 }
 

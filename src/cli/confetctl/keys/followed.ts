@@ -1,11 +1,11 @@
-// Finds the writes by hand that a follower would undo.
+// Finds the writes by hand that a list sync would undo.
 
 import {
   type FleetApi,
-  type Follower,
-  isFollowerLease,
+  isListSyncLease,
+  type ListSync,
   listFollowed,
-  readFollowerKeys,
+  readListSyncKeys,
 } from '../../../fleet/index.js';
 import { codeOf } from '../../../lib/index.js';
 import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
@@ -15,16 +15,16 @@ import type { PlannedChange, PlannedPut } from '../change.js';
 import { isUnder } from './bulk.js';
 
 export interface UndoneWrites {
-  readonly follower: Follower;
+  readonly listSync: ListSync;
   readonly keys: readonly string[];
 }
 
-/** Empty if the user may not read the followers' records. */
+/** Empty if the user may not read the list syncs' records. */
 export async function findUndone(
   api: Pick<FleetApi, 'range'>,
   { puts, readPrevious }: PlannedChange,
 ): Promise<readonly UndoneWrites[]> {
-  const working = listFollowed(await readFollowerKeys(api).catch(noneIfDenied)).filter(
+  const working = listFollowed(await readListSyncKeys(api).catch(noneIfDenied)).filter(
     ({ isClaimed, isStale }) => isClaimed && !isStale,
   );
   if (working.length === 0) return [];
@@ -33,26 +33,26 @@ export async function findUndone(
   );
   const after = new Map(puts.map((put) => [byteText(put.key), put]));
   const changed = [...new Set([...before.keys(), ...after.keys()])];
-  return working.flatMap(({ follower }) => {
-    const owns = isFollowerLease(follower.prefix);
+  return working.flatMap(({ listSync }) => {
+    const owns = isListSyncLease(listSync.prefix);
     const isUndone = (pair: KeyValue | undefined, put: PlannedPut | undefined): boolean => {
       const mayBeListed = pair !== undefined && owns(pair.lease);
       if (put === undefined) return mayBeListed;
       if (put.hasNewLease || !owns((put.ignoreLease ? pair?.lease : put.lease) ?? 0n)) return false;
-      return mayBeListed ? !put.ignoreValue && !put.value.equals(pair.value) : follower.prunes;
+      return mayBeListed ? !put.ignoreValue && !put.value.equals(pair.value) : listSync.prunes;
     };
     const keys = changed.filter(
-      (key) => isUnder(follower.prefix, key) && isUndone(before.get(key), after.get(key)),
+      (key) => isUnder(listSync.prefix, key) && isUndone(before.get(key), after.get(key)),
     );
-    return keys.length === 0 ? [] : { follower, keys };
+    return keys.length === 0 ? [] : { listSync, keys };
   });
 }
 
-export function describeUndone({ follower: { prefix, by, prunes }, keys }: UndoneWrites): string {
+export function describeUndone({ listSync: { prefix, by, prunes }, keys }: UndoneWrites): string {
   const names = abbreviateList(keys.map((key) => goQuote(key)));
   const condition = prunes ? '' : ', if the source lists the key';
   return printableLine(
-    `${prefix} follows a source, and its follower, ${by}, undoes a change of ${names} within seconds${condition}: change the source instead, or stop the follower first`,
+    `${prefix} follows a source, and its list sync, ${by}, undoes a change of ${names} within seconds${condition}: change the source instead, or stop the list sync first`,
   );
 }
 

@@ -18,7 +18,7 @@ import {
 import { explainRevision, showLastChange } from './last-change.js';
 import { nestedTransaction } from './nested-transaction.js';
 import { planRollback, type Restoration, readPrefixes } from './rollback-plan.js';
-import { checkFollowers, prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
+import { checkListSyncs, prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 export const rollback = command({
   synopsis: 'PREFIX… [--revision N]',
@@ -75,7 +75,7 @@ export const rollback = command({
     };
     // A rollback is meant to last, so it warns even if it doesn't wait.
     if (flags['dry-run'] || (!flags.wait && flags.drain === ''))
-      await checkFollowers(invocation, flags, planned);
+      await checkListSyncs(invocation, flags, planned);
     if (flags['dry-run']) return await preview(invocation, changes, latest.pairs, flags);
     const waitFor = await prepareWait(invocation, flags, origins, planned);
     const revisions = await applyChanges(

@@ -9,7 +9,7 @@ import { badArguments, type Invocation } from '../command.js';
 import { endpointHost, hostAt } from '../hosts/endpoint.js';
 
 export const STRICT_FLAG = flag.boolean(
-  'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, if a follower would undo the change, if del finds no key, or if HAProxy has a new server or a drained backend down',
+  'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, if a list sync would undo the change, if del finds no key, or if HAProxy has a new server or a drained backend down',
 );
 
 export const HOST_FLAGS = {
@@ -79,7 +79,7 @@ export async function prepareWait(
   const wait = await chooseWait(invocation, flags, origins, planned.readPrevious).catch(
     rethrowAfter('nothing was stored:'),
   );
-  await checkFollowers(invocation, flags, planned).catch(rethrowAfter('nothing was stored:'));
+  await checkListSyncs(invocation, flags, planned).catch(rethrowAfter('nothing was stored:'));
   const { enforceContract } = await import('../change.js');
   return async (report, change) => {
     const { unmatched = [] } = change;
@@ -95,8 +95,8 @@ export async function prepareWait(
   };
 }
 
-/** Warns of a change that a follower would undo. Refuses it with --strict, and with --drain, which wouldn't last. */
-export async function checkFollowers(
+/** Warns of a change that a list sync would undo. Refuses it with --strict, and with --drain, which wouldn't last. */
+export async function checkListSyncs(
   invocation: Invocation,
   flags: Pick<WaitFlags, 'drain' | 'strict'>,
   planned: PlannedChange,

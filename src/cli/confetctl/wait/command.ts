@@ -33,7 +33,7 @@ export const waitForHosts = command({
     ...HOST_FLAGS,
     timeout: flag.seconds('maximum time to wait', 60),
     strict: flag.boolean(
-      'also fail if a file has a warning, such as that its service is stopped, or if a follower’s list is stale',
+      'also fail if a file has a warning, such as that its service is stopped, or if the list of a list sync is stale',
     ),
   },
   async run(invocation, { confdir, drain, hosts, local, timeout, strict }, origins) {

@@ -38,7 +38,7 @@ function fakeMember(store: Store, more: Partial<FeedMember> = {}): FeedMember {
 }
 
 /** A source that follows a member through a channel that can be paused, like that of a busy worker. */
-class Follower {
+class Reader {
   readonly mirror = new Mirror();
   readonly snapshots: Snapshot[] = [];
   /** The revision of each change, and the negated revision of each snapshot in between. */
@@ -117,10 +117,10 @@ describe('boot', () => {
 
   test('a member that has ever caught up is rendered at once, without a quorum', async () => {
     const linearizable = (): Promise<void> => new Promise(() => {});
-    const follower = new Follower(fakeMember(filled(), { leader: 0n, linearizable }));
-    await follower.at(2);
-    expect(follower.snapshots).toMatchObject([{ origin: 'abc', pairs: [{ key: '/k/a', value: '1' }] }]);
-    await follower.close();
+    const reader = new Reader(fakeMember(filled(), { leader: 0n, linearizable }));
+    await reader.at(2);
+    expect(reader.snapshots).toMatchObject([{ origin: 'abc', pairs: [{ key: '/k/a', value: '1' }] }]);
+    await reader.close();
   });
 
   test('a member that has never caught up is rendered after a ReadIndex, which is retried until there is a leader', async () => {
@@ -134,24 +134,22 @@ describe('boot', () => {
       entry(store, (txn) => txn.put('/k/b', Buffer.from('2'), 0n));
       return Promise.resolve();
     };
-    const follower = new Follower(fakeMember(store, { caughtUp: false, linearizable }));
+    const reader = new Reader(fakeMember(store, { caughtUp: false, linearizable }));
     while (asked < 3) await new Promise((wake) => setTimeout(wake, 5));
-    expect(follower.snapshots).toEqual([]);
-    expect(follower.losses).toEqual([
-      `nothing is rendered ${UNTIL_CAUGHT_UP}: etcdserver: request timed out`,
-    ]);
+    expect(reader.snapshots).toEqual([]);
+    expect(reader.losses).toEqual([`nothing is rendered ${UNTIL_CAUGHT_UP}: etcdserver: request timed out`]);
     led = true;
-    while (follower.snapshots.length === 0) await new Promise((wake) => setTimeout(wake, 5));
-    expect(follower.snapshots[0]?.pairs.map(({ key }) => key)).toEqual(['/k/a', '/k/b']);
-    await follower.close();
+    while (reader.snapshots.length === 0) await new Promise((wake) => setTimeout(wake, 5));
+    expect(reader.snapshots[0]?.pairs.map(({ key }) => key)).toEqual(['/k/a', '/k/b']);
+    await reader.close();
   });
 });
 
 test('changes come with their authors, by the names of their members', async () => {
   const store = openStore();
   entry(store, (txn) => txn.put('/k/a', Buffer.from('1'), 0n));
-  const follower = new Follower(fakeMember(store));
-  await follower.at(2);
+  const reader = new Reader(fakeMember(store));
+  await reader.at(2);
   const by = (user: string, member: bigint, key: string): void => {
     const txn = store.begin({
       timeMs: 1_000 * store.revision,
@@ -166,32 +164,32 @@ test('changes come with their authors, by the names of their members', async () 
   by('alice', 1n, '/k/a');
   by('bob', 1n, '/elsewhere');
   by('', 0xbn, '/k/a');
-  await follower.at(5);
-  expect(follower.origins).toEqual([
+  await reader.at(5);
+  expect(reader.origins).toEqual([
     [3, { changedBy: { user: 'alice', certificate: '', isInternal: false, member: 'm' }, changedAt: 2_000 }],
     [5, { changedBy: { user: '', certificate: '', isInternal: false, member: 'b' }, changedAt: 4_000 }],
   ]);
-  await follower.close();
+  await reader.close();
 });
 
 test('a revision that changes no key is reached too', async () => {
   const store = openStore();
   const makeDirectory = () => entry(store, (txn) => txn.setV2Record(V2Record.fromPartial({ action: 'set' })));
   makeDirectory();
-  const follower = new Follower(fakeMember(store), '');
-  await follower.at(2);
+  const reader = new Reader(fakeMember(store), '');
+  await reader.at(2);
   makeDirectory();
-  await follower.at(3);
-  expect(follower.told).toEqual([-2]);
-  await follower.close();
+  await reader.at(3);
+  expect(reader.told).toEqual([-2]);
+  await reader.close();
 });
 
 type Op = (txn: WriteTxn) => void;
 
-/** A model of a cluster: a leader's history, and a follower that applies it entry by entry or takes a snapshot. */
+/** A model of a cluster: a leader's history, and a reader that applies it entry by entry or takes a snapshot. */
 class Cluster {
   readonly leader = openStore();
-  readonly follower = openStore();
+  readonly reader = openStore();
   readonly #log: Op[] = [];
   /** The revisions that change watched keys, once for each key. */
   readonly relevant: number[] = [];
@@ -213,13 +211,13 @@ class Cluster {
   }
 
   apply(count: number): void {
-    const next = this.follower.applied.index - this.#from;
-    for (const op of this.#log.slice(next, next + count)) entry(this.follower, op);
+    const next = this.reader.applied.index - this.#from;
+    for (const op of this.#log.slice(next, next + count)) entry(this.reader, op);
   }
 
   async install(): Promise<void> {
     const copy = await this.leader.copy();
-    await this.follower.restore(await MemoryBackend.import(copy.chunks()));
+    await this.reader.restore(await MemoryBackend.import(copy.chunks()));
     await copy.close();
   }
 
@@ -245,39 +243,39 @@ describe('a member that lags, takes snapshots and compacts', () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 80 }), async (steps) => {
         const cluster = new Cluster();
-        const follower = new Follower(fakeMember(cluster.follower));
+        const reader = new Reader(fakeMember(cluster.reader));
         await runEventLoop(4);
         for (const one of steps) {
           if (one === 'install') {
             await cluster.install();
             jumps++;
           } else if (one === 'turns') await runEventLoop(4);
-          else if (typeof one === 'string') follower.hold(one === 'hold');
+          else if (typeof one === 'string') reader.hold(one === 'hold');
           else if ('write' in one) cluster.write(one.write);
           else if ('apply' in one) cluster.apply(one.apply);
           else cluster.compact(one.compact);
         }
-        follower.hold(false);
+        reader.hold(false);
         await runEventLoop(6);
         cluster.write([0]);
         cluster.apply(Number.POSITIVE_INFINITY);
-        await follower.at(cluster.leader.revision);
-        starts += follower.snapshots.length;
+        await reader.at(cluster.leader.revision);
+        starts += reader.snapshots.length;
 
         // A snapshot covers everything up to its revision; after that, each change is delivered.
         let known = 0;
-        for (const told of follower.told) {
+        for (const told of reader.told) {
           if (told < 0) {
             expect(-told).toBeGreaterThanOrEqual(known);
             known = -told;
           }
         }
         const expected: number[] = [];
-        for (const [at, snapshot] of follower.snapshots.entries()) {
-          const end = follower.snapshots[at + 1]?.revision ?? Number.POSITIVE_INFINITY;
-          const toldHere = follower.told.slice(
-            follower.told.indexOf(-snapshot.revision) + 1,
-            end === Number.POSITIVE_INFINITY ? undefined : follower.told.indexOf(-end),
+        for (const [at, snapshot] of reader.snapshots.entries()) {
+          const end = reader.snapshots[at + 1]?.revision ?? Number.POSITIVE_INFINITY;
+          const toldHere = reader.told.slice(
+            reader.told.indexOf(-snapshot.revision) + 1,
+            end === Number.POSITIVE_INFINITY ? undefined : reader.told.indexOf(-end),
           );
           const all = cluster.relevant.filter((revision) => revision > snapshot.revision);
           // Whole revisions from the snapshot on, and to the end where none comes after it.
@@ -285,14 +283,14 @@ describe('a member that lags, takes snapshots and compacts', () => {
           if (end === Number.POSITIVE_INFINITY) expect(toldHere).toHaveLength(all.length);
           expected.push(...toldHere);
         }
-        expect(follower.told.filter((told) => told > 0)).toEqual(expected);
+        expect(reader.told.filter((told) => told > 0)).toEqual(expected);
         const { kvs } = await cluster.leader.range(query('/k', '/l'));
-        expect(follower.mirror.withPrefix('').map(({ key, value }) => `${key}=${value}`)).toEqual(
+        expect(reader.mirror.withPrefix('').map(({ key, value }) => `${key}=${value}`)).toEqual(
           kvs.map(({ key, value }) => `${key}=${value.toString()}`),
         );
-        expect(follower.losses).toEqual([]);
-        await follower.close();
-        await Promise.all([cluster.leader.close(), cluster.follower.close()]);
+        expect(reader.losses).toEqual([]);
+        await reader.close();
+        await Promise.all([cluster.leader.close(), cluster.reader.close()]);
       }),
       { numRuns: 400 },
     );

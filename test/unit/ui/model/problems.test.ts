@@ -21,7 +21,7 @@ test('a hook and an error of the configuration have different titles', () => {
 
 test('a stale list is one problem of its prefix, whatever age each host reports', () => {
   const reporting = (name: string, item: string, message: string) =>
-    host(name, ['/x'], [], { details: { staleLists: [{ code: 'FollowerGone', item, message }] } });
+    host(name, ['/x'], [], { details: { staleLists: [{ code: 'ListSyncGone', item, message }] } });
   const [a, b] = [reporting('a', '/web/', '1 hour old'), reporting('b', '/web/', '30 seconds old')];
   expect(headline([a, b], findProblems([a, b]))).toBe('A list is stale');
   expect(findProblems([a, reporting('c', '/api/', '1 hour old')])).toHaveLength(2);

@@ -30,7 +30,7 @@ test.each<[string, boolean, Case]>([
   ['a put with --ttl', false, { put: { hasNewLease: true } }],
   ['a key beside the prefix', false, { key: '/website', lease: 0n }],
   ['a repair while the source fails', false, { lease: 0n, isClaimed: false }],
-  ['a repair of a list that the follower fails to store', false, { lease: 0n, isStale: true }],
+  ['a repair of a list that the list sync fails to store', false, { lease: 0n, isStale: true }],
 ])(
   '%s is undone: %s',
   async (_name, expected, {

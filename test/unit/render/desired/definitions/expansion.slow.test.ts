@@ -19,7 +19,7 @@ function parent(name: string, glob: string, more: Partial<Resource> = {}, prune 
 }
 
 /** Keeps a list of files up to date with an expansion, as the renderer does with its targets. */
-class Follower {
+class Expander {
   readonly mirror = new Mirror();
   readonly disk = new MemoryFiles(['/out', '/reserved']);
   readonly expansion: Expansion;
@@ -57,7 +57,7 @@ const lineOf = ({ dest, name, absent }: Resource): string => `${dest} ${name}${a
 /** Computes the files from all keys. `made` has the items that files were given to earlier, and is updated. */
 function naiveFiles(
   declared: readonly Resource[],
-  { mirror, disk }: Follower,
+  { mirror, disk }: Expander,
   made: Map<string, Item>,
 ): string[] {
   const itemsOf = (one: Resource): Resource[] => {
@@ -121,10 +121,10 @@ it('updates agree with a computation from all keys', async () => {
       async (all, steps) => {
         const parents = all.map(({ glob, prune, ...more }, at) => parent(`r${at}`, glob, more, prune));
         const declared = [resource('plain'), ...parents];
-        const [incremental, full] = [new Follower(declared), new Follower(declared)] as const;
-        for (const follower of [incremental, full]) {
-          follower.disk.links.set('/out/link', '/out/a').set('/out/reserved', '/reserved/file');
-          await follower.update();
+        const [incremental, full] = [new Expander(declared), new Expander(declared)] as const;
+        for (const expander of [incremental, full]) {
+          expander.disk.links.set('/out/link', '/out/a').set('/out/reserved', '/reserved/file');
+          await expander.update();
         }
         const made = new Map<string, Item>();
         for (const { batches, deletesAll, prunes, reloads } of steps) {
@@ -160,36 +160,36 @@ describe('with more items than the maximum', () => {
   const sites = (count: number) => Array.from({ length: count }, (_, at) => [`/sites/${at}`, true] as const);
 
   it('the known ones keep their files and can be pruned; new ones wait until there is room', async () => {
-    const follower = new Follower([parent('web', '/sites/*')]);
+    const expander = new Expander([parent('web', '/sites/*')]);
     const apply = async (key: string, exists: boolean): Promise<void> => {
-      follower.change([[key, exists]]);
-      await follower.update();
+      expander.change([[key, exists]]);
+      await expander.update();
     };
-    follower.change(sites(MAX_ITEMS));
-    await follower.update();
+    expander.change(sites(MAX_ITEMS));
+    await expander.update();
 
     await apply('/sites/x', true);
-    const { errors } = follower.last;
+    const { errors } = expander.last;
     expect(errors).toMatchObject([
       { message: expect.stringContaining('more than 10000 items'), subtrees: ['/sites/x'] },
     ]);
     await apply('/sites/y', true);
-    expect(follower.last.errors).toMatchObject([{ message: errors[0]?.message }]);
-    follower.expansion.invalidate();
-    await follower.update();
-    expect(follower.files.size).toBe(MAX_ITEMS);
+    expect(expander.last.errors).toMatchObject([{ message: errors[0]?.message }]);
+    expander.expansion.invalidate();
+    await expander.update();
+    expect(expander.files.size).toBe(MAX_ITEMS);
 
     await apply('/sites/0', false);
-    expect(follower.last.resources.map(lineOf)).toEqual(['/out/0 web[/sites/0] absent']);
+    expect(expander.last.resources.map(lineOf)).toEqual(['/out/0 web[/sites/0] absent']);
     await apply('/sites/y', false);
-    expect(follower.last.errors).toEqual([]);
-    expect(follower.files.has('/out/x')).toBe(true);
+    expect(expander.last.errors).toEqual([]);
+    expect(expander.files.has('/out/x')).toBe(true);
   });
 
   it('a new for_each makes no file', async () => {
-    const follower = new Follower([parent('web', '/sites/*')]);
-    follower.change(sites(MAX_ITEMS + 1));
-    await follower.update();
-    expect(follower.last).toMatchObject({ resources: [], errors: [{ subtrees: [''] }] });
+    const expander = new Expander([parent('web', '/sites/*')]);
+    expander.change(sites(MAX_ITEMS + 1));
+    await expander.update();
+    expect(expander.last).toMatchObject({ resources: [], errors: [{ subtrees: [''] }] });
   });
 });

@@ -4,8 +4,8 @@
 import {
   CLAIM_TTL_MS,
   clientApi,
-  FollowerReporter,
   keyLease,
+  ListSyncReporter,
   PrefixClaim,
   ProcessLeases,
 } from '../../../../../fleet/index.js';
@@ -77,7 +77,7 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
   });
   const waits = new Waits(invocation, settings, log);
   const writer = new ListWriter(settings.flags, { invocation, owner: lease, waits, log, sourceWorks });
-  const reporter = new FollowerReporter(
+  const reporter = new ListSyncReporter(
     { by, prefix, prunes: prune },
     { api, leases, clock, keyLease: lease.lease, problem },
   );
@@ -109,7 +109,7 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
     }
   }
 
-  // The follower is known before it writes a key. With --ttl, its record needs the lease of the keys.
+  // The list sync is known before it writes a key. With --ttl, its record needs the lease of the keys.
   await unlessAborted(ownership.renew(), stop.signal);
   const kept = ownership.keep(renewalMs, stop.signal);
   await unlessAborted(reporter.start(), stop.signal);

@@ -38,7 +38,7 @@ export class Ownership {
     this.#conflict = new Problem(deps.log);
   }
 
-  /** The condition that each write must have; undefined while this follower may not write. */
+  /** The condition that each write must have; undefined while this list sync may not write. */
   get guard(): Compare | undefined {
     return this.#isHeld && this.#deps.sourceWorks() ? this.#deps.claim.guard : undefined;
   }
@@ -64,7 +64,7 @@ export class Ownership {
     await withTimeout(clock, RELEASE_TIMEOUT_MS, Promise.allSettled([lease.renew(), claim.release()]));
   }
 
-  /** Renews once, after a renewal that is under way. Returns false if the store or another follower is in the way. */
+  /** Renews once, after a renewal that is under way. Returns false if the store or another list sync is in the way. */
   renew(): Promise<boolean> {
     this.#renewal = this.#renewal.then(() => this.#renewNow());
     return this.#renewal;
@@ -74,7 +74,7 @@ export class Ownership {
     const { claim, lease, clock, sourceWorks, onAcquired } = this.#deps;
     const startMs = clock.monotonicMs();
     try {
-      // The keys must also stay while a restarted follower waits for its predecessor's claim to expire.
+      // The keys must also stay while a restarted list sync waits for its predecessor's claim to expire.
       const isNewLease = await lease.renew();
       if (!sourceWorks()) {
         this.#heldUntilMs = Number.NEGATIVE_INFINITY;
@@ -88,7 +88,7 @@ export class Ownership {
       this.#heldUntilMs = conflict === undefined ? startMs + CLAIM_TTL_MS : Number.NEGATIVE_INFINITY;
       if (conflict !== undefined) {
         this.#conflict.report(
-          `warning: ${conflict}: this follower writes nothing until the other one ends, or its source fails. If their sources differ, give each its own --prefix`,
+          `warning: ${conflict}: this list sync writes nothing until the other one ends, or its source fails. If their sources differ, give each its own --prefix`,
         );
         return false;
       }

@@ -13,7 +13,7 @@ import type { FollowSettings } from './settings.js';
 
 const MAX_RUNNING = 32;
 
-/** Runs the waits and drains of a follower in the background, and logs their results. */
+/** Runs the waits and drains of a list sync in the background, and logs their results. */
 export class Waits {
   readonly #invocation: Invocation;
   readonly #settings: FollowSettings;

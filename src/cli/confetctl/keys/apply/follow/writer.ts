@@ -106,7 +106,7 @@ export class ListWriter {
         if (!sourceWorks()) throw new Error('the source has failed meanwhile');
         const response = await store.txn(request);
         if (!response.succeeded)
-          throw new Error('keys were changed meanwhile, or this follower has lost its claim');
+          throw new Error('keys were changed meanwhile, or this list sync has lost its claim');
         return response;
       },
     };
