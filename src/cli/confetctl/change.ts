@@ -1,6 +1,6 @@
 // The change that a command waits for, and the error with which its findings end the command.
 
-import { byteText, goQuote } from '../../lib/text/index.js';
+import { byteText, goQuote, printableLine } from '../../lib/text/index.js';
 import type { KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { PutRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderWaitRequest } from '../../proto/generated/render.js';
@@ -9,6 +9,7 @@ import { cleanKey } from '../../render/backends/index.js';
 import { FINDINGS, type Finding, isFailure, type Strictness } from '../../success/index.js';
 import { failure } from '../exit-error.js';
 import { abbreviateList } from '../progress.js';
+import { shortenPath } from './files/paths.js';
 import type { Report } from './report.js';
 
 /** What a command has asked the store to do. */
@@ -66,11 +67,17 @@ export function namesOf(keys: readonly Buffer[]): string[] {
   return keys.map((key) => cleanKey(byteText(key)));
 }
 
-/** Says that nothing reads these names, or without any, the keys of the change. `where` is such as `on web1`. */
-export function unreadText(names: readonly string[], where: string): string {
+/**
+ * Says that nothing reads these names, or without any, the keys of the change. `where` is such as `on web1`. The `failed`
+ * files may read them once their templates are repaired.
+ */
+export function unreadText(names: readonly string[], where: string, failed: readonly string[]): string {
   const keys =
     names.length === 0 ? 'the keys of this change' : abbreviateList(names.map((name) => goQuote(name)));
-  return `no file or hook ${where} reads ${keys}`;
+  const paths = [...new Set(failed)].map((dest) => printableLine(shortenPath(dest)));
+  const doubt =
+    paths.length === 0 ? '' : `, except perhaps ${abbreviateList(paths)}, which can't be rendered`;
+  return `no file or hook ${where} reads ${keys}${doubt}`;
 }
 
 /**
@@ -81,15 +88,17 @@ export function describeUnread(
   change: RequestedChange,
   { unread, unreadKeys }: { readonly unread: boolean; readonly unreadKeys: readonly string[] },
   where: string,
+  notices: readonly { readonly dest: string; readonly mayRead?: boolean | undefined }[],
 ): string | undefined {
+  const failed = notices.flatMap(({ dest, mayRead }) => (mayRead ? dest : []));
   const written = new Set(namesOf(change.written));
   // The daemon names no keys if the change has a range, or too many of them.
   if (unread && unreadKeys.length === 0) {
     if (change.since === undefined) return 'no key was changed';
-    return written.size === 0 ? undefined : unreadText([], where);
+    return written.size === 0 ? undefined : unreadText([], where, failed);
   }
   const names = unreadKeys.filter((name) => written.has(name));
-  return names.length === 0 ? undefined : unreadText(names, where);
+  return names.length === 0 ? undefined : unreadText(names, where, failed);
 }
 
 const CLAUSES: Readonly<Record<Finding, string>> = {

@@ -148,7 +148,8 @@ function toAnswer(
   const more =
     Math.max(0, problems.length - MAX_MESSAGES) + Math.max(0, warnings.length - MAX_MESSAGES) + moreNotices;
   // A warning that a finding rests on must not be displaced by the problems of unrelated files.
-  const ownFirst = warnings.toSorted((a, b) => Number(isWarning(b)) - Number(isWarning(a)));
+  const rank = (notice: RenderProblem): number => (isWarning(notice) ? 0 : notice.mayRead ? 1 : 2);
+  const ownFirst = warnings.toSorted((a, b) => rank(a) - rank(b));
   return {
     ...summary,
     ...(latencyMs > 0 && { latencyMs }),
@@ -174,5 +175,10 @@ function toMessage(problem: RenderProblem): AnswerMessage {
 function toWarning(notice: RenderProblem): AnswerMessage {
   const { dest, reason } = toMessage(notice);
   const { code, message } = reason;
-  return { dest, state: 'warning', reason: isWarning(notice) ? reason : { code, message } };
+  return {
+    dest,
+    state: 'warning',
+    reason: isWarning(notice) ? reason : { code, message },
+    ...(notice.mayRead && { mayRead: true }),
+  };
 }

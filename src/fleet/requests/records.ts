@@ -47,6 +47,7 @@ const MessageSchema = v.object({
   reason: ReportedReasonSchema,
   /** As in `RenderProblem`. */
   previousFile: v.optional(v.string()),
+  mayRead: v.optional(v.boolean()),
 });
 
 const WaitAnswerSchema = v.object({

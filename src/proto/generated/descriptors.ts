@@ -945,6 +945,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"state","number":2,"type":"enum","typeName":"confetdpb.Status.State"},
     {"name":"reason","number":3,"type":"message","typeName":"confetdpb.Reason"},
     {"name":"previous_file","jsonName":"previousFile","number":4,"type":"string","oneof":"_previous_file"},
+    {"name":"may_read","jsonName":"mayRead","number":5,"type":"bool","oneof":"_may_read"},
   ],
   "confetdpb.RenderedFile": [
     {"name":"dest","number":1,"type":"string"},

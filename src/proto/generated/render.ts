@@ -840,7 +840,11 @@ export interface RenderProblem {
     | Reason
     | undefined;
   /** What is known of the file's version from before the problem: "serving", "in_place", "missing" or "unconfirmed". */
-  previousFile?: string | undefined;
+  previousFile?:
+    | string
+    | undefined;
+  /** The file's template fails, and may read one of the wait's `unread_keys` once it is repaired. */
+  mayRead?: boolean | undefined;
 }
 
 export interface RenderedFile {
@@ -5986,7 +5990,7 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
 };
 
 function createBaseRenderProblem(): RenderProblem {
-  return { dest: "", state: 0, reason: undefined, previousFile: undefined };
+  return { dest: "", state: 0, reason: undefined, previousFile: undefined, mayRead: undefined };
 }
 
 export const RenderProblem: MessageFns<RenderProblem> = {
@@ -6002,6 +6006,9 @@ export const RenderProblem: MessageFns<RenderProblem> = {
     }
     if (message.previousFile !== undefined) {
       writer.uint32(34).string(message.previousFile);
+    }
+    if (message.mayRead !== undefined) {
+      writer.uint32(40).bool(message.mayRead);
     }
     return writer;
   },
@@ -6043,6 +6050,12 @@ export const RenderProblem: MessageFns<RenderProblem> = {
             message.previousFile = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.mayRead = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -6064,6 +6077,7 @@ export const RenderProblem: MessageFns<RenderProblem> = {
       ? Reason.fromPartial(object.reason)
       : undefined;
     message.previousFile = object.previousFile ?? undefined;
+    message.mayRead = object.mayRead ?? undefined;
     return message;
   },
 };

@@ -29,7 +29,7 @@ import {
 import { validityOf } from './certificates/problems.js';
 import { isDrift } from './drift.js';
 import { attributesOf, forEachOf, isRedefined, itemKeyOf, scopeOf } from './file/definition.js';
-import type { ManagedFile, WarningTopic } from './file/managed-file.js';
+import type { KnownReads, ManagedFile, WarningTopic } from './file/managed-file.js';
 import type { Stamp } from './file-renderer.js';
 import { emptyOutput, modified, tooFewKeys } from './guards.js';
 import { readSetOf } from './keys/read-set.js';
@@ -57,8 +57,7 @@ export interface Desired {
 export interface Evaluation {
   /** The failure, guard or pause that keeps the old file. `desired` and `differences` are then set only if the evaluation got that far. */
   reason: Reason | undefined;
-  /** Set if the template has run to its end, even if its text can't be used. */
-  rendered?: FileVersion;
+  knownReads: KnownReads;
   desired: Desired | undefined;
   observed: Observed | undefined;
   /** How the destination differs from `desired`, in confd's words; empty if it doesn't. */
@@ -113,6 +112,7 @@ export class Evaluator {
     const lookups = (): KeyLookups => ({ resource, keys, dependencies: file.renderer.dependencies });
     const found: Evaluation = {
       reason: undefined,
+      knownReads: 'none',
       desired: undefined,
       observed: undefined,
       differences: [],
@@ -123,13 +123,20 @@ export class Evaluator {
     };
     try {
       await file.record.load();
-      // A preview shows what the file would be without its pause.
-      if (!policy.isDryRun) enforce(pauses.reason(dest));
-      await request.acquire?.().catch(async (error: unknown) => {
-        // The render shows which keys the file reads, so that a mount that hangs doesn't fail the waits for all its `keys`.
-        await this.#render(file, file.record.value, keys, request, found).catch(() => undefined);
+      const { applied } = file.record.value;
+      if (applied?.readSet !== undefined && !isRedefined(file.definition, applied))
+        found.knownReads = 'complete';
+      try {
+        // A preview shows what the file would be without its pause.
+        if (!policy.isDryRun) enforce(pauses.reason(dest));
+        await request.acquire?.();
+      } catch (error) {
+        // The render shows which keys the file reads, so that a pause or a mount that hangs fails no wait for other keys.
+        const unused: Evaluation = { ...found, warnings: new Map() };
+        await this.#render(file, file.record.value, keys, request, unused).catch(() => undefined);
+        found.knownReads = unused.knownReads;
         throw error;
-      });
+      }
       const record = recordFor(file, keys, found);
       const desired = await this.#render(file, record, keys, request, found);
       if (request.isRenderOnly === true) {
@@ -185,12 +192,14 @@ export class Evaluator {
       found.desired = { content: undefined, version, revision };
       return found.desired;
     }
-    if (template === undefined)
+    if (template === undefined) {
+      found.knownReads = await this.#knownAfterFailure(dest, record);
       throw new ReasonError({
         code: 'TemplateFailed',
         detail: templateError ?? `Missing template: ${resource.srcPath}`,
         isLoadError: true,
       });
+    }
     enforce(guard.checkSource(record, keys));
     // The template runs even with too few keys, because the render shows which waits the file concerns.
     const shortage = tooFewKeys({ count: countKeys(keys, subtrees, minEntries), minEntries, subtrees });
@@ -201,13 +210,13 @@ export class Evaluator {
     const { content, stamp, mistakes } = await renderer
       .render({ resource, template, keys, mayBeEmpty }, record.applied, state)
       .catch(async (error: unknown) => {
+        found.knownReads = await this.#knownAfterFailure(dest, record);
         // Missing keys and answers take precedence, because they may have caused the error.
         enforce(shortage);
         await this.#checkLookups(file, record, { isRenderOnly, hasFailed: true }, found);
         throw error;
       });
-    const rendered = versionOf(file, keys, stamp);
-    found.rendered = rendered;
+    found.knownReads = 'complete';
     enforce(shortage);
     await this.#checkLookups(file, record, { isRenderOnly, hasFailed: false }, found);
     if (mistakes !== undefined) {
@@ -219,7 +228,7 @@ export class Evaluator {
     if (converted.length > 0)
       found.warnings.set('converted keys', { code: 'ValuesConverted', keys: converted });
     const validity = isPem(content) ? validityOf(await file.certificates.parse(content)) : undefined;
-    const version = { ...rendered, ...(validity && { expiresAtMs: validity.validToMs }) };
+    const version = { ...versionOf(file, keys, stamp), ...(validity && { expiresAtMs: validity.validToMs }) };
     found.desired = { content, version, revision };
     found.warnings.set('skipped keys', skippedWarning([...renderer.skipped.values()]));
     found.warnings.set('nondeterminism', renderer.nondeterminism(resource));
@@ -230,6 +239,13 @@ export class Evaluator {
     enforce(emptyOutput({ refuseEmpty, content }));
     await validate(resource, content, sensitivity);
     return found.desired;
+  }
+
+  /** Only the keys that a failed render has read can change its result, but the file on disk may contain others. */
+  async #knownAfterFailure(dest: string, { applied }: FileRecord): Promise<KnownReads> {
+    if (applied?.readSet !== undefined) return 'complete';
+    const mayExist = await readDestination(dest, this.#deps.files).then(Boolean, () => true);
+    return mayExist ? 'partial' : 'complete';
   }
 
   /** Warns of lookups that DNS hasn't answered, and fails if the file can't do without the answers. */

@@ -6,14 +6,7 @@ import {
   FileCheck_Result as Result,
 } from '../../proto/generated/render.js';
 import { findingOfProposal } from '../../success/index.js';
-import {
-  cleanKey,
-  combinedSubtrees,
-  inSubtree,
-  inSubtrees,
-  type Snapshot,
-  type Subtree,
-} from '../backends/index.js';
+import { combinedSubtrees, inSubtrees, type Snapshot, type Subtree } from '../backends/index.js';
 import { BLIND_CHECK, type Resource } from '../confdir/index.js';
 import { discardInPreview, sharingGroups } from '../desired/index.js';
 import type { RenderOptions } from '../model/index.js';
@@ -28,13 +21,14 @@ import {
   MAX_FILES,
   namesOutside,
   type ProposedKey,
-  unreadNames,
   withKeys,
+  withoutUnrelated,
   withoutUnremovedItems,
   withSkippedItems,
   writtenNames,
 } from './proposal.js';
 import { findReplacedFiles, type ReadProvenance } from './replaced-files.js';
+import { findUnrelatedFailures } from './unrelated-failures.js';
 
 export type OutdatedFile = Pick<Resource, 'dest' | 'subtrees'> & { readonly sensitive: boolean };
 
@@ -97,13 +91,11 @@ export async function checkProposedKeys(
   const newFiles = byDest(await after.render(isTouched, EACH_ALONE));
   const replaced = await findReplacedFiles(oldFiles, newFiles, keys, provenance);
 
-  const changed = all.flatMap((resource) => {
-    const [oldFile, newFile] = [oldFiles.get(resource.dest), newFiles.get(resource.dest)];
-    const file = compareFiles(oldFile, newFile, replaced.get(resource.dest), written);
-    if (file?.effect !== Effect.FAILED) return file ?? [];
-    // A related file, or another item, may have been failing all along.
-    return mayChange(resource) && !isOtherFailingItem(oldFile, keys) ? file : [];
-  });
+  const compared = all.flatMap(
+    ({ dest }) => compareFiles(oldFiles.get(dest), newFiles.get(dest), replaced.get(dest), written) ?? [],
+  );
+  const unrelated = await findUnrelatedFailures(compared, oldFiles, newFiles, keys, provenance);
+  const { listed: changed, unreadKeys } = withoutUnrelated(compared, unrelated, newFiles, written);
   const changedDests = new Set(changed.map(({ dest }) => dest));
   const checkedDests = new Set(
     changed.flatMap(({ dest, effect }) => (effect === Effect.UNCHANGED ? [] : dest)),
@@ -122,7 +114,7 @@ export async function checkProposedKeys(
         files,
         changed: files.filter(({ resource }) => checkedDests.has(resource.dest)),
         untouched: remaining
-          .filter((one) => isShown(one) && !newFiles.has(one.dest))
+          .filter((one) => isShown(one) && (!newFiles.has(one.dest) || unrelated.has(one.dest)))
           .map((resource) => ({ resource, isSensitive: after.isSensitive(resource) })),
         renderUntouched: async () => (await after.render(isUntouched, EACH_ALONE)).filter(isInstallable),
         // Which services read an outdated file is unknown, so any output may quote it.
@@ -158,7 +150,7 @@ export async function checkProposedKeys(
       affected,
       written,
     ),
-    unreadKeys: namesOutside([...outdated, ...hidden], unreadNames(written, [...newFiles.values()])),
+    unreadKeys: namesOutside([...outdated, ...hidden], unreadKeys),
     host: '',
     hidden: hidden.filter(mayChange).length + unknown.hidden,
   };
@@ -166,15 +158,6 @@ export async function checkProposedKeys(
 
 function isInstallable(file: PreviewFile): boolean {
   return problemOf(file) === undefined;
-}
-
-/** The items of a `for_each` may share their subtrees, but one that is broken must not prevent changes of the others. */
-function isOtherFailingItem(file: PreviewFile | undefined, keys: readonly ProposedKey[]): boolean {
-  if (file?.failure === undefined) return false;
-  const { dependencies, resource } = file;
-  const { item } = resource;
-  if (item === undefined || dependencies === undefined) return false;
-  return !keys.some(({ key }) => inSubtree(item.key, key) || dependencies.isAffectedBy(cleanKey(key)));
 }
 
 async function hasSecrets(

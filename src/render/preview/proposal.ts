@@ -14,12 +14,13 @@ import {
   withStoreChanges,
 } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
-import { skippedItem, skippedOfChange } from '../desired/index.js';
+import { mayContain, skippedItem, skippedOfChange } from '../desired/index.js';
 import { REASONS, type Reason } from '../model/index.js';
 import { changesetOf } from '../reconcile/index.js';
 import { encodeReason, unifiedDiff } from '../status/index.js';
 import { byDest, type ChangePreview, type Previewer, type PreviewFile } from './previewer.js';
 import { findReplacedFiles, type ReadProvenance, type ReplacedFile } from './replaced-files.js';
+import { findUnrelatedFailures } from './unrelated-failures.js';
 
 /** A key with its proposed value, which is undefined if the key would be deleted. */
 export interface ProposedKey {
@@ -33,6 +34,7 @@ export const MAX_DIFF_CHARACTERS = 500_000;
 
 const NO_CHECKS = { host: '', hidden: 0, moreUnchecked: 0 };
 const MAX_ERRORS = 50;
+const MAX_UNRELATED = 3;
 
 interface ProposalDeps {
   readonly previewer: Previewer;
@@ -68,12 +70,15 @@ export async function previewProposedKeys(
   const oldFiles = byDest(withoutUnremovedItems(rendered, change, { isPast: changedAt > 0 }));
   const newFiles = byDest(await after.render(isConcerned, options));
   const replaced = changedAt > 0 ? undefined : await findReplacedFiles(oldFiles, newFiles, keys, provenance);
+  const compared = [...new Set([...newFiles.keys(), ...oldFiles.keys()])].flatMap(
+    (dest) => compareFiles(oldFiles.get(dest), newFiles.get(dest), replaced?.get(dest), written) ?? [],
+  );
+  const unrelated = await findUnrelatedFailures(compared, oldFiles, newFiles, keys, provenance);
+  const { listed, unreadKeys } = withoutUnrelated(compared, unrelated, newFiles, written);
   const files: PreviewedFile[] = [];
   let more = 0;
   let remainingCharacters = MAX_DIFF_CHARACTERS;
-  for (const dest of new Set([...newFiles.keys(), ...oldFiles.keys()])) {
-    const file = compareFiles(oldFiles.get(dest), newFiles.get(dest), replaced?.get(dest), written);
-    if (file === undefined) continue;
+  for (const file of listed) {
     remainingCharacters -= file.diff?.length ?? 0;
     if (files.length < MAX_FILES && remainingCharacters >= 0) files.push(file);
     else more++;
@@ -84,7 +89,7 @@ export async function previewProposedKeys(
     files,
     more,
     errors: withSkippedItems(after.errors, affected, written),
-    unreadKeys: unreadNames(written, [...newFiles.values()]),
+    unreadKeys,
   };
 }
 
@@ -157,6 +162,34 @@ export function namesOutside(
 ): string[] {
   const subtrees = combinedSubtrees(readers);
   return names.filter((name) => !inSubtrees(subtrees, name));
+}
+
+/**
+ * Leaves out the `unrelated` failures, and finds the `written` names that no other file reads. A few failures that may
+ * hide the use of such a name stay listed, as unchanged files with their problems.
+ */
+export function withoutUnrelated(
+  compared: readonly PreviewedFile[],
+  unrelated: ReadonlySet<string>,
+  newFiles: ReadonlyMap<string, PreviewFile>,
+  written: readonly string[],
+): { readonly listed: readonly PreviewedFile[]; readonly unreadKeys: string[] } {
+  const rendered = [...newFiles.values()];
+  const unreadKeys = unreadNames(
+    written,
+    rendered.filter(({ resource }) => !unrelated.has(resource.dest)),
+  );
+  const mentioned = rendered
+    .filter(
+      ({ resource }) => unrelated.has(resource.dest) && unreadKeys.some((name) => mayContain(resource, name)),
+    )
+    .slice(0, MAX_UNRELATED)
+    .map(({ resource }) => resource.dest);
+  const listed = compared.flatMap((file) => {
+    if (!unrelated.has(file.dest)) return file;
+    return mentioned.includes(file.dest) ? { ...file, effect: Effect.UNCHANGED, warnings: [] } : [];
+  });
+  return { listed, unreadKeys };
 }
 
 /** Those of the names that no file reads. A file that can't be rendered may read all of its `keys`. */

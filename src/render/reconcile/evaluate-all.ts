@@ -137,7 +137,7 @@ export async function evaluateAll(
     all.updates.push(...evaluation.updates);
     if (evaluation.observed !== undefined) all.observed.add(file);
     const evaluatedFile = classify(file, dirty, evaluation);
-    file.onEvaluated(evaluation.reason, evaluation.rendered, evaluatedFile.type !== 'unchanged');
+    file.onEvaluated(evaluation.reason, evaluation.knownReads, evaluatedFile.type !== 'unchanged');
     index.endEvaluation(file);
     for (const [topic, warning] of evaluation.warnings) setWarning(file, topic, warning, listener);
     if (evaluation.isDrift) file.drift.onEdit(evaluation.observed?.file);

@@ -1,10 +1,10 @@
 /**
  * Which files a wait concerns: those that its change has marked dirty, and those that read one of its keys. A file is
- * judged by what its latest render and the version on disk have read. If no complete render of its template is known, it
- * is judged by its `keys`.
+ * judged by what its latest render, even a failed one, and the version on disk have read. If that isn't known, it is judged
+ * by its `keys`.
  */
-import { type FileSet, isAtOrBelow, itemKeyOf, type ManagedFile } from '../desired/index.js';
-import { type RecentChange, subtreeTest } from './recent-changes.js';
+import { type FileSet, itemKeyOf, type ManagedFile } from '../desired/index.js';
+import type { RecentChange } from './recent-changes.js';
 
 export interface ConcernDeps {
   readonly files: FileSet;
@@ -21,8 +21,6 @@ export class Concern {
   /** What the indexes have yielded for the keys of the change, as of the last {@link find}. */
   #candidates: ReadonlyMap<ManagedFile, ReadonlySet<string>> = new Map();
   #redefined: ReadonlySet<ManagedFile> = new Set();
-  /** The results of {@link #outsideItems} since the last {@link find}. */
-  readonly #outside = new Map<string, RecentChange['hasKeyIn']>();
 
   constructor(change: RecentChange, revision: number, deps: ConcernDeps) {
     this.change = change;
@@ -35,10 +33,9 @@ export class Concern {
   find(): readonly ManagedFile[] {
     const { files } = this.#deps;
     const { names } = this.change;
-    this.#outside.clear();
     this.#candidates = new Map(names && files.candidates(names));
     this.#redefined = new Set(names && this.#deps.awaitingRedefinition(names));
-    // The index lacks the keys of a file that couldn't be rendered, or that is about to be rendered again.
+    // The index lacks the keys of a file whose reads are unknown, or that is about to be rendered again.
     const others = names === undefined ? files : files.behind;
     const found = new Set([...this.#marked, ...this.#candidates.keys(), ...this.#redefined, ...others]);
     return files.inOrder([...found].filter((file) => this.includes(file)));
@@ -58,28 +55,9 @@ export class Concern {
     // An earlier change may make the file read other keys, which only its render will show.
     const awaitsRender = file.hasStaleLookups && pendingRevision <= this.#revision;
     if (names === undefined || knownReads === 'none' || awaitsRender) return resource.subtrees.some(hasKeyIn);
-    for (const name of this.#candidates.get(file) ?? []) if (file.hasRead(name)) return true;
-    if (knownReads === 'complete') return false;
-    if (item !== undefined && hasKeyIn(item)) return true;
-    return resource.subtrees.some(resource.item ? this.#outsideItems(resource.item.of) : hasKeyIn);
-  }
-
-  /**
-   * Like `RecentChange.hasKeyIn`, but without the keys of those items of a `for_each` that the change reaches. An item that has
-   * never been rendered may need shared keys, but isn't assumed to need those of another item.
-   */
-  #outsideItems(forEach: string): RecentChange['hasKeyIn'] {
-    const known = this.#outside.get(forEach);
-    if (known !== undefined) return known;
-    const files = [...this.#marked, ...this.#candidates.keys()].filter(
-      ({ resource }) => resource.item?.of === forEach,
-    );
-    const items = new Set(files.flatMap(({ resource }) => itemKeyOf(resource) ?? []));
-    const test = subtreeTest(
-      new Set([...(this.change.names ?? [])].filter((name) => !isAtOrBelow(items, name))),
-    );
-    this.#outside.set(forEach, test);
-    return test;
+    for (const name of knownReads === 'complete' ? (this.#candidates.get(file) ?? []) : names)
+      if (file.mayRead(name)) return true;
+    return false;
   }
 
   /** The keys of the change that none of the `concerned` files reads, or has as its item. */

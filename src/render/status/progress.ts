@@ -14,6 +14,7 @@ import {
   type Loader,
   type ManagedFile,
   type Mark,
+  mayContain,
   type Range,
   type Sensitivity,
   skippedItem,
@@ -242,6 +243,9 @@ export class Progress {
     const { problems, affected, change, ...progress } = report;
     const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean =>
       request.includesEarlier === true || subtrees.some(change.hasKeyIn);
+    // A template that can't be loaded concerns a change only through the files that it holds back.
+    const fails = (error: ConfigError): boolean =>
+      request.includesEarlier === true || (error.templates === undefined && mayRead(error));
     const invalid = ({ message }: ConfigError): Notice => ({
       dest: '',
       reason: { code: 'ConfigInvalid', detail: message },
@@ -254,20 +258,27 @@ export class Progress {
       request.includesEarlier === true ? [...this.#deps.controller.files] : this.#noteworthy(affected);
     const skipped = request.includesEarlier === true ? [] : this.#skippedOf(report, request.revision);
     const skipping = new Set(skipped.map(({ dest }) => dest));
-    const held = this.#heldBack(affected, loader.errors.filter(mayRead));
+    const held = this.#heldBack(
+      affected,
+      loader.errors.filter((error) => error.templates !== undefined || mayRead(error)),
+    );
     const told = toldBy([...held.values()]);
     const errors = loader.errors.filter(({ message }) => !told.has(message));
     const failures = [
       ...[...held].map(([dest, { reason }]) => ({ dest, reason })),
       ...problems.filter(({ dest, reason }) => !(held.has(dest) && isLoadError(reason))),
       ...skipped,
-      ...errors.filter(mayRead).map(invalid),
+      ...errors.filter(fails).map(invalid),
     ];
     const { revision, since = revision } = request;
     const isOfChange = (warning: ShownWarning): boolean =>
       request.includesEarlier === true || mayHaveCaused(warning, change.names, since <= revision);
+    const ofOtherFile = (error: ConfigError): Notice => {
+      const [first] = error.templates === undefined ? [] : this.#heldBack(files, [error]);
+      return first === undefined ? invalid(error) : { dest: first[0], reason: first[1].reason };
+    };
     const notices = [
-      ...errors.filter((error) => !mayRead(error)).map(invalid),
+      ...errors.filter((error) => !fails(error)).map(ofOtherFile),
       ...loader.warnings.filter(mayRead).map(ignored),
       ...(request.includesEarlier === true ? [] : [...deletionsOf(report), ...eventsOf(report)]),
       ...files.flatMap((file) =>
@@ -285,17 +296,22 @@ export class Progress {
       ...progress,
       ...unread,
       hooks: [],
-      ...encodeProblems(failures, notices, (notice) => this.#encode(notice)),
+      ...encodeProblems(failures, notices, (notice) =>
+        this.#encode(notice, failures.length > 0 ? [] : report.unreadKeys),
+      ),
     };
   }
 
-  #encode(notice: Notice): RenderWaitResponse['problems'][number] {
+  #encode(notice: Notice, unreadKeys: readonly string[]): RenderWaitResponse['problems'][number] {
     const { controller } = this.#deps;
     const file = 'reason' in notice ? controller.files.get(notice.dest) : undefined;
     const previousFile = file && previousFileOf(file, controller.scheduleOf(file), this.#deps.options);
+    const mayRead =
+      file?.reason?.code === 'TemplateFailed' && unreadKeys.some((name) => mayContain(file.resource, name));
     return {
       ...encodeProblem(notice, this.#situationOf(notice.dest)),
       ...(previousFile && { previousFile }),
+      ...(mayRead && { mayRead }),
     };
   }
 

@@ -93,7 +93,7 @@ function overlap(a: Range, b: Range): boolean {
 }
 
 /** Returns a test of whether a subtree has one of the names, whose cost doesn't depend on their number. */
-export function subtreeTest(names: ReadonlySet<string>): (subtree: string) => boolean {
+function subtreeTest(names: ReadonlySet<string>): (subtree: string) => boolean {
   const paths = new Set<string>(names.size === 0 ? [] : ['']);
   for (const name of names)
     for (

@@ -105,10 +105,11 @@ export class Redactor {
     const hookNamed = (dest: string) => hooks.find(({ name }) => name === dest);
     const isShown = ({ dest }: RenderProblem): boolean =>
       this.#shows(hookNamed(dest) ?? this.#originOf(dest));
-    const redact = ({ dest, state, reason, previousFile }: RenderProblem): RenderProblem => ({
+    const redact = ({ dest, state, reason, previousFile, mayRead }: RenderProblem): RenderProblem => ({
       dest,
       state,
       previousFile,
+      mayRead,
       reason: dest === '' || hookNamed(dest) ? reason : reason && this.#reason(reason, dest),
     });
     // A wait for all files also judges their status, which the caller doesn't get for the hidden ones.

@@ -124,6 +124,19 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     await ctl('del', '/sites/-x');
   });
 
+  test('fails only for the keys of a template that fails on one host, and names it for an unread key', async () => {
+    writeFiles(directoryOf('a'), { 'templates/web.tmpl': '{{getv "/missing"}}{{getv "/later"}}' });
+    expect(await ctl('wait')).toMatchObject({ exitCode: 1 });
+    expect(await put('/sites/s1', 'better', '--strict')).toMatchObject({ exitCode: 0 });
+    expect(await put('/web', '3')).toMatchObject({ exitCode: 1 });
+    expect(await put('/later', '1')).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringMatching(/on any host reads "\/later", except perhaps \S*web\.conf,/),
+    });
+    writeFiles(directoryOf('a'), FILES);
+    await allAnswer();
+  });
+
   test('covers a deployment of templates', async () => {
     const deploy = (name: string, text: string) =>
       writeFiles(directoryOf(name), { 'templates/web.tmpl': text });

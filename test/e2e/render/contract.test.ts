@@ -63,7 +63,10 @@ describe('a daemon', () => {
     expect(await run('put --wait --strict /plain/v 1')).toMatchObject({ code: 0 });
     expect(await apply({ plain: { v: 2 } }, '--wait --strict')).toMatchObject({ code: 0 });
     expect(await run('del --wait --strict --prefix /plain/')).toMatchObject({ code: 0 });
-    expect(await run('put --wait /broken/v 1')).toMatchObject({ code: 1 });
+    expect(await run('put --wait --strict /broken/v 1')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/except perhaps \S*broken\.out/),
+    });
   });
 
   test('a wait covers all transactions of a change', async () => {

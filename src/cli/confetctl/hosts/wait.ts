@@ -148,5 +148,6 @@ export function findUnread(
     change,
     { unread: answers.every(({ unread }) => unread === true), unreadKeys },
     where,
+    answers.flatMap(({ warnings = [] }) => warnings),
   );
 }

@@ -74,7 +74,7 @@ export async function awaitChange(
     ...describe(name, answer, late, unchanged),
     revision,
     daemon,
-    unread: describeUnread(change, response, 'on this host'),
+    unread: describeUnread(change, response, 'on this host', response.notices),
   };
 }
 

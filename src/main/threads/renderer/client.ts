@@ -213,7 +213,9 @@ export class RendererClient implements RenderControl {
     for (let attempt = 1; ; attempt++) {
       // Keys must remain writable while the renderer is down: they may be the reason.
       const notable = this.#downReason === undefined ? (await this.briefStatus()).notableFiles : [];
-      const outdated = notable.filter(({ status }) => status?.reason?.usesLastValid);
+      const outdated = notable.filter(
+        ({ status }) => status?.reason?.code === 'ConfigInvalid' && status.reason.usesLastValid,
+      );
       const response = await this.#checks.check(proposed, outdated, mayRead);
       const hasFailed = response.files.some(({ check }) => check?.result === FileCheck_Result.FAILED);
       if (

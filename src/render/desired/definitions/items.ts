@@ -1,6 +1,6 @@
 import { compileGlob, messageOf } from '../../../lib/index.js';
 import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.js';
-import { denialOf, type Mirror } from '../../backends/index.js';
+import { denialOf, inSubtrees, type Mirror } from '../../backends/index.js';
 import { itemNameError, type Resource } from '../../confdir/index.js';
 import type { ConfigError } from './config-errors.js';
 
@@ -115,6 +115,13 @@ function matchAbove({ prefix, forEach }: Resource, name: string): string | undef
     parts.length === levels.length &&
     levels.every((level, at) => compileGlob(level).matches(parts[at] ?? ''));
   return matches ? `/${parts.join('/')}` : undefined;
+}
+
+/** Whether a file whose reads are unknown may contain a key. That of an item isn't assumed to have those of other items. */
+export function mayContain(resource: Resource, name: string): boolean {
+  if (!inSubtrees(resource.subtrees, name)) return false;
+  const owner = resource.item && matchAbove({ ...resource, forEach: resource.pattern }, name);
+  return owner === undefined || owner === resource.item?.key;
 }
 
 /** A warning about keys that get no file. `dest` still has its placeholder. */

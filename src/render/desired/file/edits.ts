@@ -1,6 +1,6 @@
 // Tells confetd's own content at a destination from what others have written there.
 
-import { isEdited } from '../../model/index.js';
+import { isEdited, type ReadSet } from '../../model/index.js';
 import { scopeOf } from './definition.js';
 import type { ManagedFile } from './managed-file.js';
 
@@ -10,6 +10,8 @@ export interface Provenance {
   readonly hasEdit: boolean;
   /** The digest of the applied content, if that is known to be rendered from nothing but the resource's keys. */
   readonly renderedSha256: string | undefined;
+  /** What the latest render and the version on disk have read; undefined if the file may contain other keys. */
+  readonly readSets: readonly ReadSet[] | undefined;
 }
 
 /** The destination must have been scanned just before. */
@@ -18,6 +20,8 @@ export function provenanceOf({
   record,
   history,
   drift,
+  knownReads,
+  latestReadSet,
   destination: { disk },
 }: ManagedFile): Provenance {
   const { applied } = record.value;
@@ -26,6 +30,7 @@ export function provenanceOf({
   return {
     hasEdit: disk !== undefined && disk.sha256 !== drift.swappedSha256 && isEdited(record.value, disk),
     renderedSha256: isFromKeys ? applied.sha256 : undefined,
+    readSets: knownReads === 'complete' ? [latestReadSet ?? [], applied?.readSet ?? []].flat() : undefined,
   };
 }
 

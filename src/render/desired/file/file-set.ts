@@ -82,10 +82,11 @@ export class FileSet {
   }
 
   endEvaluation(file: ManagedFile): void {
+    const { appliedReadSet } = file;
     const selectors = [
       selectorOf(file.resource, file.relevantLookups),
       selectorOfSubtrees(file.formerSubtrees),
-      ...file.earlierReadSets.map(selectorOfReadSet),
+      ...(appliedReadSet === undefined ? [] : [selectorOfReadSet(appliedReadSet)]),
     ];
     this.#byKey.set(file, {
       keys: selectors.flatMap(({ keys }) => keys),

@@ -8,7 +8,6 @@ import {
   type ActivationMethod,
   awaitsStart,
   type CommandKind,
-  type FileVersion,
   isExhausted,
   type NotInEffectReason,
   type Outdated,
@@ -21,6 +20,7 @@ import {
 } from '../../model/index.js';
 import type { Dependencies } from '../../template/index.js';
 import { CertificateGuard, type CertificateGuardDeps } from '../certificates/guard.js';
+import { mayContain } from '../definitions/items.js';
 import { DriftTracker } from '../drift.js';
 import { FileRenderer, type FileRendererDeps } from '../file-renderer.js';
 import { KeyGuard, type KeyGuardDeps } from '../key-guard.js';
@@ -28,7 +28,7 @@ import type { KeysChanged } from '../keys/changes.js';
 import { isInReadSet, readSetOf } from '../keys/read-set.js';
 import { formerSubtrees } from '../lists.js';
 import { LookupGuard, type LookupGuardDeps } from '../lookup-guard.js';
-import { type Definition, decidingSubtrees, isRedefined, scopeOf } from './definition.js';
+import { type Definition, decidingSubtrees, scopeOf } from './definition.js';
 import { Destination } from './destination.js';
 import { type Dirty, dirtyFrom, merge } from './dirty.js';
 import { FileHistory } from './history.js';
@@ -75,10 +75,10 @@ export type Mark =
   | { readonly file: ManagedFile; readonly item: string };
 
 /**
- * How much is known of the keys that a file reads. `partial`: its template fails, and no complete render of that template
- * is known. `none`: the template hasn't run, or the file has missed a change since, as during a pause.
+ * How much is known of the keys that a file reads. `partial`: its template fails, and the file on disk may contain any of
+ * its `keys`. `none`: the template hasn't run, or the file has missed a change since, because its group has stalled.
  */
-type KnownReads = 'complete' | 'partial' | 'none';
+export type KnownReads = 'complete' | 'partial' | 'none';
 
 /**
  * A destination that confetd keeps up to date. Only the reload group that it belongs to works on it. It keeps no status:
@@ -118,9 +118,7 @@ export class ManagedFile {
   /** Which keys may change the result of the last evaluation. Until one ends, all that the resource can see may. */
   #dependsOn: 'lookups' | 'subtrees' | 'revision' = 'subtrees';
   /** What the latest render has read, even if it failed. Undefined if there is none, or if the file has missed a change since. */
-  #lastRead: { readonly lookups: Dependencies; readonly readSet: ReadSet } | undefined;
-  /** The latest render that has run to its end, whether or not it was put in place. */
-  #lastComplete: FileVersion | undefined;
+  #lastRead: { readonly lookups: Dependencies; readSet?: ReadSet } | undefined;
   #knownReads: KnownReads = 'none';
   /** The file's keys or template have changed since the last render, so the next one may look up other keys. */
   #hasStaleLookups = false;
@@ -241,17 +239,16 @@ export class ManagedFile {
     return this.#knownReads;
   }
 
-  /**
-   * What counts as read besides the latest render: the keys of the version on disk, and those of the last complete render
-   * if no version of its template is on disk.
-   */
-  get earlierReadSets(): readonly ReadSet[] {
-    const { applied } = this.record.value;
-    const versions =
-      applied?.template === this.#lastComplete?.template ? [applied] : [applied, this.#lastComplete];
-    return versions
-      .flatMap((version) => version?.readSet ?? [])
-      .filter((set) => set !== this.#lastRead?.readSet);
+  /** What the version on disk has read; undefined if there is none, or if that isn't known. */
+  get appliedReadSet(): ReadSet | undefined {
+    return this.record.value.applied?.readSet;
+  }
+
+  /** What the latest render has read, even if it failed. */
+  get latestReadSet(): ReadSet | undefined {
+    const latest = this.#lastRead;
+    if (latest !== undefined) latest.readSet ??= readSetOf(this.resource.prefix, latest.lookups);
+    return latest?.readSet;
   }
 
   /** Whether the next render may look up other keys than the latest one. */
@@ -306,23 +303,25 @@ export class ManagedFile {
     return [...this.#warnings.values()];
   }
 
-  /** Whether the latest render has read a key, or one of {@link earlierReadSets} has it. */
+  /** Whether the latest render or the version on disk has read a key. */
   hasRead(name: string): boolean {
-    if (!inSubtrees(decidingSubtrees(this.resource), name) && !inSubtrees(this.formerSubtrees, name))
-      return false;
-    if (this.resource.absent) return true;
+    const { resource } = this;
+    const isVisible = inSubtrees(decidingSubtrees(resource), name);
+    if (resource.absent) return isVisible || inSubtrees(this.formerSubtrees, name);
+    // The version on disk still contains the keys that an edit of the resource hides.
+    if (!isVisible && !inSubtrees(formerSubtrees(resource, this.record.value.applied), name)) return false;
     // A key that only shows that a parent directory exists may change a file, but is no reason to report its old problem.
     const isKept = this.reason !== undefined && this.reloadFailure === undefined;
-    const latest = this.#lastRead;
-    if (latest?.lookups.isAffectedBy(name) && (!isKept || isInReadSet(latest.readSet, name))) return true;
-    return this.earlierReadSets.some((set) => isInReadSet(set, name));
+    if (this.#lastRead?.lookups.isAffectedBy(name) && (!isKept || isInReadSet(this.latestReadSet, name)))
+      return true;
+    return isInReadSet(this.appliedReadSet, name);
   }
 
-  /** Like {@link hasRead}, but without a complete render, the file counts as reading all of its `keys`. */
+  /** Like {@link hasRead}, but a file whose reads aren't all known counts as reading its `keys`. */
   mayRead(name: string): boolean {
-    return this.#knownReads === 'complete'
-      ? this.hasRead(name)
-      : inSubtrees(decidingSubtrees(this.resource), name);
+    if (this.hasRead(name)) return true;
+    if (this.#knownReads === 'partial') return mayContain(this.resource, name);
+    return this.#knownReads === 'none' && inSubtrees(decidingSubtrees(this.resource), name);
   }
 
   /** Replaces the definition. Must be called between two reconciles, so that each reconcile sees one version. */
@@ -416,28 +415,18 @@ export class ManagedFile {
   }
 
   /** Records which keys the file depends on after an evaluation. `reason` is its failure or guard. See `Evaluation`. */
-  onEvaluated(reason: Reason | undefined, rendered: FileVersion | undefined, differs: boolean): void {
+  onEvaluated(reason: Reason | undefined, knownReads: KnownReads, differs: boolean): void {
     const code = reason?.code;
     if (this.#taken !== undefined) this.#taken = { ...this.#taken, differs };
-    if (code === 'Paused') {
-      this.onSkipped();
-      return;
-    }
     this.#hasStaleLookups = this.#dirty?.range !== undefined;
     if (code === 'SourceBehind' || code === 'SourceChanged' || code === 'SourceCorrupt')
       this.#dependsOn = 'revision';
     else if (code === 'TooFewKeys' || code === 'KeysMissing' || this.guard.hasMisspelling)
       this.#dependsOn = 'subtrees';
     else this.#dependsOn = 'lookups';
-    const { absent, prefix } = this.resource;
-    const lookups = absent ? undefined : this.renderer.dependencies;
-    this.#lastRead = lookups && { lookups, readSet: rendered?.readSet ?? readSetOf(prefix, lookups) };
-    this.#lastComplete = rendered ?? this.#lastComplete;
-    const isCurrent = (version: FileVersion | undefined): boolean =>
-      version?.readSet !== undefined && !isRedefined(this.#definition, version);
-    if (!absent && [this.#lastComplete, this.record.value.applied].some(isCurrent))
-      this.#knownReads = 'complete';
-    else this.#knownReads = lookups === undefined ? 'none' : 'partial';
+    const lookups = this.resource.absent ? undefined : this.renderer.dependencies;
+    this.#lastRead = lookups && { lookups };
+    this.#knownReads = this.resource.absent ? 'none' : knownReads;
   }
 
   /** Called instead of {@link onEvaluated} if the template hasn't been run. */

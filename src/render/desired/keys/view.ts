@@ -454,7 +454,7 @@ class RecordedLookups implements Dependencies {
   }
 }
 
-export function isAtOrBelow(directories: ReadonlySet<string>, name: string): boolean {
+function isAtOrBelow(directories: ReadonlySet<string>, name: string): boolean {
   if (directories.size === 0) return false;
   for (let end = name.length; end >= 0; end = end === 0 ? -1 : name.lastIndexOf('/', end - 1))
     if (directories.has(name.slice(0, end))) return true;

@@ -21,11 +21,6 @@ const OVERDUE_MS = [1_000, 10_000, 100_000];
 const MOUNT_TIMEOUT_MS = 1_000;
 /** The warnings that say that a service may not have the file. */
 const NOT_LOADED: readonly string[] = ['Unverified', 'NotRunning'];
-/**
- * See "Limits" in life-of-a-file.md: a file that hasn't been rendered for its last change may read all of its `keys`. The
- * items of a `for_each` share theirs.
- */
-const NOT_RENDERED: readonly string[] = ['Paused', 'TemplateFailed', 'ConfigInvalid'];
 
 export const codeOf = ({ status }: ResourceStatus): string => status?.reason?.code ?? '';
 
@@ -171,7 +166,7 @@ export class AnswerCheck {
       const failsForOwnItem = problems.some(
         ({ dest }) => dest !== '' && world.file(dest).isItem && !isUnrelated(world.file(dest)),
       );
-      const unrelated = problems.filter(({ dest, reason }) => {
+      const unrelated = problems.filter(({ dest }) => {
         const file = hadSettled.find((one) => one.dest === dest) && world.file(dest);
         if (file === undefined || !isUnrelated(file)) return false;
         if (!file.isItem) return true;
@@ -179,13 +174,11 @@ export class AnswerCheck {
         const hasNewTemplate =
           file.text !== undefined &&
           (world.templates.get(file.name) ?? 0) > (file.renderedVersion ?? Number.POSITIVE_INFINITY);
-        if (
-          hasNewTemplate ||
-          world.diskFaults.mayStall(askedAtMs) ||
-          NOT_RENDERED.includes(reason?.code ?? '')
-        )
-          world.countLimit('an unrendered item may read any key');
-        else if (failsForOwnItem && keys.value(file.key, revision) === undefined)
+        // An item that is deleted and put again counts as redefined until its reload group is idle.
+        const isDeletedLater = timedOut && file.revisionsOf(undefined, revision).length > 0;
+        if (hasNewTemplate || world.diskFaults.mayStall(askedAtMs))
+          world.countLimit('an item that awaits its render may read any key');
+        else if (isDeletedLater || (failsForOwnItem && keys.value(file.key, revision) === undefined))
           world.countLimit('a failed wait also names a deleted item');
         else return true;
         return false;

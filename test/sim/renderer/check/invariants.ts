@@ -70,7 +70,7 @@ export type Limit =
   | 'a doubt costs one reload'
   /** "Good changes that are delayed or blamed" in life-of-a-file.md. */
   | 'a wait first loads an edit of conf.d'
-  | 'an unrendered item may read any key'
+  | 'an item that awaits its render may read any key'
   | 'a failed wait also names a deleted item'
   /** "Up to date" in guarantees.md. */
   | "confetd can't see what is loaded";

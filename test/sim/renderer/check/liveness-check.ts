@@ -172,8 +172,7 @@ export class LivenessCheck {
     if (pairs.length === 0) return;
     const [stuck, other] = dice.pick(pairs);
     const obstacle = dice.pick([
-      // See `NOT_RENDERED`.
-      stuck.isItem && other.isItem ? '' : 'pause',
+      'pause',
       ...(stuck.isItem ? [] : ['missing key']),
       ...(stuck.treatment?.file.hasCheck === true ? ['!check'] : []),
       ...(stuck.treatment?.program.verifies === true ? ['!verify', '!verify'] : []),

@@ -207,6 +207,57 @@ test('an item that is already failing counts only if the proposed keys concern i
   expect(await dests('/missing')).toEqual(['/out/a']);
 });
 
+/** Checks keys beside a running daemon, whose files have no `keys`. `failing` returns those that a failed file refuses. */
+async function besideDaemon(prepare: (rig: Rig) => unknown, more: Partial<Resource> = {}) {
+  const resources = [resource('site', more), resource('web', more)];
+  const { check, rig } = setUp(resources);
+  await prepare(rig);
+  await rig.start(...resources);
+  const failing = async (...keys: readonly string[]) => {
+    const found: string[] = [];
+    for (const key of keys)
+      if ((await check('2', key)).files.some(({ effect }) => effect === Effect.FAILED)) found.push(key);
+    return found;
+  };
+  return { check, rig, resources, failing };
+}
+
+test('a failing file fails only the check of the keys that it has read, and is listed for an unread one', async () => {
+  const { check, failing } = await besideDaemon((rig) => rig.template('site', '?/a $/b $/c $/d'));
+  expect(await failing('/web/a', '/a', '/b', '/d')).toEqual(['/a', '/b']);
+  expect(await check('2')).toMatchObject({ files: [{ dest: '/out/web' }], unreadKeys: [] });
+  expect(await check('2', '/d')).toMatchObject({
+    files: [{ dest: '/out/site', effect: Effect.UNCHANGED, problem: { code: 'TemplateFailed' } }],
+    unreadKeys: ['/d'],
+  });
+});
+
+test.each(['$/missing', 'BROKEN'])(
+  'a file fails the check of its keys on disk after an edit to %s',
+  async (edited) => {
+    const { rig, resources, failing } = await besideDaemon((one) => one.template('site', '$/db'));
+    await rig.template('site', edited).configure(...resources);
+    await rig.renderer.idle();
+    expect(await failing('/web/a', '/db')).toEqual(['/db']);
+  },
+);
+
+test('a failing file fails every check beside an unknown file, and those of its [[group]]', async () => {
+  const unknown = await besideDaemon((rig) => rig.files.put('/out/site', 'by hand'));
+  expect(await unknown.failing('/web/a', '/other')).toEqual(['/web/a', '/other']);
+  const grouped = await besideDaemon(() => {}, { groupName: 'g' });
+  expect(await grouped.failing('/web/a', '/other')).toEqual(['/web/a']);
+});
+
+test('a check on copies sees the file on disk of a failing template', async () => {
+  const site = resource('site', { reloadCmd: 'reload' });
+  const { check, seen, rig } = setUp([WEB, site]);
+  await rig.template('site', '$/db').start(WEB, site);
+  await rig.put({ '/db': null });
+  expect((await check('2')).files).toMatchObject([{ dest: '/out/web', check: { result: Result.PASSED } }]);
+  expect(seen.map(({ content }) => String(content))).toEqual(['web 2', 'password']);
+});
+
 test('a check that the time limit cuts short has failed', async () => {
   const { deps, source } = new Rig({ source: sourceOf({ '/web/a': '1' }) }).template('web', 'web $/web/a');
   const abort = new AbortController();

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Template } from '../../../../src/render/template/types.js';
+import { systemError } from '../scenarios/support/memory-files.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 import { started } from '../scenarios/support/service-pair.js';
 
@@ -73,19 +74,105 @@ describe('a file that could be rendered', () => {
   });
 });
 
+const BESIDE = [resource('x'), resource('web')];
+
+/** `x` has this template, beside a file that reads `/web`. Neither has `keys`. */
+function besideWeb(template: string, keys: Record<string, string> = {}): Rig {
+  const source = sourceOf({ '/web': '1', ...keys }, 2);
+  return new Rig({ source }).template('x', template).template('web', '$/web');
+}
+
+async function restarted(rig: Rig): Promise<Rig> {
+  await rig.renderer.shutdown();
+  return new Rig({ files: rig.files, source: rig.source }).start(...BESIDE);
+}
+
+/** Writes each of the keys, and returns those whose waits fail. A hook that waits for files must get the same verdict. */
+async function failingKeys(rig: Rig, ...keys: readonly string[]): Promise<readonly string[]> {
+  const failing: string[] = [];
+  for (const key of keys) {
+    const to = await rig.put({ [key]: `${rig.source.revision}` });
+    const hasFailed = (await failures(rig, to, 1, { keys: [key] })).length > 0;
+    const verdict = await rig.renderer.forHooks.verdict([key], { from: to, to });
+    expect(verdict.is).toBe(hasFailed ? 'rejected' : 'applied');
+    if (hasFailed) failing.push(key);
+  }
+  return failing;
+}
+
+describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (restarts) => {
+  const ready = (rig: Rig) => (restarts ? restarted(rig) : rig);
+
+  it('fails only the waits for the keys that it has read, including a missing one', async () => {
+    const rig = await ready(await besideWeb('?/a $/b $/c $/d').start(...BESIDE));
+    expect(await failingKeys(rig, '/web', '/a', '/d', '/b', '/web')).toEqual(['/a', '/b']);
+    expect(await rig.wait(await rig.put({ '/d': '2' }), 1, { keys: ['/d'] })).toMatchObject({
+      unreadKeys: ['/d'],
+      notices: [{ dest: '/out/x', mayRead: true }],
+    });
+    expect(await failures(rig, rig.source.revision, 1, { keys: ['/c'] })).toEqual(['/out/x']);
+    expect(await failures(rig, rig.source.revision, 1, { includesEarlier: true })).toEqual(['/out/x']);
+  });
+
+  it.each(['$/missing $/new', 'BROKEN'])(
+    'fails those for the keys of the file on disk after an edit to %s',
+    async (edited) => {
+      const first = await besideWeb('$/old', { '/old': '1' }).start(...BESIDE);
+      await first.template('x', edited).configure(...BESIDE);
+      await first.renderer.idle();
+      expect(await failingKeys(await ready(first), '/web', '/old', '/new')).toEqual(['/old']);
+    },
+  );
+
+  it('has read no key if its template has never been valid', async () => {
+    const rig = await ready(await besideWeb('BROKEN').start(...BESIDE));
+    expect(await failingKeys(rig, '/web', '/other')).toEqual([]);
+    expect((await rig.wait(rig.source.revision, 1)).warnings).toEqual([expect.stringContaining('broken')]);
+  });
+
+  it.each(['$/missing', 'BROKEN'])('fails all waits beside an unknown file, with %s', async (template) => {
+    const first = besideWeb(template);
+    first.files.put('/out/x', 'by hand');
+    const rig = await ready(await first.start(...BESIDE));
+    expect(await failingKeys(rig, '/web', '/other')).toEqual(['/web', '/other']);
+  });
+});
+
 describe("a file that couldn't be rendered", () => {
-  it.each([
-    ['has never been rendered', {}],
-    ['has been rendered before', { '/a': '1' }],
-  ])('fails the waits for all of its keys, and no others, if it %s', async (_what, keys) => {
-    const rig = new Rig({ source: sourceOf({ '/b': '1', ...keys }) }).template('x', '$/a $/b');
-    await rig.start(resource('x', { subtrees: ['/a', '/b'] }));
-    await rig.put({ '/a': null });
-    const revision = await rig.put({ '/b': '2' });
-    expect(await failures(rig, revision, 1)).toEqual(['/out/x']);
-    const verdict = await rig.renderer.forHooks.verdict(['/b'], { from: revision, to: revision });
-    expect(verdict).toEqual({ is: 'rejected', by: '/out/x' });
-    expect(await rig.wait(await rig.put({ '/c': '1' }), 1)).toMatchObject({ problems: [], unread: true });
+  it('is judged by its `keys` if its destination is unreadable', async () => {
+    const rig = besideWeb('$/missing');
+    rig.files.fail = (step, path) =>
+      step === 'read' && path === '/out/x' ? systemError('EIO', path) : undefined;
+    await rig.start(resource('x', { subtrees: ['/missing', '/a'] }), resource('web'));
+    expect(await failingKeys(rig, '/web', '/a')).toEqual(['/a']);
+  });
+
+  it('fails the wait for a key of the file on disk that an edit of `keys` hides', async () => {
+    const rig = await besideWeb('$/old', { '/old': '1' }).start(...BESIDE);
+    await rig.configure(resource('x', { subtrees: ['/new'] }), resource('web'));
+    await rig.renderer.idle();
+    expect(await failingKeys(rig, '/web', '/old')).toEqual(['/old']);
+  });
+
+  it('fails the waits for the other files of its [[group]]', async () => {
+    const rig = await besideWeb('$/missing').start(...BESIDE.map((one) => ({ ...one, groupName: 'g' })));
+    expect(await failures(rig, await rig.put({ '/web': '2' }), 1)).toEqual(['/out/web']);
+  });
+});
+
+describe.each([false, true])('a paused file (restart: %s)', (restarts) => {
+  it('fails only the waits for what its render or the file on disk has read', async () => {
+    let rig = await besideWeb('$/old', { '/old': '1', '/new': '1' }).start(...BESIDE);
+    await rig.renderer.pause('/out/x', 0);
+    rig.files.put('/out/x', 'by hand');
+    await rig.template('x', '$/new').configure(...BESIDE);
+    await rig.put({ '/old': '2' });
+    if (restarts) rig = await restarted(rig);
+    expect(await failingKeys(rig, '/web', '/old', '/new', '/web')).toEqual(['/old', '/new']);
+    await rig.put({ '/new': null });
+    expect(await failingKeys(rig, '/web', '/old')).toEqual(['/old']);
+    expect(rig.status('x').state).toBe('paused');
+    expect(rig.out('x')).toBe('by hand');
   });
 });
 
@@ -114,9 +201,9 @@ describe('a blocked or failed file with a complete render', () => {
     const rig = await services({}, minEntries);
     const revision = await rig.put({ '/a/x': '1' });
     expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], notices: [{ dest: '/out/b' }] });
+    expect(await failures(rig, await rig.put({ '/b-port': '2' }), 1)).toEqual(['/out/b']);
     expect(await failures(rig, await rig.put({ '/b/x': 'bad' }), 1)).toEqual(['/out/b']);
     expect(await failures(rig, await rig.put({ '/a/x': '2' }), 1)).toEqual([]);
-    expect(await failures(rig, await rig.put({ '/b-port': '2' }), 1)).toEqual(['/out/b']);
   });
 
   it.each([
@@ -168,13 +255,17 @@ describe('a blocked or failed file with a complete render', () => {
   });
 });
 
-it("an item that has never been rendered fails the waits for its own keys, but not for another item's", async () => {
-  const rig = await sites();
-  await rig.put({ '/sites/c/name': 'c' });
-  expect(await failures(rig, await rig.put({ '/sites/c/other': '1' }), 1)).toEqual(['/out/c']);
-  for (const value of ['2', null, '3'])
-    expect(await failures(rig, await rig.put({ '/sites/b/port': value }), 1)).toEqual([]);
-});
+it.each([false, true])(
+  "a failing item fails the waits for its own keys, but not for another item's (unknown file: %s)",
+  async (exists) => {
+    const rig = await sites();
+    if (exists) rig.files.put('/out/c', 'by hand');
+    await rig.put({ '/sites/c/name': 'c' });
+    expect(await failures(rig, await rig.put({ '/sites/c/other': '1' }), 1)).toEqual(['/out/c']);
+    for (const value of ['2', null, '3'])
+      expect(await failures(rig, await rig.put({ '/sites/b/port': value }), 1)).toEqual([]);
+  },
+);
 
 it('a wait that accepts old files fails only for one that its service may not run with', async () => {
   const rig = await started();

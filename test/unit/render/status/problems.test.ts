@@ -9,12 +9,15 @@ const failed = (dest: string, detail: string): Notice => ({
 
 it('an error in a template that was never valid is reported once, and keys are not blamed', async () => {
   const rig = new Rig({ source: sourceOf({}) }).template('a', 'BROKEN').template('b', 'BROKEN');
+  rig.files.put('/out/a', 'by hand');
   await rig.start(resource('a', { subtrees: ['/a'] }), resource('b', { subtrees: ['/b'] }));
   const { problems, notices } = await rig.renderer.wait(await rig.put({ '/a': '1' }), 1_000);
   expect(problems).toMatchObject([
     { dest: '/out/a', reason: { usesLastValid: false, steps: [{ command: '' }, { command: '' }] } },
   ]);
-  expect(notices.map(({ reason }) => reason?.message)).toEqual(['/c/templates/b.hbs:1:1: broken']);
+  expect(notices).toMatchObject([
+    { dest: '/out/b', reason: { message: expect.stringContaining('b.hbs:1:1: broken') } },
+  ]);
   expect(rig.renderer.status()).toMatchObject({
     configErrors: [],
     configErrorCount: 2,

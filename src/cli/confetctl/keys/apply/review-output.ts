@@ -50,7 +50,10 @@ export function changesJson(changes: readonly KeyChange[], isMasked: IsMasked): 
 export function checkText(outcome: CheckOutcome): string {
   if (outcome.type !== 'checked') return `\nnothing was checked: ${outcome.reason}\n`;
   const { files, errors, unreadKeys, host } = outcome.response;
-  const unread = unreadKeys.length === 0 ? [] : [unreadText(unreadKeys, `on ${host}`)];
+  const failed = files.flatMap(({ dest, effect, problem }) =>
+    problem && effect === Effect.UNCHANGED ? dest : [],
+  );
+  const unread = unreadKeys.length === 0 ? [] : [unreadText(unreadKeys, `on ${host}`, failed)];
   const sections = [...files.map(fileLines), errors, unread, summaryLines(outcome.response)];
   return sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
 }

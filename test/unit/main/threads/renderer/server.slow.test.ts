@@ -275,11 +275,11 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await writeFile(join(directory, 'templates/a.hbs'), '{{#if}}');
     await connection.call('reload');
     const error = expect.stringContaining('templates/a.hbs:1:');
-    expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/app/other'] }))).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/app/v'] }))).toMatchObject({
       errors: [error],
       warnings: [],
     });
-    expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/elsewhere'] }))).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/app/other'] }))).toMatchObject({
       errors: [],
       warnings: [error],
     });

@@ -101,8 +101,6 @@ it('a wait makes as many file operations beside 5,000 files as beside 100, and h
 
 it('one item too many is reported once, and the other files still follow their keys', async () => {
   const rig = await start(MAX_ITEMS, { reloadCmd: 'reload' });
-  // An item that has never been rendered would fail the wait for a key that belongs to no item.
-  await rig.put({ '/sites/s50/port': '80' });
   const logged = rig.lines.length;
   const revision = await rig.put({ '/sites/site/port': '1' });
   await rig.put({ '/sites/second/port': '1' });
