@@ -56,6 +56,7 @@ import {
   readFileTexts,
   summaryText,
   type WaitOptions,
+  type WaitRequest,
   why,
 } from './status/index.js';
 import { type Assembly, assemble, type RenderDeps } from './wiring.js';
@@ -93,6 +94,8 @@ const SCAN_SLICE = 256;
 const DNS_INTERVAL_MS = 30_000;
 /** A service that doesn't answer must not delay the status. Its answer counts once it arrives. */
 const HEALTH_TIMEOUT_MS = 1_000;
+/** How long a wait looks whether the causes of its failures have ended. A group can be busy with later changes for longer. */
+const RECHECK_TIMEOUT_MS = 10_000;
 /** Maximum random deviation from the interval of resyncs, so that hosts that started together don't resync together. */
 const JITTER = 0.1;
 /** Number of templates compiled in one iteration of the event loop, and of records written at the same time. */
@@ -435,9 +438,8 @@ export class Renderer {
       if (options.isForDrain) this.#controller.expedite(files, last, done.signal);
       return this.#examine(files, deadlineMs);
     };
-    const applied = await this.#progress
-      .wait({ since: revision, ...options, revision: last, timeoutMs, examine })
-      .finally(() => done.abort());
+    const request = { since: revision, ...options, revision: last, timeoutMs, examine };
+    const applied = await this.#awaitFiles(request, deadlineMs).finally(() => done.abort());
     const notUp = await this.#awaitServers(revision, options, applied, deadlineMs);
     const waited = { ...applied, notices: [...notUp, ...applied.notices] };
     return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
@@ -544,6 +546,19 @@ export class Renderer {
     await Promise.all([this.#retention.idle(), this.#parts.pauses.idle()]);
     timer.cancel();
     await this.#progress.close();
+  }
+
+  /** A wait for all files reports no failure whose cause may have ended: such files get one more attempt first. */
+  async #awaitFiles(request: WaitRequest, deadlineMs: number): Promise<RenderWaitResponse> {
+    const { clock } = this.#deps;
+    const first = await this.#progress.wait(request);
+    const files = request.includesEarlier && !first.timedOut ? [...this.#controller.files] : [];
+    const failed = files.filter(({ finished }) => finished?.result.type === 'failedInBatch');
+    if (failed.length === 0) return first;
+    const remainingMs = (): number => Math.max(1, deadlineMs - clock.monotonicMs());
+    const rechecked = this.#controller.recheckFailures(failed, { from: request.revision, to: this.revision });
+    await withTimeout(clock, Math.min(remainingMs(), RECHECK_TIMEOUT_MS), rechecked);
+    return await this.#progress.wait({ ...request, timeoutMs: remainingMs() });
   }
 
   async #awaitServers(

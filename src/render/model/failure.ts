@@ -1,5 +1,4 @@
 import { codeOf, isBug, messageOf, positionOf, systemCode } from '../../lib/index.js';
-import type { Prerequisite } from '../service/index.js';
 import type { Reason } from './reasons/table.js';
 
 /** Why changes have failed. `retries.ts` says how each cause is retried. */
@@ -10,12 +9,14 @@ export interface Failure {
    * - `rejection`: the service has rejected them, which may have been disruptive.
    * - `command`: a check of a staged file has failed, or a `reload_cmd`. Either may have any reason.
    * - `unknown`: the verification hasn't ended, or it fails with the previous files too.
-   * - `environment`: they weren't examined, or they wait for a prerequisite, so each is retried by itself.
+   * - `environment`: they weren't examined, so each is retried by itself.
    * - `none`: they are tried again at once.
    */
   readonly cause: 'content' | 'rejection' | 'command' | 'unknown' | 'environment' | 'none';
-  /** What the files may lack. Unlike the reason, this isn't redacted, and must not be shown. */
-  readonly prerequisites?: readonly Prerequisite[];
+  /** What the check or the service has said about the files. Unlike the reason, this isn't redacted, and must not be shown. */
+  readonly output?: string;
+  /** Whether the files lack a file or a host name that confetd looks for, so that no timer has to try them. */
+  readonly isWatched?: boolean;
   /** The destinations that the error points to. */
   readonly likelyCauses?: readonly string[];
 }

@@ -6,7 +6,7 @@ import { APPLYING, type Reason, reasonOf } from '../model/index.js';
 import { type Batch, BatchError, type BatchFailure, failureOf } from './batch.js';
 import type { GroupParts } from './group-parts.js';
 import { keepOrRollBack, load, reloadIfDue } from './steps/load.js';
-import { admit, checkPrerequisites, prepare } from './steps/prepare.js';
+import { admit, prepare } from './steps/prepare.js';
 import { commit, record } from './steps/record.js';
 import { readJournal } from './steps/recover.js';
 import { diagnose, rollBack } from './steps/roll-back.js';
@@ -32,8 +32,6 @@ export async function apply(batch: Batch, group: GroupParts): Promise<Stall | un
     return await finish(batch, group);
   }
   try {
-    // Leave out the files that still lack what their last attempt has missed, such as a certificate.
-    await checkPrerequisites(batch, group);
     // Ask the service what the change takes, and respect the rate limit of reloads.
     const preparation = await prepare(batch, group);
     // Get this host's slot in a rollout.
@@ -105,10 +103,9 @@ async function abandon(batch: Batch, group: GroupParts, found: BatchFailure): Pr
       return { step: 'rollBack', failure, cause };
     }
     failure = await diagnose(batch, group, failure);
-    if (group.policy.retries && (await group.prerequisites.onFailed(batch.changes, failure)))
-      failure = { ...failure, cause: 'environment' };
   }
-  batch.finish(group.pacing.onFailed(batch, failure));
+  const isWatched = group.policy.retries && (await group.watch.onFailed(batch, failure));
+  batch.finish(group.pacing.onFailed(batch, { ...failure, isWatched }));
   if (!failure.defersReload) await reloadIfDue(batch, group);
   return await finish(batch, group, failure.keepsJournal);
 }

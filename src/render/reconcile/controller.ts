@@ -126,8 +126,16 @@ export class Controller {
       if (group.needsPolling) await group.poll();
       else this.#polled.delete(group);
       this.markDirty(group.releasedByStart, { trigger: 'retry' });
+      this.markDirty(await group.pollFailures(), { trigger: 'retry', request: 'retry' });
       this.#start(group);
     }
+  }
+
+  /** For a caller who waits: retries those failed files in the groups of these files whose causes may have ended. */
+  async recheckFailures(files: readonly ManagedFile[], range: Range): Promise<void> {
+    const recheck = async (group: ReloadGroup): Promise<void> =>
+      this.markDirty(await group.recheckFailures(true), { trigger: 'retry', request: 'retry', range });
+    await Promise.all([...new Set(files.flatMap((file) => this.#groupOf.get(file) ?? []))].map(recheck));
   }
 
   /** Adds, redefines and removes files, and marks them dirty for the revisions in `range`. Returns the marks of items. */

@@ -4,13 +4,13 @@ import type { ObserveDeps } from '../disk/index.js';
 import type { Policy } from '../model/index.js';
 import type { Activator } from './commands/activator.js';
 import type { Checker } from './commands/checker.js';
+import type { FailureWatch } from './failure-watch.js';
 import type { GroupFiles } from './group-files.js';
 import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
 import type { GroupWarnings } from './group-warnings.js';
 import type { Listener } from './listener.js';
 import type { Pacing } from './pacing.js';
-import type { Prerequisites } from './prerequisites.js';
 import type { GroupRollout } from './rollout/rollout.js';
 
 /** What the steps of `apply.ts` work with. Each step names the parts that it uses. */
@@ -22,7 +22,7 @@ export interface GroupParts {
   readonly rollout: GroupRollout;
   readonly pacing: Pacing;
   readonly warnings: GroupWarnings;
-  readonly prerequisites: Prerequisites;
+  readonly watch: FailureWatch;
   /** The parts that all groups share. */
   readonly checker: Checker;
   readonly activator: Activator;

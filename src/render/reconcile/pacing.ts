@@ -146,6 +146,11 @@ export class Pacing {
     this.#retries = forget(this.#retries, changesets, this.#now());
   }
 
+  /** Schedules a retry of the failed changesets, because something has changed that they may depend on. */
+  reconsider(): void {
+    this.#retries = reconsider(this.#retries, this.#now());
+  }
+
   onSucceeded(batch: Batch): void {
     this.#retries = afterSuccess(this.#retries, this.#attemptOf(batch), this.#now());
   }
@@ -195,8 +200,7 @@ export class Pacing {
     const failure = failureOfChange(reload);
     if (failure === undefined) {
       // The service had failed with the previous files too, and works again. So the new ones may not have been at fault.
-      if (changes.length === 0 && this.#backoff.failures > 0)
-        this.#retries = reconsider(this.#retries, this.#now());
+      if (changes.length === 0 && this.#backoff.failures > 0) this.reconsider();
       this.endBackoff();
     }
     // The backoff belongs to the files that stay in place, so changes that are rolled back neither raise nor reset it.

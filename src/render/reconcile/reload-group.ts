@@ -32,6 +32,7 @@ import type { Change } from './change.js';
 import type { Activator } from './commands/activator.js';
 import type { Checker } from './commands/checker.js';
 import { type EvaluateDeps, type Evaluated, evaluateAll } from './evaluate-all.js';
+import { FailureWatch } from './failure-watch.js';
 import { reportOf } from './file-report.js';
 import { FileTransaction, type FileTransactionDeps } from './file-transaction.js';
 import { changesetOf, GroupFiles } from './group-files.js';
@@ -43,7 +44,6 @@ import { InclusionTracker } from './inclusion-tracker.js';
 import { KeyPairs } from './key-pairs.js';
 import { type Listener, setWarning } from './listener.js';
 import { Pacing } from './pacing.js';
-import { Prerequisites } from './prerequisites.js';
 import type { GroupReport } from './reports.js';
 import { GroupRollout, type GroupRolloutDeps } from './rollout/rollout.js';
 import { RETRY_BACKOFF, type RetryBatch, retryAtMs } from './rules/retries.js';
@@ -129,7 +129,7 @@ export class ReloadGroup {
     const records = new GroupRecords(managedFiles, { records: deps.records, clock, log });
     const service = new GroupService(key, managedFiles, { activator, pauses, policy });
     const pacing = new Pacing(clock, random);
-    const prerequisites = new Prerequisites(pacing, { clock, files: disk.files, resolver, stopping });
+    const watch = new FailureWatch({ managedFiles, service, pacing, disk, clock, resolver, stopping });
     const rollout = new GroupRollout(key, managedFiles, deps.rollouts);
     this.key = key;
     this.rollout = rollout;
@@ -141,7 +141,7 @@ export class ReloadGroup {
     this.#inclusion = new InclusionTracker(managedFiles, service, { disk, policy, listener, stopping });
     const warnings = new GroupWarnings({ managedFiles, records, service, checker, sensitivity, listener });
     this.#parts = {
-      ...{ managedFiles, records, service, rollout, pacing, warnings, prerequisites },
+      ...{ managedFiles, records, service, rollout, pacing, warnings, watch },
       ...{ checker, activator, pauses, sensitivity, listener, disk, clock, policy, stopping },
     };
 
@@ -188,7 +188,7 @@ export class ReloadGroup {
     if (!this.#deps.policy.runsCommands) return false;
     if (resources.some(({ service }) => service !== undefined)) return true;
     const { generation } = this;
-    if (unknown.size > 0) return true;
+    if (unknown.size + this.#pacing.retries.failed.size > 0) return true;
     if (this.#scannedGeneration === generation) return false;
     if (size > SLICE) return Number.isFinite(this.managedFiles.reloadedAt);
     // A reload looks at all files of a small group. But the generation also changes with the set of files, and with the clock.
@@ -256,14 +256,7 @@ export class ReloadGroup {
       for (const other of grouped ?? [])
         if (other.reason?.code === 'GroupBlocked' && dests.has(other.reason.by)) this.queue.add(other);
     for (const file of files)
-      for (const index of [
-        this.managedFiles,
-        this.queue,
-        this.#stalled,
-        this.#pairs,
-        this.#parts.prerequisites,
-      ])
-        index.delete(file);
+      for (const index of [this.managedFiles, this.queue, this.#stalled, this.#pairs]) index.delete(file);
   }
 
   /** Makes a reconcile due. */
@@ -388,6 +381,28 @@ export class ReloadGroup {
     if (this.#service.hasDueReload && this.#pacing.reloadAtMs <= clock.monotonicMs()) this.wake();
   }
 
+  /** Like {@link recheckFailures}, if it is time for that and the group isn't busy. */
+  async pollFailures(): Promise<readonly ManagedFile[]> {
+    return this.isIdle && this.#parts.watch.isDue ? await this.recheckFailures(false) : [];
+  }
+
+  /**
+   * Looks whether the causes of failures may have ended, and returns the files that are to be tried at once. A change of the
+   * configuration only schedules a retry, unless a caller waits for the files.
+   */
+  recheckFailures(isAwaited: boolean): Promise<readonly ManagedFile[]> {
+    return this.exclusively(async () => {
+      if (!this.isIdle || this.#deps.stopping.aborted) return [];
+      const { supplied, outdated } = await this.#parts.watch.look();
+      if (isAwaited) return [...new Set([...supplied, ...outdated])];
+      if (outdated.length > 0) {
+        this.#pacing.reconsider();
+        this.wake();
+      }
+      return supplied;
+    });
+  }
+
   /** Runs one reconcile, or if the group has stalled, repeats the step that has failed. Must be called within {@link exclusively}. */
   async reconcile(): Promise<GroupReport> {
     const { clock } = this.#deps;
@@ -480,6 +495,7 @@ export class ReloadGroup {
       this.#state = { is: 'stalled', stall, batch, failures: failures + 1, wakeAtMs };
     }
     this.#pacing.onEnded();
+    this.#parts.watch.prune();
   }
 
   /** A file of a `[[group]]` brings along the others that aren't up to date, so that none stays at an older revision. */
@@ -594,11 +610,11 @@ export class ReloadGroup {
   }
 
   /** Undoes what the checks of refused files have done to the service, and gives the rollout slot back. */
-  async #release({ all, results, reloads, transaction }: Batch): Promise<void> {
+  async #release({ all, results, reloads, transaction, uses }: Batch): Promise<void> {
     const { checker, stopping } = this.#deps;
     const written = new Set(destsOf(results.filter(({ type }) => type === 'written')));
     const files = [...all.values()].map(({ file }) => file);
-    await checker.cleanUp(files, ({ dest }) => !written.has(dest));
+    await checker.cleanUp(files, ({ dest }) => !written.has(dest) && uses?.isCheckHarmless !== true);
     // If the journal is left for the next process, so is the slot.
     if (stopping.aborted && transaction.hasJournal) return;
     const { isCombinedDue, failed } = this.#pacing.retries;

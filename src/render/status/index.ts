@@ -17,5 +17,5 @@ export { Reporter, type ReporterDeps } from './reporter.js';
 export { awaitsReloads, type RenderSummary, summaryText } from './summary.js';
 export { terminal } from './terminal.js';
 export { readFileTexts } from './texts.js';
-export type { WaitOptions } from './waits.js';
+export type { WaitOptions, WaitRequest } from './waits.js';
 export { why } from './why.js';

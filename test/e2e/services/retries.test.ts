@@ -1,12 +1,14 @@
 import { once } from 'node:events';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { issue } from '../../support/certificates.js';
+import { Child } from '../../support/child.js';
 import { claimPort, eventually, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
+import { HAPROXY, NGINX, type ProxyKind, resourceFiles } from './proxies.js';
 import { issueKeyPair, servedSerial } from './tls.js';
 
 /** An nginx that includes the fragments a.site and b.site, which are the values of /a and /b. */
@@ -49,11 +51,8 @@ describe.skipIf(peer('nginx') === undefined)('a fragment that nginx -t rejects',
     const [port, pair] = await Promise.all([claimPort(), issueKeyPair()]);
     const { code, stderr } = await nginx.put('/a', NGINX.tlsSite(port, join(nginx.directory, 'site.crt')));
     expect([code, stderr]).toEqual([1, expect.stringContaining('No such file or directory')]);
-    const { swaps, retry_at: retryAt } = await nginx.status('a.site');
-    await nginx.until(async () => {
-      const next = new Date((await nginx.status('a.site')).retry_at).getTime();
-      expect(next).toBeGreaterThan(new Date(retryAt ?? Date.now()).getTime() + 500);
-    });
+    const { swaps } = await nginx.status('a.site');
+    expect((await nginx.daemon.confetctl('wait', '--local')).code).toBe(1);
     expect((await nginx.status('a.site')).swaps).toBe(swaps);
     writeFiles(nginx.directory, { 'site.crt': pair.crt, 'site.crt.key': pair.key });
     await nginx.until(async () => expect(await servedSerial(port)).toBe(pair.serial));
@@ -67,6 +66,141 @@ describe.skipIf(peer('nginx') === undefined)('a fragment that nginx -t rejects',
     expect((await nginx.put('/a', site(port, 'mended'))).code).toBe(0);
     expect((await nginx.status('b.site')).reason.message).toContain('cherry');
   }, 120_000);
+});
+
+/** An HAProxy that also reads the directory `sites`. */
+const HAPROXY_WITH_SITES: ProxyKind = {
+  ...HAPROXY,
+  start(directory) {
+    mkdirSync(`${directory}/sites`, { recursive: true });
+    return new Child(peer('haproxy') ?? 'haproxy', [
+      ...['-W', '-S', `unix@${directory}/master.sock`, '-p', `${directory}/haproxy.pid`],
+      ...['-f', `${directory}/haproxy.cfg`, '-f', `${directory}/sites`],
+    ]);
+  },
+};
+
+describe.each([
+  {
+    kind: NGINX,
+    main: (port: number, directory: string) => `${site(port, 'main')} include ${directory}/sites/*.cfg;`,
+    servers: (port: number) => `upstream app { server 127.0.0.1:${port}; }\n`,
+    front: (port: number) => `server { listen 127.0.0.1:${port}; location / { proxy_pass http://app; } }\n`,
+    other: '# {{getv "/other" "0"}}\n',
+  },
+  {
+    kind: HAPROXY_WITH_SITES,
+    main: (port: number) =>
+      `frontend main\n  bind 127.0.0.1:${port}\n  http-request return status 200 content-type text/plain string main`,
+    servers: (port: number) => `backend app\n  server one 127.0.0.1:${port}\n`,
+    front: (port: number) => `frontend shop\n  bind 127.0.0.1:${port}\n  default_backend app\n`,
+    other: 'backend other{{getv "/other" "0"}}\n',
+  },
+])('the files of $kind.name', ({ kind, main, servers, front, other }) => {
+  async function start() {
+    const proxy = await startManagedProxy(kind, {
+      sites: main,
+      files: () => ({ 'sites/.keep': '', checks: '' }),
+    });
+    const { directory, daemon } = proxy;
+    const path = (name: string) => join(directory, 'sites', `${name}.cfg`);
+    return {
+      ...proxy,
+      path,
+      /** Writes a resource and its template. */
+      deploy: (name: string, template: string, dest = name): void => {
+        const service = `service = ${kind.service(directory)}`;
+        const files = resourceFiles(directory, name, template, ['/other'], service);
+        const resource = `conf.d/${name}.toml`;
+        files[resource] = files[resource]?.replace(`${directory}/${name}`, path(dest)) ?? '';
+        writeFiles(directory, files);
+      },
+      /** Removes a resource, which leaves its file. */
+      retire: (name: string) => rmSync(join(directory, `conf.d/${name}.toml`)),
+      wait: async (...args: string[]) => (await daemon.confetctl('wait', ...args)).code,
+    };
+  }
+
+  test.skipIf(peer(kind.name) === undefined)(
+    'can be split, merged and renamed in either order',
+    async () => {
+      const [{ deploy, retire, wait, path, page, port, until, daemon }, shop] = await Promise.all([
+        start(),
+        claimPort(),
+      ]);
+      const whole = servers(port) + front(shop);
+      const steps = async (first: () => void, second: () => void, ...args: string[]) => {
+        first();
+        expect(await wait('--local')).toBe(1);
+        second();
+        expect(await daemon.confetctl('wait', ...args)).toMatchObject({ code: 0 });
+        expect(await page('', shop)).toBe('main');
+      };
+      const [useServers, addServers] = [
+        () => deploy('shop', front(shop)),
+        () => deploy('app', servers(port)),
+      ];
+      const removeServers = () => {
+        retire('app');
+        rmSync(path('app'));
+      };
+      deploy('shop', whole);
+      expect(await wait('--local')).toBe(0);
+
+      await steps(useServers, addServers, '--local');
+      await steps(() => deploy('shop', whole), removeServers, '--local');
+      await steps(addServers, useServers, '--local');
+      removeServers();
+      deploy('shop', whole);
+      expect(await wait('--local')).toBe(0);
+
+      await steps(
+        () => deploy('shop', whole, 'store'),
+        () => rmSync(path('shop')),
+        '--hosts=*',
+      );
+      deploy('shop', whole);
+      expect(await wait('--local')).toBe(1);
+      rmSync(path('store'));
+      await until(async () => expect(readFileSync(path('shop'), 'utf8')).toBe(whole));
+    },
+    120_000,
+  );
+
+  test.skipIf(peer(kind.name) === undefined)(
+    'change without a reload and with one check for a site that stays broken',
+    async () => {
+      const { deploy, wait, put, directory, master, worker } = await start();
+      // The daemon finds programs in this directory first.
+      const script = `#!/bin/sh\necho >>${directory}/checks\nexec ${peer(kind.name)} "$@"\n`;
+      writeFileSync(join(directory, kind.name), script, { mode: 0o755 });
+      const checks = () => readFileSync(join(directory, 'checks'), 'utf8').length;
+      const change = async (value: number) => {
+        expect((await put('/other', String(value))).code).toBe(0);
+        await wait('--local');
+      };
+      deploy('other', other);
+      await wait('--local');
+      await change(1);
+      const before = checks();
+      await change(2);
+      const checksOfChange = checks() - before;
+
+      deploy('broken', 'banana;\n');
+      expect(await wait('--local')).toBe(1);
+      await worker();
+      const [earlier, log] = [
+        checks(),
+        () => (kind === NGINX ? readFileSync(join(directory, 'error.log'), 'utf8') : master.output),
+      ];
+      const logged = log().length;
+      for (const value of [3, 4, 5]) await change(value);
+      expect(checks() - earlier).toBe(3 * checksOfChange + 1);
+      // The master would name the directive if it had been reloaded with it.
+      expect(log().slice(logged)).not.toMatch(new RegExp(`(${master.pid}#|ALERT).*(banana|broken)`));
+    },
+    120_000,
+  );
 });
 
 test.skipIf(peer('nginx') === undefined)(

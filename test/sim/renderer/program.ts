@@ -1,5 +1,5 @@
 import type { ProgramConfig } from './confd.js';
-import { fitTogether, hasDefect } from './content.js';
+import { fitTogether, hasDefect, parse } from './content.js';
 import type { ManagedFile, Text } from './managed-file.js';
 import type { World } from './world.js';
 
@@ -31,6 +31,8 @@ export class Program {
   state: 'running' | 'stopped' | 'crashed' = 'running';
   stateSinceMs = Number.NEGATIVE_INFINITY;
   fault: (typeof PROGRAM_FAULTS)[number] | undefined;
+  /** The value in a file of its configuration that confetd doesn't manage. No other file may have it too. */
+  leftover: string | undefined;
   /** When somebody else last had it load its files. */
   loadedByHandAtMs = Number.NEGATIVE_INFINITY;
   protected readonly world: World;
@@ -53,9 +55,13 @@ export class Program {
 
   verifies(texts: readonly Text[]): boolean {
     return (
-      !texts.some((text) => hasDefect(text, '!check', '!verify')) &&
+      !texts.some((text) => hasDefect(text, '!check', '!verify') || this.isDuplicate(text)) &&
       (!this.#verifiesFit || fitTogether(texts))
     );
+  }
+
+  isDuplicate(text: Text): boolean {
+    return this.leftover !== undefined && parse(text)?.own === this.leftover;
   }
 
   /** What its `reload_cmd` does. Returns whether it has accepted its files. */
@@ -95,7 +101,10 @@ export class Program {
   }
 
   protected isValid(texts: readonly Text[]): boolean {
-    return fitTogether(texts) && !texts.some((text) => hasDefect(text, '!check', '!load'));
+    return (
+      fitTogether(texts) &&
+      !texts.some((text) => hasDefect(text, '!check', '!load') || this.isDuplicate(text))
+    );
   }
 
   protected accepts(contents: Contents): boolean {

@@ -7,10 +7,10 @@
  * 3. A batch that fails is followed by two parts of it, down to single changesets. If the error points to some
  *    changesets (`likely-causes.ts`), the others only count as blocked, and go first. Otherwise, the parts are its halves.
  * 4. Content that has been found to be at fault is tried again only if something else has changed, or if an operator
- *    asks for it. Other failures are repeated with a backoff, also if the content only lacks something on the host.
+ *    asks for it. That includes content which lacks something that `../failure-watch.ts` looks for. Other failures are
+ *    repeated with a backoff.
  *
- * A changeset leaves these rules once it has failed its probe alone (`failed-probes.ts`), or lacks something that confetd
- * can look for (`../prerequisites.ts`).
+ * A changeset leaves these rules once it has failed its probe alone (`failed-probes.ts`).
  */
 import { type Backoff, backoffMs } from '../../../lib/index.js';
 import type { ChangeFacts, Failure, Moment, Reason } from '../../model/index.js';
@@ -22,6 +22,8 @@ export const REJECTION_BACKOFF: Backoff = { initialMs: 60_000, maxMs: 3_600_000 
 const SLOW_BACKOFF: Backoff = { ...RETRY_BACKOFF, maxMs: REJECTION_BACKOFF.maxMs };
 /** After files have been in place in vain, the group stays free for new changes this many times as long. */
 export const REST_FACTOR = 10;
+/** If a change of another file hasn't helped, the pause before the next one causes a retry: one check a minute. */
+const RECONSIDER_REST_MS = 60_000;
 /** After this many failures in a row, nearly everything is broken: bisecting slows down, or ends if it is disruptive. */
 const MAX_FAST_FAILURES = 64;
 /**
@@ -43,6 +45,8 @@ export interface Retries {
   readonly clearFailures: number;
   /** Until then, nothing is retried merely because another file has changed. */
   readonly restsUntilMs: number;
+  /** The same for the changesets that the service has rejected, since each of their attempts is a reload. */
+  readonly rejectedRestUntilMs: number;
 }
 
 export interface FailedChangeset {
@@ -55,11 +59,15 @@ export interface FailedChangeset {
   readonly isRepeated: boolean;
   /** The changeset's last failure may have been an outage of the verification, which the next clear result ends. */
   readonly isUndecided: boolean;
+  /** Whether the service has rejected a batch with this content. */
+  readonly isRejected: boolean;
 }
 
 export interface RetryBatch {
   readonly changesets: readonly string[];
   readonly dueAtMs: number;
+  /** Whether it is tried only because something else has changed. */
+  readonly isReconsidered?: boolean;
 }
 
 export const NO_RETRIES: Retries = {
@@ -69,6 +77,7 @@ export const NO_RETRIES: Retries = {
   failures: 0,
   clearFailures: 0,
   restsUntilMs: Number.NEGATIVE_INFINITY,
+  rejectedRestUntilMs: Number.NEGATIVE_INFINITY,
 };
 
 /** Changes that were tried together. */
@@ -136,15 +145,20 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
     cause === 'content'
       ? at.nowMs + Math.max(isSlow ? restMs : 0, backoffMs(0, RETRY_BACKOFF, jitter))
       : repeatAtMs;
-  const restsUntilMs =
-    cause === 'rejection' ? at.nowMs + backoffMs(failures, REJECTION_BACKOFF) : after(RETRY_BACKOFF);
+  // The parts of a batch take up to two checks for each of its changesets.
+  const reconsideredMs = batch?.isReconsidered ? RECONSIDER_REST_MS * Math.min(tried.size, 2) : 0;
+  const isPaced = !known.isCombinedDue && batch !== undefined;
+  const rests = isPaced && (cause !== 'command' || failure.reason.code === 'CheckFailed');
+  const restsUntilMs = rests ? Math.max(after(RETRY_BACKOFF), at.nowMs + reconsideredMs) : 0;
+  const rejectedRestUntilMs = cause === 'rejection' ? at.nowMs + backoffMs(failures, REJECTION_BACKOFF) : 0;
   const retries = {
     ...known,
     failed,
     failures,
     clearFailures,
     isCombinedDue: batch === undefined && mayNeedOthers,
-    restsUntilMs: Math.max(known.restsUntilMs, cause === 'command' ? 0 : restsUntilMs),
+    restsUntilMs: Math.max(known.restsUntilMs, restsUntilMs),
+    rejectedRestUntilMs: Math.max(known.rejectedRestUntilMs, rejectedRestUntilMs),
   };
   if (retries.isCombinedDue) return retries;
   if (isSlow && cause === 'rejection') return withRepetitions({ ...retries, queue: [] }, repeatAtMs);
@@ -166,7 +180,6 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
       dueAtMs: cause === 'content' && changesets.every(isBlocked) ? at.nowMs : dueAtMs,
     }));
   // A new change doesn't delay the queue, or a file that keeps changing would starve the others.
-  const isPaced = !known.isCombinedDue && batch !== undefined;
   const others = withoutBatch(known.queue, attempt).map((other) =>
     isPaced ? { ...other, dueAtMs: Math.max(other.dueAtMs, dueAtMs) } : other,
   );
@@ -198,14 +211,21 @@ export function forget(known: Retries, changesets: readonly string[], at: Moment
 
 /** Something has changed that the failed changesets may depend on. Makes sure that each is tried again. */
 export function reconsider(known: Retries, { nowMs }: Moment): Retries {
-  if (known.failed.size === 0) return known;
+  const all = [...known.failed.keys()];
+  const others = all.filter((changeset) => !known.failed.get(changeset)?.isRejected);
   const dueAtMs = Math.max(nowMs, known.restsUntilMs);
-  const { queue } = known;
-  const soon = new Set(
-    queue.flatMap((batch) => (batch.dueAtMs <= dueAtMs + RETRY_BACKOFF.initialMs ? batch.changesets : [])),
-  );
-  const all = soon.size === known.failed.size ? [] : [{ changesets: [...known.failed.keys()], dueAtMs }];
-  return { ...known, queue: ordered([...queue, ...all]) };
+  const rejectedAtMs = Math.max(dueAtMs, known.rejectedRestUntilMs);
+  const batches = [
+    { changesets: rejectedAtMs > dueAtMs ? others : all, dueAtMs },
+    { changesets: others.length < all.length ? all : [], dueAtMs: rejectedAtMs },
+  ];
+  const isQueued = ({ changesets, dueAtMs: atMs }: RetryBatch): boolean => {
+    const soon = known.queue.filter((batch) => batch.dueAtMs <= atMs + RETRY_BACKOFF.initialMs);
+    const queued = new Set(soon.flatMap((batch) => batch.changesets));
+    return changesets.every((changeset) => queued.has(changeset));
+  };
+  const added = batches.flatMap((batch) => (isQueued(batch) ? [] : { ...batch, isReconsidered: true }));
+  return added.length === 0 ? known : { ...known, queue: ordered([...known.queue, ...added]) };
 }
 
 /** A clear result shows that the verification works, so what has failed during its outage is tried together. */
@@ -271,11 +291,11 @@ function halvesOf(changesets: readonly string[]): readonly (readonly string[])[]
 function withFailed(
   known: Retries['failed'],
   { changes, batch }: BatchAttempt,
-  { reason, cause, likelyCauses }: Failure,
+  { reason, cause, likelyCauses, isWatched }: Failure,
 ): Retries['failed'] {
   const failed = new Map(known);
   const changesets = changesetsOf(changes);
-  const isAtFault = (cause === 'content' || cause === 'rejection') && !mayHeal(reason);
+  const isAtFault = isWatched || ((cause === 'content' || cause === 'rejection') && !mayHeal(reason));
   const likelyDests = new Set(likelyCauses);
   const by = changes.find(({ dest }) => likelyDests.has(dest))?.dest;
   for (const [changeset, { dests, digest }] of changesets) {
@@ -289,6 +309,7 @@ function withFailed(
       batchSize: changesets.size,
       isRepeated: !isAtFault,
       isUndecided: cause === 'unknown',
+      isRejected: cause === 'rejection' || before?.isRejected === true,
     };
     if (before === undefined) failed.delete(changeset);
     failed.set(changeset, before === undefined ? now : merged(before, now));
@@ -305,5 +326,7 @@ function merged(before: FailedChangeset, now: FailedChangeset): FailedChangeset 
   const batchSize = Math.min(before.batchSize, now.batchSize);
   if (now.batchSize === batchSize) return now;
   // A larger batch says less about the changeset, unless there has been no clear result.
-  return now.isUndecided || before.isRepeated ? { ...now, batchSize, reason: before.reason } : before;
+  return now.isUndecided || before.isRepeated
+    ? { ...now, batchSize, reason: before.reason }
+    : { ...before, isRejected: now.isRejected };
 }

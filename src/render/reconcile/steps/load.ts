@@ -11,7 +11,7 @@ import {
   type Reload,
   reasonOf,
 } from '../../model/index.js';
-import { prerequisitesIn, probeKey, type ServiceSpec } from '../../service/index.js';
+import { probeKey, type ServiceSpec } from '../../service/index.js';
 import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.js';
 import {
   type Activated,
@@ -70,10 +70,10 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
   if (failure === undefined) return;
   const command = reload.isService ? undefined : { command: reload.reloader, outcome };
   const reason = judgeProbe(failure.reason, changes, reload.result.hasPassedProbeBefore === true);
-  const prerequisites = mayHeal && !hasFailedProbe ? prerequisitesIn(output) : [];
+  const said = mayHeal && !hasFailedProbe ? output : '';
   // The output of a probe is a response, whose paths say nothing about the files.
   const likelyCauses = hasFailedProbe ? [] : findLikelyCauses(unredactedOutput, changes);
-  keepOrRollBack(batch, group, { ...failure, reason, command, prerequisites, likelyCauses });
+  keepOrRollBack(batch, group, { ...failure, reason, command, output: said, likelyCauses });
 }
 
 /**

@@ -20,15 +20,6 @@ export interface Prepared extends Preparation {
   readonly baseGeneration?: string | undefined;
 }
 
-/** Takes the changes out of the batch that have failed for lack of a file or a host name that is still missing. */
-export async function checkPrerequisites(
-  batch: Batch,
-  { prerequisites, pacing }: Pick<GroupParts, 'prerequisites' | 'pacing'>,
-): Promise<void> {
-  pacing.forget(batch.finish(await prerequisites.check(batch.changes)));
-  if (batch.changes.length === 0) throw new BatchError(TRY_AGAIN);
-}
-
 /**
  * Asks the service what the changes take, and defers them if that is a reload for which it is too early. Changes that the
  * service must not get, because of an earlier rejection, leave the batch.
@@ -139,7 +130,7 @@ export function describeChange(
 
 async function askService(
   changes: readonly Change[],
-  { service, disk }: Pick<GroupParts, 'service' | 'disk'>,
+  { service, pacing, disk }: Pick<GroupParts, 'service' | 'pacing' | 'disk'>,
 ): Promise<Prepared> {
   const reloader = service.reloaderFor(changes);
   const sets = atomicSetsOf(changes);
@@ -148,7 +139,10 @@ async function askService(
     service.probesFor(changes),
   );
   // A due reload loads other files as well. The service hasn't examined those, so its check has to come first.
-  const preparation = service.dueFiles.length === 0 ? answer : { ...answer, defersCheck: false };
+  // It does for files that have failed before too, so that they cost no reload if they fail again.
+  const mayDefer =
+    service.dueFiles.length === 0 && !changes.some(({ changeset }) => pacing.retries.failed.has(changeset));
+  const preparation = mayDefer ? answer : { ...answer, defersCheck: false };
   if (preparation.triesUpdate !== true) return preparation;
 
   const generation = await service.readGeneration();

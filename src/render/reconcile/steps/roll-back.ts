@@ -53,18 +53,19 @@ export async function rollBack(
 }
 
 /**
- * Returns the failure as it is after the rollback. A verify command that has failed runs again: if the previous files fail
- * it too, nothing shows that the new ones are at fault, and they are retried even if they don't change.
+ * Returns the failure as it is after the rollback. A verify command that has failed with a new error runs again: if the
+ * previous files fail it too, nothing shows that the new ones are at fault, and they are retried even if they don't change.
  */
 export async function diagnose(
-  { transaction }: Batch,
-  { checker, policy, stopping }: Pick<GroupParts, 'checker' | 'policy' | 'stopping'>,
+  batch: Batch,
+  { checker, watch, policy, stopping }: Pick<GroupParts, 'checker' | 'watch' | 'policy' | 'stopping'>,
   failure: BatchFailure,
 ): Promise<BatchFailure> {
   const { cause, verification } = failure;
   const reason = 'rolledBack' in failure.reason ? { ...failure.reason, rolledBack: true } : failure.reason;
   if (cause !== 'content' || verification === undefined || !policy.retries) return { ...failure, reason };
-  const isRemoved = (dest: string): boolean => transaction.entries.get(dest)?.previous === undefined;
+  if (watch.isKnown(batch, failure)) return { ...failure, reason };
+  const isRemoved = (dest: string): boolean => batch.transaction.entries.get(dest)?.previous === undefined;
   const havePassed = !stopping.aborted && (await checker.repeat(verification, isRemoved).catch(() => false));
   return stopping.aborted ? STOPPING : { ...failure, reason, cause: havePassed ? 'content' : 'unknown' };
 }

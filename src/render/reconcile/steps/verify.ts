@@ -4,7 +4,6 @@ import { inRole, type Resource } from '../../confdir/index.js';
 import { type ManagedFile, refreshAll, scan } from '../../desired/index.js';
 import { tryReadDestination } from '../../disk/index.js';
 import { isEdited, type Reason } from '../../model/index.js';
-import { prerequisitesIn } from '../../service/index.js';
 import { type Batch, BatchError, type BatchFailure, TRY_AGAIN } from '../batch.js';
 import type { Change } from '../change.js';
 import { type FileInPlace, isDeferrable } from '../commands/check-plan.js';
@@ -48,7 +47,7 @@ export async function runVerifyCommands(
   const { reason, text: command, unredactedOutput } = failure;
   return {
     reason,
-    prerequisites: prerequisitesIn(unredactedOutput),
+    output: unredactedOutput,
     likelyCauses: findLikelyCauses(unredactedOutput, changes),
     // A command that was killed or has timed out hasn't judged the files.
     cause: reason.exit.type === 'exited' ? 'content' : 'unknown',

@@ -107,7 +107,7 @@ export interface AnalyzedChange {
 /** A file in place. Its `role` is undefined if that isn't known without reading the file. */
 export type FileRole = Pick<FileChange, 'dest' | 'role'>;
 
-/** The destinations that a service doesn't read as part of its configuration. */
+/** How a service uses some destinations, and what else it reads. */
 export interface FileUses {
   /** The files that it is certain not to read at all. */
   readonly unused?: ReadonlySet<string>;
@@ -115,6 +115,10 @@ export interface FileUses {
   readonly uncompiled?: ReadonlySet<string>;
   /** The files that it may read at any time, and then keep until its next reload. */
   readonly readDirectly?: ReadonlySet<string>;
+  /** By path, the SHA-256 of the other files that its configuration consists of with these. */
+  readonly digests?: () => ReadonlyMap<string, string>;
+  /** Whether a check with these files leaves nothing for the `cleanupCmd` to undo. */
+  readonly isCheckHarmless?: boolean;
 }
 
 /** What a change means for a service. Texts may quote the files, so the caller redacts them. */

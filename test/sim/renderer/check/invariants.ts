@@ -35,6 +35,7 @@ export const INVARIANTS = [
   'a certificate and its key are loaded',
   'a main file and a file that it needs pass at the first try',
   'no file waits for an unrelated one',
+  'a failure ends with its cause',
   'asking for the status changes nothing',
   'a scan restores a missing file',
   'a reload by somebody else causes none',

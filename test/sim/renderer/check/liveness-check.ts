@@ -1,4 +1,4 @@
-import { basename, dirname } from 'node:path';
+import { basename, dirname, extname } from 'node:path';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import type { ResourceStatus } from '../../../../src/proto/generated/render.js';
 import { stateName } from '../../../../src/proto/render-status.js';
@@ -50,6 +50,7 @@ export class LivenessCheck {
       if (role === 'main') await this.#addNeededFile(program);
     }
     await this.#obstructOneFile();
+    await this.#removeLeftover();
     await this.#rotateLogs();
     await this.#restart();
     await this.#askAboutEdit();
@@ -199,6 +200,27 @@ export class LivenessCheck {
     this.#world.check(invariant, !timedOut && problems.length === 0, `the wait for ${other.dest} has failed`);
     if (obstacle === 'pause') await host.resume(stuck.dest);
     await this.#correct(stuck);
+  }
+
+  /** A change fails as the duplicate of a file that confetd doesn't manage, until somebody removes that. */
+  async #removeLeftover(): Promise<void> {
+    const { services, keys, disk, clock, checks } = this.#world;
+    const files = services
+      .flatMap((service) => service.files())
+      .filter(({ key, treatment }) => isMovable(treatment) && keys.value(key)?.includes(':') === false);
+    if (files.length === 0) return;
+    const { key, dest, program } = this.#dice.pick(files);
+    const value = `duplicate-${keys.revision + 1}`;
+    const setLeftover = (text: string | undefined): void => {
+      checks.rates.onStimulus();
+      if (program !== undefined) program.leftover = text;
+      disk.edit(`${dirname(dest)}/leftover${extname(dest)}`, text);
+    };
+    setLeftover(value);
+    keys.put({ [key]: value });
+    await sleep(clock, this.#dice.duration(20_000, 300_000));
+    setLeftover(undefined);
+    await this.#converge('a failure ends with its cause', SCAN_MS + CHANGE_MS);
   }
 
   /** See "Limits" in life-of-a-file.md: if a retry of the old content crashes the service just then, a backoff follows. */

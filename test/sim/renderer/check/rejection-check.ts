@@ -22,6 +22,7 @@ export class RejectionCheck {
     const { program, text, treatment, dest } = file;
     if (program === undefined || file.isMoving) return;
     const isRejected =
+      program.isDuplicate(text) ||
       (treatment?.program.verifies === true && hasDefect(text, '!verify')) ||
       (program.kind === 'service' && hasDefect(text, '!load'));
     if (!isRejected) return;

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { messageOf } from '../../../../lib/index.js';
 import { commandText } from '../../../../lib/subprocess/index.js';
 import { UNIT_USER } from '../../check/context.js';
@@ -285,6 +286,12 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
         graceMs: findGraceMs([...configuration.before, ...configuration.after]),
         unused: await withoutReplacedMounts(findUnusedFiles(change.files, configuration), change.main, os),
         readDirectly: findDirectlyReadFiles(change.files, configuration),
+        digests: () =>
+          new Map(
+            configuration.after
+              .filter((file) => file.change === undefined)
+              .map(({ name, document }) => [name, hash('sha256', document.content)]),
+          ),
         // A reload replaces the worker, and with it all settings.
         startupSettings: () => ({ state: 'same', loaded: '', example: '' }),
       };

@@ -60,15 +60,19 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
     snapshot.trimCache();
     const startupSettings = await analyzeSettings(versions, change, os);
     const demand = demandOf(after, invocation);
+    // Such a file can't have a directive of the main process, as `user` is.
+    const isNested = ({ role, dest }: FileChange): boolean =>
+      role === 'certificate' || after.included.get(dest)?.isTopLevel === false;
     const isHarmless = (file: FileChange): boolean =>
-      (file.role === 'certificate' || after.included.get(file.dest)?.isTopLevel === false) &&
-      startupSettings(file, 'before', file.notInEffect?.settings ?? '').state === 'same';
+      isNested(file) && startupSettings(file, 'before', file.notInEffect?.settings ?? '').state === 'same';
     return {
       addresses: { before: addressesOf(before), after: addressesOf(after) },
       // Addresses that the host lacks need no test here: nginx's check binds them, and a reload that can't does no harm.
       localAddresses: [],
       pidFile: findMovedPidFile(versions, invocation),
       ...(await findUses(files, after, snapshot, invocation.isCertain && after.isComplete)),
+      digests: () => snapshot.digestsOf(after.paths),
+      isCheckHarmless: files.every(isNested),
       startupSettings,
       workerCount: invocation.isCertain ? configuredWorkers(after) : undefined,
       workerSlots: (master) => countSlots(master, demand),

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { compileGlob, runInSlices, SliceBudget } from '../../../../lib/index.js';
 import type { FileStatus, OperatingSystem } from '../../os/operating-system.js';
@@ -16,10 +17,12 @@ const WILDCARD = /[*?[]/;
 
 export type FileDeps = Pick<OperatingSystem, 'files' | 'clock'>;
 
+type ReadFile = ParsedFile & { readonly sha256: string };
+
 /** The parsed files of one service, kept from one change to the next. */
 export class FileCache {
   readonly #os: FileDeps;
-  readonly #byPath = new Map<string, { readonly version: string; readonly file: ParsedFile }>();
+  readonly #byPath = new Map<string, { readonly version: string; readonly file: ReadFile }>();
   /** A new content is seen before its swap, on disk, and as the old content of the next change. */
   #recent: readonly { readonly text: string; readonly file: ParsedFile }[] = [];
   readonly #kept: RegExp | undefined;
@@ -39,11 +42,12 @@ export class FileCache {
     return entry.file;
   }
 
-  async read(path: string, { version, changedMs }: FileStatus): Promise<ParsedFile> {
+  async read(path: string, { version, changedMs }: FileStatus): Promise<ReadFile> {
     const known = this.#byPath.get(path);
     if (known?.version === version) return known.file;
     const isSettled = this.#os.clock.wallMs() - changedMs > TIMESTAMP_RESOLUTION_MS;
-    const file = await this.parse((await this.#os.files.read(path, MAX_FILE_BYTES))?.text ?? '');
+    const text = (await this.#os.files.read(path, MAX_FILE_BYTES))?.text ?? '';
+    const file = { ...(await this.parse(text)), sha256: hash('sha256', text) };
     if (isSettled) this.#byPath.set(path, { version, file });
     return file;
   }
@@ -64,7 +68,7 @@ export class Snapshot {
   readonly #budget = new SliceBudget(STEPS_PER_SLICE);
   readonly #statuses = new Map<string, FileStatus | undefined>();
   readonly #matches = new Map<string, readonly string[]>();
-  readonly #parsed = new Map<string, ParsedFile>();
+  readonly #parsed = new Map<string, ReadFile>();
   /** By location: see `#locate`. */
   readonly #dests = new Map<string, string>();
   readonly #destIds = new Set<string>();
@@ -126,6 +130,13 @@ export class Snapshot {
   async parse(content: Buffer): Promise<ParsedFile> {
     this.#count(content.length);
     return this.#cache.parse(content.toString());
+  }
+
+  /** The SHA-256 of those of the paths that were read from the disk. */
+  digestsOf(paths: ReadonlySet<string>): ReadonlyMap<string, string> {
+    return new Map(
+      [...this.#parsed].flatMap(([path, { sha256 }]) => (paths.has(path) ? [[path, sha256]] : [])),
+    );
   }
 
   /** Frees the cached files that this snapshot hasn't read. */

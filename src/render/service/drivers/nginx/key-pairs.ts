@@ -88,7 +88,7 @@ function findStatedPairs(configuration: Configuration): readonly { paths: Paths;
 }
 
 /** The files of directives such as `ssl_client_certificate` and `proxy_ssl_certificate_key`. */
-function* namedPaths(statements: readonly Statement[], directory: string): Generator<string> {
+export function* namedPaths(statements: readonly Statement[], directory: string): Generator<string> {
   for (const {
     name,
     args: [value = '$a'],

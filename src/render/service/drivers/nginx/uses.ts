@@ -4,6 +4,7 @@ import type { FileChange } from '../../types.js';
 import type { FileRole, FileUses } from '../driver.js';
 import type { Configuration } from './configuration.js';
 import { resolveFrom, type Snapshot } from './files.js';
+import { namedPaths } from './key-pairs.js';
 
 /** Debian's directories for files that are meant to be included. */
 const SITE_OR_SNIPPET = /\/(?:sites-available|snippets)\/[^/]+$/;
@@ -16,7 +17,7 @@ export async function findUses(
   configuration: Configuration,
   snapshot: Snapshot,
   isCertain: boolean,
-): Promise<Required<FileUses>> {
+): Promise<Required<Pick<FileUses, 'unused' | 'uncompiled' | 'readDirectly'>>> {
   const others = files.filter(({ dest }) => !configuration.included.has(dest));
   const [unused, uncompiled] = [new Set<string>(), new Set<string>()];
   let namedBy: Awaited<ReturnType<typeof findNames>> | undefined;
@@ -28,7 +29,12 @@ export async function findUses(
     else if (isCertain && directives.length === 0 && (await isConfiguration(dest, after, snapshot)))
       unused.add(dest);
   }
-  return { unused, uncompiled, readDirectly: new Set(others.map(({ dest }) => dest)) };
+  const readDirectly = new Set(others.flatMap(({ dest, role }) => (role === 'passwords' ? [] : dest)));
+  // Only a reload reads a certificate with a fixed path, and nginx doesn't keep the passwords that it reads.
+  if (others.some(({ role }) => role === 'certificate'))
+    for (const path of namedPaths(configuration.statements, configuration.directory))
+      readDirectly.delete(path);
+  return { unused, uncompiled, readDirectly };
 }
 
 /** Leaves out data, and the files that `configuration` includes by their own path or through a link. */

@@ -42,6 +42,8 @@ describe("a recipe's check that the service defers", () => {
     expect(rig.service.changes.at(-1)?.checkMs).toBe(1);
     rig.onRun = () => (rig.out('x') === '3' ? 1 : 0);
     await rig.put({ '/a': '3' });
+    // A file that still counts as failed would be checked first.
+    await rig.put({ '/a': '2' });
     await rig.put({ '/a': '4' });
     expect(rig.service.changes.at(-1)?.checkMs).toBe(0);
   });

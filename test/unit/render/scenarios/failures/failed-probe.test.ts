@@ -46,6 +46,16 @@ describe('content that has failed its probe', () => {
     expect([attempts(rig), both(rig)]).toEqual([1, ['1', '3']]);
   });
 
+  it("stays out while files change that confetd doesn't manage, even beside one that is retried", async () => {
+    const rig = await failed({ verifyCmd: 'verify' });
+    rig.onRun = () => (rig.out('y') === '2' && rig.out('other') === undefined ? 1 : 0);
+    await rig.put({ '/b': '2' });
+    rig.files.put('/out/other', '');
+    const { errors } = await rig.wait(rig.source.revision, 1_000, { includesEarlier: true });
+    await rig.advance(HOUR_MS);
+    expect([attempts(rig), both(rig), errors.length]).toEqual([1, ['1', '2'], 1]);
+  });
+
   it.each(['runs', 'is stopped'] as const)(
     'stays out after a restart while the service %s',
     async (status) => {

@@ -37,11 +37,14 @@ describe('a file that lacks something on the host', () => {
     async (_what, output, add) => {
       let isPresent = false;
       const { rig, seen } = await lacking(output, () => isPresent);
-      for (const value of ['2', 'invalid', '3']) {
+      await pass(rig, 10);
+      expect([seen.failures, rig.status('x').state]).toEqual([1, 'failed']);
+      // Each change of another file is worth one attempt, after which confetd goes on looking.
+      for (const value of ['2', '3', 'invalid']) {
         await rig.put({ '/b': value });
         await pass(rig, 10);
       }
-      expect([seen.failures, rig.status('x').state, rig.out('y')]).toEqual([1, 'failed', '3']);
+      expect([seen.failures, rig.status('x').state, rig.out('y')]).toEqual([4, 'failed', '3']);
       isPresent = true;
       await Promise.resolve(add(rig));
       await pass(rig, 1);

@@ -52,6 +52,35 @@ const analyze = (files: readonly FileChange[], main: ProcessInfo | undefined) =>
   host.finish(driver.analyze({ spec: SPEC, files, main, mayUpdate: true }, forever));
 const locate = (spec = SPEC) => host.finish(driver.locate(spec, undefined));
 
+test.each([
+  ['ssl_certificate /a;', 'certificate', []],
+  ['ssl_certificate /$ssl_server_name;', 'certificate', ['/a']],
+  ['auth_basic_user_file /a;', 'passwords', []],
+])('with %j, nginx may read and keep these %s files without a reload: %j', async (directive, role, dests) => {
+  host.texts.set(SITE, `server { ${directive} }`);
+  expect((await analyze([change('/a', '1', '2', role)], startMaster())).readDirectly).toEqual(new Set(dests));
+});
+
+test.each([
+  [SITE, true],
+  ['/etc/nginx/top/a', false],
+  [MAIN, false],
+])(
+  "a check with a new %s can't have changed the owner of nginx's directories: %s",
+  async (dest, expected) => {
+    expect((await analyze([change(dest, '', 'user b;')], startMaster())).isCheckHarmless).toBe(expected);
+  },
+);
+
+test('the digests cover the other files of the configuration, also those that only the new content includes', async () => {
+  host.texts.set('/etc/nginx/snippet', 'a;');
+  const digests = async () => (await analyze([change(SITE, '', 'include snippet;')], undefined)).digests?.();
+  const before = await digests();
+  expect([...(before?.keys() ?? [])].sort()).toEqual([MAIN, '/etc/nginx/snippet']);
+  host.texts.set('/etc/nginx/snippet', 'bb;');
+  expect(await digests()).not.toEqual(before);
+});
+
 describe('the paths', () => {
   test.each([
     ['', '/run/nginx.pid', LOG],
