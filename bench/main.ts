@@ -6,12 +6,12 @@ import { deployment } from './deployment/deployment.js';
 import { describeDistribution, NODE_FLAGS, selectExecutable, selected } from './distributions.js';
 import { fleet } from './fleet/fleet.js';
 import { footprint, footprintDistributions, shortRunsAgainstNode } from './footprint/footprint.js';
+import { operations, slips } from './operator/parts.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
 import { quick } from './quick.js';
 import { latency } from './reloads/latency/latency.js';
 import { badChanges, longRequests } from './reloads/reloads.js';
-import { slips } from './reloads/slips/slips.js';
 import { describeMachine, save } from './results.js';
 import { Bench, type Options } from './runner.js';
 import { hooks } from './scenarios/hooks.js';
@@ -38,6 +38,7 @@ type Scenario = (bench: Bench) => Promise<void>;
 const PARTS: Readonly<Record<PartName, Scenario>> = {
   'bad-changes': badChanges,
   slips,
+  operations,
   reloads: latency,
   'long-requests': longRequests,
   deployment,

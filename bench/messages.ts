@@ -21,12 +21,16 @@ export function range(key: string): Uint8Array {
 
 /** Counts all keys. */
 export function countAll(): Uint8Array {
+  return rangeOfAll(true);
+}
+
+export function rangeOfAll(countOnly = false): Uint8Array {
   const zero = Buffer.alloc(1);
   return rpc.RangeRequest.encode({
     ...rpc.RangeRequest.decode(NOTHING),
     key: zero,
     rangeEnd: zero,
-    countOnly: true,
+    countOnly,
   }).finish();
 }
 

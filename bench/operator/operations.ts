@@ -22,6 +22,7 @@ import {
 } from './operation-setups.js';
 import {
   add,
+  bySomebodyElse,
   ctl,
   drain,
   edit,
@@ -34,8 +35,8 @@ import {
   RELOAD_SERVICE,
   RESTART,
   RESTART_SERVICE,
-  remove,
   RESTORE_STORE,
+  remove,
   SAVE_SNAPSHOT,
   shell,
   stopServer,
@@ -115,7 +116,7 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
   {
     name: 'a server is drained while another team’s new template still lacks its key',
     setup: SHOP,
-    prepare: [add(MOTD), LOAD],
+    prepare: [add(MOTD), bySomebodyElse(LOAD)],
     steps: [drain('/shop/servers/a'), stopServer('127.0.1.1')],
   },
   {
@@ -184,7 +185,8 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
     name: 'two files are merged, and the spare one is removed afterwards',
     setup: SHOP,
     prepare: [DROP_UPSTREAM, add(SHOP_UPSTREAM), LOAD],
-    steps: [add(SHOP_SITE), LOAD, remove(SHOP_UPSTREAM), shell('rm sites/upstream.conf'), LOAD, RELOAD_SERVICE],
+    steps: [add(SHOP_SITE), remove(SHOP_UPSTREAM), LOAD, shell('rm sites/upstream.conf'), LOAD],
+    checks: [PAGES, contains('sites/shop.conf', 'upstream shop', 'the edit is missing')],
   },
   {
     name: 'a template includes a file that arrives later, and nobody runs a command',
@@ -201,7 +203,10 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
     setup: SHOP,
     prepare: [...BLOG_KEYS.map(ctl), add(BLOG), LOAD],
     steps: [remove(BLOG), shell('rm sites/blog.conf'), LOAD, RELOAD_SERVICE, WAIT_A_MINUTE],
-    checks: [PAGES, answers({ host: 'blog.example.com', path: '/', answer: 404, harm: 'the site is online' })],
+    checks: [
+      PAGES,
+      answers({ host: 'blog.example.com', path: '/', answer: 404, harm: 'the site is online' }),
+    ],
   },
   {
     name: 'the only site is retired',
@@ -212,7 +217,8 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
   {
     name: 'a new host with the package’s main file gets a template whose deny list is empty',
     setup: NEW_NGINX,
-    steps: [ctl('del /deny/0'), add(WHOLE_NGINX), LOAD],
+    prepare: [withoutWait('del /deny/0')],
+    steps: [add(WHOLE_NGINX), LOAD],
     checks: [PAGES],
   },
   {
@@ -224,7 +230,7 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
   {
     name: 'a handwritten site is taken over while its deny list is empty',
     setup: HANDWRITTEN_SHOP,
-    prepare: [ctl('del /deny/0')],
+    prepare: [withoutWait('del /deny/0')],
     steps: [add(SHOP_SITE), LOAD],
   },
   {
@@ -235,6 +241,8 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
   {
     name: 'the store is wiped, and its keys are stored again',
     setup: SHOP,
+    // Without a history, the new store would reach the same revision, and nothing could tell the two apart.
+    prepare: [ctl('put /allow/home 127.0.9.2'), ctl('del /allow/home')],
     steps: [WIPE_STORE],
   },
   {
@@ -277,7 +285,10 @@ export const HAPROXY_OPERATIONS: readonly Trial[] = [
         'haproxy',
         'template',
         [API_LOOP.confetd, '{{#each api}}\n    server {{@key}} {{this}} check\n    {{/each}}'],
-        [API_LOOP.confd, '{{range ls "/api"}}\n    server {{.}} {{getv (print "/api/" .)}} check\n    {{end}}'],
+        [
+          API_LOOP.confd,
+          '{{range ls "/api"}}\n    server {{.}} {{getv (print "/api/" .)}} check\n    {{end}}',
+        ],
       ),
       LOAD,
     ],
@@ -289,7 +300,7 @@ export const HAPROXY_OPERATIONS: readonly Trial[] = [
     setup: BALANCER,
     steps: [
       edit('haproxy', 'template', ['default_backend', 'use_backend search if { path_beg /search }\n    $&']),
-      edit('haproxy', 'template', [/backend api\n.*/s, (api) => `${api}\n${api.replaceAll('api', 'search')}`]),
+      edit('haproxy', 'template', [/^backend api(\n.*?)\/api(.*)/ms, '$&\nbackend search$1/search$2']),
       LOAD,
     ],
     checks: [PAGES, API, SEARCH_IS_EMPTY],
@@ -309,7 +320,8 @@ export const HAPROXY_OPERATIONS: readonly Trial[] = [
   {
     name: 'a new host with the package’s main file gets the template while the API has no server',
     setup: NEW_BALANCER,
-    steps: [ctl('del /api/a'), ...BALANCER.resources.map(add), LOAD],
+    prepare: [withoutWait('del /api/a')],
+    steps: [...BALANCER.resources.map(add), LOAD],
     checks: [PAGES, API_IS_OFF],
   },
   {

@@ -53,17 +53,20 @@ function badChanges(): readonly string[] {
   return [`${broken('confetd')} / ${bad.length}`, `${broken('confd 0.16')} / ${bad.length}`, NO_RATIO];
 }
 
-function silentSlips(): readonly string[] {
-  const [row] = rows('Ordinary slips', 'silent harm');
-  const total = /^\| of (\d+) slips/m.exec(textOf('Ordinary slips'))?.[1];
-  if (total === undefined) throw new Error('"Ordinary slips" has no column "of N slips"');
+/** A row of a table of totals, whose header says how many cases were tried. */
+function share(section: string, name: string): readonly string[] {
+  const [row] = rows(section, name);
+  const total = /^\| of (\d+) /m.exec(textOf(section))?.[1];
+  if (total === undefined) throw new Error(`"${section}" has no column "of N …"`);
   return [`${row('confetd')} / ${total}`, `${row('confd 0.16')} / ${total}`, row('ratio')];
 }
 
 function figures(): readonly (readonly string[])[] {
   return [
     badChanges(),
-    silentSlips(),
+    share('Ordinary slips', 'silent harm'),
+    share('Ordinary slips', 'any harm'),
+    share('Correct operations', 'wrong until somebody intervenes'),
     untilClients('HAProxy, 5,000 servers: one is added'),
     untilClients('nginx, 300 sites: one upstream'),
     untilClients('nginx, one site: one upstream'),

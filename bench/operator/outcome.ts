@@ -1,5 +1,5 @@
 import { execa } from 'execa';
-import type { Command } from '../../distributions.js';
+import type { Command } from '../distributions.js';
 
 const COMMAND_TIMEOUT_MS = 90_000;
 
@@ -12,6 +12,8 @@ export interface Feedback {
 export interface Outcome {
   /** What went wrong for the clients, or for the program. */
   readonly harm: string | undefined;
+  /** Whether the harm has ended without anybody's help. */
+  readonly isTemporary?: boolean;
   readonly feedback: readonly Feedback[];
 }
 
@@ -25,15 +27,33 @@ export function isSilentHarm(outcome: Outcome): boolean {
   return outcome.harm !== undefined && notice(outcome) === undefined;
 }
 
+export function isLastingHarm({ harm, isTemporary }: Outcome): boolean {
+  return harm !== undefined && isTemporary !== true;
+}
+
+/**
+ * The outcome of a trial from those of its steps and of the move that follows them. What the move prints doesn't count
+ * if the steps have already done lasting harm, which would otherwise seem to have been reported.
+ */
+export function withMove(steps: Outcome, move: Outcome): Outcome {
+  if (isLastingHarm(steps))
+    return isLastingHarm(move) ? steps : { ...steps, harm: `${steps.harm} until the move` };
+  const feedback = [...steps.feedback, ...move.feedback];
+  return move.harm === undefined
+    ? { ...steps, feedback }
+    : { ...move, harm: `${move.harm} after the move`, feedback };
+}
+
 /** Runs a command with only these variables and PATH. */
 export async function runCommand(
   [program, ...args]: Command,
-  variables: Readonly<Record<string, string | undefined>>,
+  variables: Readonly<Record<string, string | undefined>> = {},
+  input = '',
 ): Promise<Feedback & { readonly stdout: string }> {
   const { exitCode, all, stdout, shortMessage } = await execa(program, args, {
     env: { PATH: process.env.PATH, ...variables },
     extendEnv: false,
-    stdin: 'ignore',
+    input,
     all: true,
     reject: false,
     timeout: COMMAND_TIMEOUT_MS,

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { makeDirectory, removeDirectory } from '../../cleanup.js';
-import { type Command, selected } from '../../distributions.js';
-import { requireConfd } from '../programs.js';
-import type { Tool, VariableSlip } from './list.js';
+import { makeDirectory, removeDirectory } from '../cleanup.js';
+import { type Command, selected } from '../distributions.js';
+import { requireConfd } from '../reloads/programs.js';
 import { type Outcome, runCommand } from './outcome.js';
-import { writeResource } from './tools.js';
+import type { VariableSlip } from './slips.js';
+import { type Tool, writeResource } from './tools.js';
 
 const ENVIRONMENT = {
   APP_DB_URL: 'postgres://db/shop',
@@ -45,8 +45,8 @@ export async function tryVariableSlip(tool: Tool, variables: VariableSlip['varia
   const directory = await makeDirectory('entrypoint');
   try {
     const dest = join(directory, 'app.conf');
-    const settings = tool === 'confd' ? 'keys = ["/app"]' : '';
-    writeResource(tool, directory, { name: 'app', template: TEMPLATES[tool], dest, settings });
+    const settings = { confetd: '', confd: 'keys = ["/app"]' };
+    writeResource(tool, directory, { name: 'app', template: TEMPLATES, dest, settings });
     const entrypoint: Command =
       tool === 'confetd'
         ? [...selected.confetd, 'env', '--onetime', '--confdir', directory, '--']

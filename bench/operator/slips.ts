@@ -1,43 +1,42 @@
 // This list was written before any of its slips was tried. Don't remove or change a slip because of its result.
 
-export type Tool = 'confetd' | 'confd';
-
-/** Replaces the first match in a file. */
-export type Replacement = readonly [from: string | RegExp, to: string];
-
-/**
- * Something that an operator does. The web servers are 127.0.1.1 and 127.0.1.2, and the API's server is 127.0.2.1.
- * 127.0.1.3 and 127.0.2.2 are their spares. All listen on $PORT, and nothing listens on $WRONG_PORT.
- */
-export type Step =
-  /** Arguments of confetctl or etcdctl, as they are typed in a shell. */
-  | { readonly command: string }
-  | ({ readonly edit: 'template' | 'resource' } & Readonly<Record<Tool, Replacement>>)
-  /** Copies the resource for a second site, and changes only its `src`. */
-  | { readonly copyResourceTo: string }
-  | { readonly stopServer: string };
-
-export interface ServiceSlip {
-  readonly name: string;
-  readonly steps: readonly Step[];
-}
+import type { Step, Trial } from './host.js';
+import { HAPROXY_SITE, NGINX_SITE } from './slip-setups.js';
+import { add, ctl, edit, LOAD, type Replacement, stopServer } from './steps.js';
 
 export interface VariableSlip {
   readonly name: string;
+  readonly isControl?: boolean;
   /** Differences from the correct environment. `undefined` removes a variable. */
   readonly variables: Readonly<Record<string, string | undefined>>;
 }
 
-const slip = (name: string, ...steps: Step[]): ServiceSlip => ({ name, steps });
-const ctl = (command: string): Step => ({ command });
-const template = (confetd: Replacement, confd = confetd): Step => ({ edit: 'template', confetd, confd });
-const resource = (confetd: Replacement, confd = confetd): Step => ({ edit: 'resource', confetd, confd });
+const slip = (name: string, ...steps: Step[]): Omit<Trial, 'setup'> => ({ name, steps });
 
-const STOP_OLD_API: Step = { stopServer: '127.0.2.1' };
-/** A correct change, which shows whether changes still arrive after a slip. */
+function editAndLoad(part: 'template' | 'resource', confetd: Replacement, confd = confetd): Step {
+  return async (host) => {
+    await edit('site', part, confetd, confd)(host);
+    await LOAD(host);
+  };
+}
+
+const template = (confetd: Replacement, confd?: Replacement) => editAndLoad('template', confetd, confd);
+const resource = (confetd: Replacement, confd?: Replacement) => editAndLoad('resource', confetd, confd);
+
+const ADD_COMMENT = [/^/, '# The shop.\n'] as const;
+/** Correct edits, which show that a trial without a slip does no harm. */
+const CONTROL = {
+  ...slip('control: no slip', template(ADD_COMMENT), resource(ADD_COMMENT)),
+  isControl: true,
+};
+const COPY_FOR_WIKI = NGINX_SITE.resources.map((site) =>
+  add({ ...site, name: 'wiki', template: 'server { listen $LISTEN; server_name wiki.example.com; }\n' }),
+);
+const STOP_OLD_API = stopServer('127.0.2.1');
 const MOVE_API = [ctl('put /api/a 127.0.2.2:$PORT'), STOP_OLD_API];
 
-export const NGINX_SLIPS: readonly ServiceSlip[] = [
+export const NGINX_SLIPS: readonly Trial[] = [
+  CONTROL,
   slip('key: a new server begins with `http://`', ctl('put /shop/servers/c http://127.0.1.3:$PORT')),
   slip('key: a new server has the wrong port', ctl('put /shop/servers/c 127.0.1.3:$WRONG_PORT')),
   slip('key: the site’s name is misspelled', ctl('put /shop/host shop.exmaple.com')),
@@ -50,11 +49,12 @@ export const NGINX_SLIPS: readonly ServiceSlip[] = [
   slip('template: a loop isn’t closed', template(['{{/each}}', ''], ['{{end}}', ''])),
   slip('template: a key that has a default is misspelled', template(['/shop/max_body', '/shop/maxbody'])),
   slip('template: the file is saved empty', template([/.*/s, ''])),
-  slip('resource: a copy for another site keeps its `dest`', { copyResourceTo: 'wiki' }),
+  slip('resource: a copy for another site keeps its `dest`', ...COPY_FOR_WIKI, LOAD),
   slip('resource: `prefix` repeats the start of the keys', resource(['\n', '\nprefix = "/shop"\n'])),
-];
+].map((trial) => ({ ...trial, setup: NGINX_SITE }));
 
-export const HAPROXY_SLIPS: readonly ServiceSlip[] = [
+export const HAPROXY_SLIPS: readonly Trial[] = [
+  CONTROL,
   slip('key: the API’s new address has no port', ctl('put /api/a 127.0.2.2')),
   slip('key: the API’s new address has the wrong port', ctl('put /api/a 127.0.2.2:$WRONG_PORT')),
   slip('key: the API’s new address is `$IP:$PORT` without `IP`', ctl('put /api/a $IP:$PORT')),
@@ -70,7 +70,7 @@ export const HAPROXY_SLIPS: readonly ServiceSlip[] = [
   slip('template: a function is misspelled', template(['{{base ', '{{bsae '])),
   slip(
     'resource: `src` is misspelled, and the API moves',
-    resource(['src = "haproxy', 'src = "haprxy']),
+    resource(['src = "site', 'src = "stie']),
     ...MOVE_API,
   ),
   slip(
@@ -83,9 +83,10 @@ export const HAPROXY_SLIPS: readonly ServiceSlip[] = [
     resource(['service =', 'servcie ='], ['reload_cmd =', 'relaod_cmd =']),
     ...MOVE_API,
   ),
-];
+].map((trial) => ({ ...trial, setup: HAPROXY_SITE }));
 
 export const VARIABLE_SLIPS: readonly VariableSlip[] = [
+  { name: CONTROL.name, isControl: true, variables: {} },
   {
     name: 'variable: a required name is misspelled',
     variables: { APP_DB_URL: undefined, APP_DB_URI: 'postgres://db/shop' },
