@@ -17,6 +17,7 @@ import { EtcdV3Source } from '../../src/render/backends/etcdv3/source.js';
 import { Renderer } from '../../src/render/daemon.js';
 import { HookSet } from '../../src/render/hooks/hook-set.js';
 import { briefOf } from '../../test/support/brief-status.js';
+import { judgedWait } from '../../test/support/judged-wait.js';
 import { hook } from '../../test/unit/render/hooks/rig.js';
 import { Rig, resource } from '../../test/unit/render/scenarios/support/rig.js';
 import { SPEC } from '../../test/unit/render/scenarios/support/simulated-service.js';
@@ -88,8 +89,7 @@ export class SimulatedHost {
     const render = {
       status: async () => this.#status(),
       briefStatus: async () => briefOf(this.#status()),
-      wait: (...args: Parameters<Renderer['wait']>) => this.#renderer.wait(...args),
-      reread: () => this.#renderer.repeatLookups().then(() => true),
+      wait: judgedWait(() => this.#renderer),
       pause: (dest: string, forMs: number) => this.#renderer.pause(dest, forMs),
       resume: (dest: string) => this.#renderer.resume(dest),
       retry: async (dest: string) => this.#renderer.retry(dest),

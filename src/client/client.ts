@@ -31,6 +31,7 @@ import type {
   ProposedKey,
   RenderHostResponse,
   RenderPreviewResponse,
+  RenderRefreshResponse,
   RenderStatusRequest,
   RenderStatusResponse,
   RenderWaitRequest,
@@ -226,6 +227,7 @@ export class Client {
       includesEarlier = false,
       skipsHooks = false,
       awaitsServers = false,
+      ...others
     }: Partial<Omit<RenderWaitRequest, 'revision' | 'timeoutMs' | 'reveal'>> = {},
   ): Promise<RenderWaitResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
@@ -234,19 +236,29 @@ export class Client {
     const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
     return await connection.unary(
       RenderService.wait,
-      { revision, timeoutMs, keys, since, reveal: true, includesEarlier, skipsHooks, awaitsServers },
+      {
+        revision,
+        timeoutMs,
+        keys,
+        since,
+        reveal: true,
+        includesEarlier,
+        skipsHooks,
+        awaitsServers,
+        ...others,
+      },
       options,
     );
   }
 
   /** Asks the daemon at the current endpoint for the newest revision of its source. It gets at least a request's time. */
-  async renderRefresh(waitMs: number): Promise<number> {
+  async renderRefresh(waitMs: number): Promise<RenderRefreshResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
     const { requestTimeoutMs } = this.#pool.options;
     const connection = await this.#pool.readyAt(this.#pool.current, requestTimeoutMs);
     const timeoutMs = Math.ceil(Math.max(waitMs, requestTimeoutMs));
     const options = { timeoutMs: timeoutMs + requestTimeoutMs };
-    return (await connection.unary(RenderService.refresh, { timeoutMs }, options)).revision;
+    return await connection.unary(RenderService.refresh, { timeoutMs }, options);
   }
 
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */

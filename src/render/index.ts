@@ -9,7 +9,7 @@
  * 3. `reconcile/reload-group.ts`: `reconcile` calls `#evaluateAndApply`, which has the files rendered, and chooses a batch.
  * 4. `reconcile/apply.ts`: `apply` checks, swaps and loads that batch, or rolls it back.
  * 5. `reconcile/steps/load.ts`: `load` has the service reloaded, or runs the `reload_cmd`.
- * 6. `session.ts`: `wait` joins the results of files and hooks for `put --wait`. `../success/` judges that response.
+ * 6. `session.ts`: `wait` joins the results of files and hooks for `put --wait`, and `status/verdict.ts` judges them.
  *
  * Each row imports only from the rows below it:
  *
@@ -56,7 +56,7 @@ export type {
   SlotOutcome,
   SlotRequest,
 } from './reconcile/index.js';
-export { RendererSession, type SessionDeps } from './session.js';
+export { RendererSession, type SessionDeps, type SessionWaitOptions } from './session.js';
 export {
   COLOR_CHOICES,
   type DrainQuery,
@@ -64,6 +64,5 @@ export {
   type RenderSummary,
   terminal,
   usesColor,
-  type WaitOptions,
 } from './status/index.js';
 export type { RenderDeps } from './wiring.js';

@@ -2,8 +2,9 @@ import { ConfetdError, messageOf } from '../lib/index.js';
 import { unlessAborted, withDeadline } from '../lib/io/index.js';
 import {
   type RenderAcceptResponse,
+  type RenderRefreshResponse,
   type RenderStatusResponse,
-  type RenderWaitResponse,
+  RenderWaitResponse,
   RenderWhyResponse,
 } from '../proto/generated/render.js';
 import type { BriefStatus, StatusOptions } from '../proto/index.js';
@@ -15,7 +16,10 @@ import { StateDirectory } from './disk/index.js';
 import { type HookOutcome, HookSet, type HookSetDeps } from './hooks/index.js';
 import {
   hookEvent,
+  judgeChange,
+  judgeRevision,
   type RenderSummary,
+  type RevisionOptions,
   type WaitOptions,
   withHookOutcomes,
   withHooks,
@@ -35,6 +39,18 @@ export interface SessionDeps
   readonly confdir: ConfigDirectory;
   /** Has the templates that crashed an earlier thread. A retry of their files releases them. */
   readonly quarantine?: Pick<Quarantine, 'release'>;
+  /** The lists that nothing keeps current. They count in a wait for all files. */
+  readonly staleLists?: () => Promise<RenderStatusResponse['staleLists']>;
+}
+
+export interface SessionWaitOptions extends WaitOptions, RevisionOptions {
+  /** See `RenderWaitRequest`. */
+  readonly digest?: string | undefined;
+  /**
+   * Begins a wait for all files with a `refresh`, which has a timeout of its own. The wait times out at once if that fails,
+   * or if the configuration isn't that of `digest`.
+   */
+  readonly refreshes?: boolean;
 }
 
 export type SessionSettings = Omit<RendererSettings, 'isHook'>;
@@ -96,12 +112,34 @@ export class RendererSession {
     await this.#reloader.start(position);
   }
 
-  /** Like {@link Renderer.wait}, but also waits for a changed configuration before the files, and for the hooks beside them. */
+  /** Waits for the files and hooks of a change, or with `includesEarlier` for all of them, and judges the result. */
   async wait(
     revision: number,
     timeoutMs: number,
-    options: WaitOptions = {},
+    { digest, refreshes, listsSince, ...options }: SessionWaitOptions = {},
     reveal = false,
+  ): Promise<RenderWaitResponse> {
+    if (!options.includesEarlier)
+      return judgeChange(await this.#waitForFilesAndHooks(revision, timeoutMs, options, reveal));
+    if (refreshes && !(await this.#refreshIfLoaded(digest, timeoutMs)))
+      return judgeChange(RenderWaitResponse.fromPartial({ timedOut: true }));
+    // The wait covers only a configuration that was loaded before it.
+    const digestBefore = this.#reloader.digest;
+    const waited = await this.#waitForFilesAndHooks(revision, timeoutMs, options, reveal);
+    if (!this.#closing.signal.aborted) await this.#examine();
+    const staleLists = (await this.#deps.staleLists?.()) ?? [];
+    const status = { ...this.#completed(this.renderer.status()), staleLists };
+    const otherDigest = [status.configDigest, digestBefore].find((loaded) => loaded !== (digest ?? loaded));
+    const timedOut = waited.timedOut || otherDigest !== undefined;
+    return judgeRevision(revision, { ...waited, timedOut, otherDigest }, status, { ...options, listsSince });
+  }
+
+  /** Like {@link Renderer.wait}, but also waits for a changed configuration before the files, and for the hooks beside them. */
+  async #waitForFilesAndHooks(
+    revision: number,
+    timeoutMs: number,
+    options: WaitOptions,
+    reveal: boolean,
   ): Promise<RenderWaitResponse> {
     const { clock } = this.#deps;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
@@ -197,12 +235,13 @@ export class RendererSession {
    * Loads a changed configuration, and reads the polled inputs again. `isCurrent` is the result of `Source.refresh`, and
    * `revision` is that of the renderer's keys afterwards. Rejects after the timeout.
    */
-  refresh(timeoutMs: number): Promise<{ readonly revision: number; readonly isCurrent: boolean }> {
+  refresh(timeoutMs: number): Promise<RenderRefreshResponse & { readonly isCurrent: boolean }> {
+    const beganAt = this.#deps.clock.wallMs();
     return withDeadline(this.#deps.clock, timeoutMs, undefined, async (signal) => {
       // The configuration comes first: a subscription to other keys may count its revisions from 1 again.
       await this.#reloader.catchUpWithDisk(signal);
       const isCurrent = await this.#reread(signal);
-      return { revision: this.renderer.revision, isCurrent };
+      return { revision: this.renderer.revision, beganAt, isCurrent };
     });
   }
 
@@ -262,6 +301,16 @@ export class RendererSession {
     const { renderer, hooks } = this;
     const status = withHooks(files, hooks.reports(), renderer.configErrors);
     return { ...status, configDigest: this.#reloader.digest };
+  }
+
+  /** Like `refresh`, but resolves with false if that fails. Reads no inputs unless the configuration is that of `digest`. */
+  #refreshIfLoaded(digest: string | undefined, timeoutMs: number): Promise<boolean> {
+    return withDeadline(this.#deps.clock, timeoutMs, undefined, async (signal) => {
+      await this.#reloader.catchUpWithDisk(signal);
+      if (digest !== undefined && digest !== this.#reloader.digest) return false;
+      await this.#reread(signal);
+      return true;
+    }).catch(() => false);
   }
 
   /** Reads the polled inputs, but waits only briefly. A slow read continues, and the status and the log report a failed one. */

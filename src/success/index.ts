@@ -1,7 +1,7 @@
 /**
  * What counts as success: one rule for `--wait`, `--check`, `apply`, `validate`, one-shots and the web page. These only
- * collect findings, and `isFailure` in findings.ts judges them. wait-outcome.ts derives the findings from the response to a
- * wait, and proposal.ts from a file with proposed values. Nothing here does I/O.
+ * collect findings, and `isFailure` in findings.ts judges them. verdict.ts reads the findings that a daemon has sent in
+ * response to a wait, and proposal.ts derives them from a file with proposed values. Nothing here does I/O.
  */
 
 export {
@@ -13,11 +13,4 @@ export {
   type Strictness,
 } from './findings.js';
 export { findingOfProposal } from './proposal.js';
-export {
-  failsRevision,
-  isWarning,
-  outcomeOfChange,
-  outcomeOfRevision,
-  summarizeWait,
-  type WaitOutcome,
-} from './wait-outcome.js';
+export { isWarning, sortedBySeverity, verdictOf } from './verdict.js';

@@ -101,7 +101,7 @@ export function describeUnread(
   return names.length === 0 ? undefined : unreadText(names, where, failed);
 }
 
-const CLAUSES: Readonly<Record<Finding, string>> = {
+export const CLAUSES: Readonly<Record<Finding, string>> = {
   failed: 'there are errors',
   skipped: 'a value is skipped',
   stale: 'a list is stale',

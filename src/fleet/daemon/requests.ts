@@ -1,6 +1,6 @@
 import type { Log } from '../../lib/io/index.js';
 import type { HookFiles } from '../../render/hooks/index.js';
-import { type Controls, controlHandler } from '../requests/control.js';
+import { controlHandler } from '../requests/control.js';
 import { type DrainedRenderer, drainHandler } from '../requests/drain.js';
 import { filesHandler } from '../requests/files.js';
 import { requestHandlers } from '../requests/handlers.js';
@@ -9,7 +9,7 @@ import type { FleetStore } from './store.js';
 
 export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'soleName'> {
   readonly store: Pick<FleetStore, 'open'>;
-  readonly render: DrainedRenderer & Controls & Pick<HookFiles, 'verdict'>;
+  readonly render: DrainedRenderer & Parameters<typeof controlHandler>[0] & Pick<HookFiles, 'verdict'>;
   readonly log: Log;
 }
 

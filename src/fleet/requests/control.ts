@@ -28,7 +28,7 @@ const WAIT_BEFORE_ACCEPT_MS = 5_000;
 
 /** Carries out the controls that arrive through the store. */
 export function controlHandler(
-  renderer: Pick<RequestedRenderer, 'status' | 'wait'> & Controls,
+  renderer: RequestedRenderer & Controls & { status(): Promise<RenderStatusResponse> },
 ): Handler<'control'> {
   return async (control, revision, signal) => {
     let status = await renderer.status();

@@ -1,29 +1,15 @@
 import { truncated } from '../../lib/text/index.js';
-import type {
-  RenderProblem,
-  RenderStatusResponse,
-  RenderWaitResponse,
-} from '../../proto/generated/render.js';
-import { type BriefStatus, stateName } from '../../proto/index.js';
+import type { RenderProblem, RenderWaitResponse } from '../../proto/generated/render.js';
+import { stateName } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
-import type { WaitOptions } from '../../render/index.js';
-import {
-  isWarning,
-  outcomeOfChange,
-  outcomeOfRevision,
-  summarizeWait,
-  type WaitOutcome,
-} from '../../success/index.js';
+import type { SessionWaitOptions } from '../../render/index.js';
+import { isWarning, verdictOf } from '../../success/index.js';
 import { reportedReason } from '../hosts/reason.js';
 import { type AnswerMessage, type FleetAnswer, type FleetRequest, toKeyBitmap } from './records.js';
 
-/** The calls of a host's own API that requests stand for. */
+/** The call of a host's own API that a request stands for. */
 export interface RequestedRenderer {
-  status(): Promise<RenderStatusResponse>;
-  briefStatus(): Promise<Pick<BriefStatus, 'configDigest'>>;
-  wait(revision: number, timeoutMs: number, options: WaitOptions): Promise<RenderWaitResponse>;
-  /** Reads the polled inputs again. Resolves with whether that has succeeded in time. */
-  reread(timeoutMs: number): Promise<boolean>;
+  wait(revision: number, timeoutMs: number, options: SessionWaitOptions): Promise<RenderWaitResponse>;
 }
 
 /** A call of `wait` can't be cancelled, so this is how long one may outlast its request. */
@@ -34,9 +20,6 @@ export const SERVERS_MS = 500;
 const MAX_MESSAGES = 5;
 const MAX_CHANGED = 10;
 const MAX_SUBJECT_LENGTH = 200;
-
-/** A request is handled repeatedly until it has an answer, but needs only one successful read of the polled inputs. */
-const requestsWithInputs = new WeakSet<FleetRequest<'wait'>>();
 
 export function requestHandlers(renderer: RequestedRenderer) {
   return {
@@ -74,87 +57,42 @@ export async function awaitRequest(
   renderer: RequestedRenderer,
   request: FleetRequest<'wait'>,
   requestRevision: number,
-  options: WaitOptions = {},
+  options: SessionWaitOptions = {},
   timeoutMs = WAIT_MS,
 ): Promise<FleetAnswer<'wait'> | undefined> {
   const { revision = requestRevision, change, digest, strict } = request;
-  if (change !== undefined)
-    return await awaitChange(
-      renderer,
-      revision,
-      { ...(strict && { serversTimeoutMs: 0 }), ...options, ...change },
-      timeoutMs,
-    );
-  if (!requestsWithInputs.has(request) && !(await renderer.reread(timeoutMs))) return undefined;
-  requestsWithInputs.add(request);
-  return await awaitAllFiles(renderer, revision, digest, timeoutMs, options);
-}
-
-async function awaitChange(
-  renderer: RequestedRenderer,
-  revision: number,
-  change: WaitOptions & { readonly keys: readonly string[] },
-  timeoutMs: number,
-): Promise<FleetAnswer<'wait'> | undefined> {
-  const response = await renderer.wait(revision, timeoutMs, change);
+  const response = await renderer.wait(
+    revision,
+    timeoutMs,
+    change === undefined
+      ? { ...options, includesEarlier: true, refreshes: true, digest }
+      : { ...(strict && { serversTimeoutMs: 0 }), ...options, ...change },
+  );
   if (response.timedOut) return undefined;
-  const answer = {
-    ...toAnswer(outcomeOfChange(response), response),
-    ...(response.hooks.length > 0 && { hooks: response.hooks.slice(0, MAX_CHANGED) }),
-  };
-  if (response.unread) return { ...answer, unread: true };
-  const unread = new Set(response.unreadKeys);
-  if (unread.size === 0) return answer;
-  return { ...answer, unread: toKeyBitmap(change.keys, (key) => unread.has(cleanKey(key))) };
+  return { ...toAnswer(response), ...(change && unreadOf(response, change.keys)) };
 }
 
-/** Undefined if the time is up, or if the host has another configuration than that of `digest`. */
-async function awaitAllFiles(
-  renderer: RequestedRenderer,
-  revision: number,
-  digest: string | undefined,
-  timeoutMs: number,
-  options: WaitOptions = {},
-): Promise<FleetAnswer<'wait'> | undefined> {
-  // The wait covers only a configuration that was loaded before it.
-  if (digest !== undefined && (await renderer.briefStatus()).configDigest !== digest) return undefined;
-  const response = await renderer.wait(revision, timeoutMs, { ...options, includesEarlier: true });
-  if (response.timedOut) return undefined;
-  const status = await renderer.status();
-  if (digest !== undefined && status.configDigest !== digest) return undefined;
-  // The hooks and files that the options exempt aren't judged by their status, and their notices become warnings.
-  const failed = new Set(response.problems.map(({ dest }) => dest));
-  const exempt = new Set([
-    ...(options.skipsHooks ? status.hooks.map(({ name }) => name) : []),
-    ...(options.acceptsOldFiles
-      ? status.resources.map(({ dest }) => dest).filter((dest) => !failed.has(dest))
-      : []),
-  ]);
-  const outcome = outcomeOfRevision(revision, response, {
-    ...status,
-    hooks: status.hooks.filter(({ name }) => !exempt.has(name)),
-    resources: status.resources.filter(({ dest }) => !exempt.has(dest)),
-  });
-  const notices = response.notices.filter((notice) => !isWarning(notice) && exempt.has(notice.dest));
-  return toAnswer({ ...outcome, warnings: [...outcome.warnings, ...notices] }, response);
+function unreadOf({ unread, unreadKeys }: RenderWaitResponse, keys: readonly string[]) {
+  if (unread) return { unread };
+  const names = new Set(unreadKeys);
+  return names.size === 0 ? {} : { unread: toKeyBitmap(keys, (key) => names.has(cleanKey(key))) };
 }
 
-function toAnswer(
-  outcome: WaitOutcome,
-  { files, latencyMs, moreNotices }: RenderWaitResponse,
-): FleetAnswer<'wait'> {
-  const { findings, warnings } = outcome;
-  const { problems, ...summary } = summarizeWait(outcome, files);
+/** Has the whole verdict, but only the first of the messages, files and hooks. */
+function toAnswer(response: RenderWaitResponse): FleetAnswer<'wait'> {
+  const { problems, notices: warnings, moreNotices, files, hooks, latencyMs } = response;
+  const { findings, ...verdict } = verdictOf(response);
   const more =
     Math.max(0, problems.length - MAX_MESSAGES) + Math.max(0, warnings.length - MAX_MESSAGES) + moreNotices;
   // A warning that a finding rests on must not be displaced by the problems of unrelated files.
   const rank = (notice: RenderProblem): number => (isWarning(notice) ? 0 : notice.mayRead ? 1 : 2);
   const ownFirst = warnings.toSorted((a, b) => rank(a) - rank(b));
   return {
-    ...summary,
+    ...verdict,
     ...(latencyMs > 0 && { latencyMs }),
     ...(files.length > 0 && { files: files.slice(0, MAX_CHANGED) }),
-    ...(findings.length > 0 && { findings: [...findings] }),
+    ...(hooks.length > 0 && { hooks: hooks.slice(0, MAX_CHANGED) }),
+    ...(findings.length > 0 && { findings }),
     ...(problems.length > 0 && { problems: problems.slice(0, MAX_MESSAGES).map(toMessage) }),
     ...(warnings.length > 0 && { warnings: ownFirst.slice(0, MAX_MESSAGES).map(toWarning) }),
     ...(more > 0 && { more }),

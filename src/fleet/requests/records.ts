@@ -166,7 +166,10 @@ export function toKeyBitmap(keys: readonly string[], isSet: (key: string) => boo
 }
 
 /** Those of a request's keys that no host reads, by these answers. */
-export function unreadByAll(keys: readonly string[], answers: readonly FleetAnswer<'wait'>[]): string[] {
+export function unreadByAll(
+  keys: readonly string[],
+  answers: readonly Pick<FleetAnswer<'wait'>, 'unread'>[],
+): string[] {
   const bitmaps = [...new Set(answers.map(({ unread = '' }) => unread))]
     .filter((unread) => unread !== true)
     .map((bitmap) => Buffer.from(bitmap, 'base64'));

@@ -40,7 +40,6 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
       status: () => renderer.status(),
       briefStatus: () => renderer.briefStatus(),
       wait: (...args) => renderer.wait(...args),
-      reread: (timeoutMs) => renderer.reread(timeoutMs),
       pause: (...args) => renderer.pause(...args),
       resume: (dest) => renderer.resume(dest),
       retry: (dest) => renderer.retry(dest),
@@ -127,10 +126,7 @@ function missingVariablesError(): ConfetdError {
 /** Creates the components that coordinate with other hosts: rollouts, hooks, reports, requests and list syncs. */
 function createFleetComponents(
   server: DaemonServer,
-  render: Pick<
-    RendererClient,
-    'status' | 'briefStatus' | 'wait' | 'reread' | keyof Controls | 'verdict' | 'drainState'
-  >,
+  render: Pick<RendererClient, 'status' | 'briefStatus' | 'wait' | keyof Controls | 'verdict' | 'drainState'>,
   { flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;

@@ -918,6 +918,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   ],
   "confetdpb.RenderRefreshResponse": [
     {"name":"revision","number":1,"type":"int64"},
+    {"name":"began_at","jsonName":"beganAt","number":2,"type":"int64"},
   ],
   "confetdpb.RenderWaitRequest": [
     {"name":"revision","number":1,"type":"int64"},
@@ -928,6 +929,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"since","number":6,"type":"int64"},
     {"name":"skips_hooks","jsonName":"skipsHooks","number":7,"type":"bool"},
     {"name":"awaits_servers","jsonName":"awaitsServers","number":8,"type":"bool"},
+    {"name":"digest","number":9,"type":"string","oneof":"_digest"},
+    {"name":"lists_since","jsonName":"listsSince","number":10,"type":"int64","oneof":"_lists_since"},
   ],
   "confetdpb.RenderWaitResponse": [
     {"name":"files","number":1,"type":"message","typeName":"confetdpb.RenderedFile","repeated":true},
@@ -939,6 +942,13 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"hooks","number":10,"type":"string","repeated":true},
     {"name":"unread","number":11,"type":"bool"},
     {"name":"unread_keys","jsonName":"unreadKeys","number":12,"type":"string","repeated":true},
+    {"name":"verdict","number":13,"type":"message","typeName":"confetdpb.WaitVerdict","oneof":"_verdict"},
+    {"name":"other_digest","jsonName":"otherDigest","number":14,"type":"string","oneof":"_other_digest"},
+  ],
+  "confetdpb.WaitVerdict": [
+    {"name":"state","number":1,"type":"enum","typeName":"confetdpb.Status.State"},
+    {"name":"findings","number":2,"type":"string","repeated":true},
+    {"name":"activation","number":3,"type":"string","oneof":"_activation"},
   ],
   "confetdpb.RenderProblem": [
     {"name":"dest","number":1,"type":"string"},
@@ -950,7 +960,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   "confetdpb.RenderedFile": [
     {"name":"dest","number":1,"type":"string"},
     {"name":"revision","number":2,"type":"int64"},
-    {"name":"latency_ms","jsonName":"latencyMs","number":3,"type":"double"},
+    {"name":"latency_ms","jsonName":"latencyMs","number":3,"type":"double","oneof":"_latency_ms"},
     {"name":"activation","number":4,"type":"string","oneof":"_activation"},
   ],
 };

@@ -786,6 +786,8 @@ export interface RenderRefreshRequest {
 
 export interface RenderRefreshResponse {
   revision: number;
+  /** When the refresh began, in Unix milliseconds by the daemon's clock. */
+  beganAt: number;
 }
 
 export interface RenderWaitRequest {
@@ -807,6 +809,12 @@ export interface RenderWaitRequest {
   skipsHooks: boolean;
   /** Also waits until HAProxy has the servers up that the change has put into service, or else reports ServerNotUp. */
   awaitsServers: boolean;
+  /** With `includes_earlier`: the wait times out unless this is the `config_digest` both before and after it. */
+  digest?:
+    | string
+    | undefined;
+  /** With `includes_earlier`: `files` also lists what anything else has changed since this `began_at`. */
+  listsSince?: number | undefined;
 }
 
 export interface RenderWaitResponse {
@@ -816,7 +824,7 @@ export interface RenderWaitResponse {
   timedOut: boolean;
   /**
    * Files that the change concerns and that have failed or are blocked or paused, errors of conf.d and templates that
-   * may read its keys, and KeysSkipped for each file that has left out one of its values.
+   * may read its keys, and KeysSkipped for each file that has left out one of its values. The most severe come first.
    */
   problems: RenderProblem[];
   /** The same for other files and other errors of the configuration, and the warnings of the files that it concerns. */
@@ -829,6 +837,22 @@ export interface RenderWaitResponse {
   unread: boolean;
   /** Those of the request's `keys` that no file or hook reads. */
   unreadKeys: string[];
+  /** Decides whether the wait has succeeded on this host. A response without it is a failure. */
+  verdict?:
+    | WaitVerdict
+    | undefined;
+  /** The daemon's `config_digest`, if that wasn't the request's `digest`. */
+  otherDigest?: string | undefined;
+}
+
+/** The same for every caller, whichever problems and notices are hidden or left out. */
+export interface WaitVerdict {
+  /** The most severe state of the files and hooks that the wait concerns; PENDING if it has timed out. */
+  state: Status_State;
+  /** Such as "failed", "skipped" or "unconfirmed". docs/reference/exit-codes.md says which of them fail a command. */
+  findings: string[];
+  /** As in RenderedFile; "reloaded" if the files differ. */
+  activation?: string | undefined;
 }
 
 export interface RenderProblem {
@@ -850,8 +874,10 @@ export interface RenderProblem {
 export interface RenderedFile {
   dest: string;
   revision: number;
-  /** From the revision's commit until the file was in place and its reload had ended. */
-  latencyMs: number;
+  /** From the revision's commit until the file was in place and its reload had ended; absent: see `lists_since`. */
+  latencyMs?:
+    | number
+    | undefined;
   /** How a service that can change without a reload got the file: "updated" or "reloaded". */
   activation?: string | undefined;
 }
@@ -5668,13 +5694,16 @@ export const RenderRefreshRequest: MessageFns<RenderRefreshRequest> = {
 };
 
 function createBaseRenderRefreshResponse(): RenderRefreshResponse {
-  return { revision: 0 };
+  return { revision: 0, beganAt: 0 };
 }
 
 export const RenderRefreshResponse: MessageFns<RenderRefreshResponse> = {
   encode(message: RenderRefreshResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).int64(message.revision);
+    }
+    if (message.beganAt !== 0) {
+      writer.uint32(16).int64(message.beganAt);
     }
     return writer;
   },
@@ -5698,6 +5727,12 @@ export const RenderRefreshResponse: MessageFns<RenderRefreshResponse> = {
             message.revision = reader.int64Number();
             continue;
           }
+          case 2: {
+            if (tag !== 16) throw wrongWireType(tag);
+
+            message.beganAt = reader.int64Number();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -5714,6 +5749,7 @@ export const RenderRefreshResponse: MessageFns<RenderRefreshResponse> = {
   fromPartial<I extends Exact<DeepPartial<RenderRefreshResponse>, I>>(object: I): RenderRefreshResponse {
     const message = createBaseRenderRefreshResponse();
     message.revision = object.revision ?? 0;
+    message.beganAt = object.beganAt ?? 0;
     return message;
   },
 };
@@ -5728,6 +5764,8 @@ function createBaseRenderWaitRequest(): RenderWaitRequest {
     since: 0,
     skipsHooks: false,
     awaitsServers: false,
+    digest: undefined,
+    listsSince: undefined,
   };
 }
 
@@ -5756,6 +5794,12 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     }
     if (message.awaitsServers !== false) {
       writer.uint32(64).bool(message.awaitsServers);
+    }
+    if (message.digest !== undefined) {
+      writer.uint32(74).string(message.digest);
+    }
+    if (message.listsSince !== undefined) {
+      writer.uint32(80).int64(message.listsSince);
     }
     return writer;
   },
@@ -5821,6 +5865,18 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
             message.awaitsServers = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 74) throw wrongWireType(tag);
+
+            message.digest = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) throw wrongWireType(tag);
+
+            message.listsSince = reader.int64Number();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -5844,6 +5900,8 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     message.since = object.since ?? 0;
     message.skipsHooks = object.skipsHooks ?? false;
     message.awaitsServers = object.awaitsServers ?? false;
+    message.digest = object.digest ?? undefined;
+    message.listsSince = object.listsSince ?? undefined;
     return message;
   },
 };
@@ -5859,6 +5917,8 @@ function createBaseRenderWaitResponse(): RenderWaitResponse {
     hooks: [],
     unread: false,
     unreadKeys: [],
+    verdict: undefined,
+    otherDigest: undefined,
   };
 }
 
@@ -5890,6 +5950,12 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     }
     for (const v of message.unreadKeys) {
       writer.uint32(98).string(v!);
+    }
+    if (message.verdict !== undefined) {
+      WaitVerdict.encode(message.verdict, writer.uint32(106).fork()).join();
+    }
+    if (message.otherDigest !== undefined) {
+      writer.uint32(114).string(message.otherDigest);
     }
     return writer;
   },
@@ -5961,6 +6027,18 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
             message.unreadKeys.push(reader.string());
             continue;
           }
+          case 13: {
+            if (tag !== 106) throw wrongWireType(tag);
+
+            message.verdict = WaitVerdict.decode(reader, reader.uint32());
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) throw wrongWireType(tag);
+
+            message.otherDigest = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -5985,6 +6063,81 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     message.hooks = object.hooks?.map((e) => e) || [];
     message.unread = object.unread ?? false;
     message.unreadKeys = object.unreadKeys?.map((e) => e) || [];
+    message.verdict = (object.verdict !== undefined && object.verdict !== null)
+      ? WaitVerdict.fromPartial(object.verdict)
+      : undefined;
+    message.otherDigest = object.otherDigest ?? undefined;
+    return message;
+  },
+};
+
+function createBaseWaitVerdict(): WaitVerdict {
+  return { state: 0, findings: [], activation: undefined };
+}
+
+export const WaitVerdict: MessageFns<WaitVerdict> = {
+  encode(message: WaitVerdict, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.state !== 0) {
+      writer.uint32(8).int32(message.state);
+    }
+    for (const v of message.findings) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.activation !== undefined) {
+      writer.uint32(26).string(message.activation);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WaitVerdict {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWaitVerdict();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.findings.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.activation = reader.string();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<WaitVerdict>, I>>(base?: I): WaitVerdict {
+    return WaitVerdict.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<WaitVerdict>, I>>(object: I): WaitVerdict {
+    const message = createBaseWaitVerdict();
+    message.state = object.state ?? 0;
+    message.findings = object.findings?.map((e) => e) || [];
+    message.activation = object.activation ?? undefined;
     return message;
   },
 };
@@ -6083,7 +6236,7 @@ export const RenderProblem: MessageFns<RenderProblem> = {
 };
 
 function createBaseRenderedFile(): RenderedFile {
-  return { dest: "", revision: 0, latencyMs: 0, activation: undefined };
+  return { dest: "", revision: 0, latencyMs: undefined, activation: undefined };
 }
 
 export const RenderedFile: MessageFns<RenderedFile> = {
@@ -6094,7 +6247,7 @@ export const RenderedFile: MessageFns<RenderedFile> = {
     if (message.revision !== 0) {
       writer.uint32(16).int64(message.revision);
     }
-    if (message.latencyMs !== 0) {
+    if (message.latencyMs !== undefined) {
       writer.uint32(25).double(message.latencyMs);
     }
     if (message.activation !== undefined) {
@@ -6157,7 +6310,7 @@ export const RenderedFile: MessageFns<RenderedFile> = {
     const message = createBaseRenderedFile();
     message.dest = object.dest ?? "";
     message.revision = object.revision ?? 0;
-    message.latencyMs = object.latencyMs ?? 0;
+    message.latencyMs = object.latencyMs ?? undefined;
     message.activation = object.activation ?? undefined;
     return message;
   },
@@ -6186,7 +6339,7 @@ export const RenderService = {
     responseSerialize: (value: RenderHostResponse): Buffer => RenderHostResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderHostResponse => RenderHostResponse.decode(value),
   },
-  /** Answers once everything affected by changes up to a revision was applied or has failed. */
+  /** Answers once everything affected by changes up to a revision was applied or has failed, and judges the result. */
   wait: {
     path: "/confetdpb.Render/Wait" as const,
     requestStream: false as const,
@@ -6293,7 +6446,7 @@ export interface RenderServer extends UntypedServiceImplementation {
   status: handleUnaryCall<RenderStatusRequest, RenderStatusResponse>;
   /** The daemon's place in the fleet. Unlike Status, it costs the same with any number of files. */
   host: handleUnaryCall<RenderHostRequest, RenderHostResponse>;
-  /** Answers once everything affected by changes up to a revision was applied or has failed. */
+  /** Answers once everything affected by changes up to a revision was applied or has failed, and judges the result. */
   wait: handleUnaryCall<RenderWaitRequest, RenderWaitResponse>;
   /** The revision to wait for, so that the files have the present keys. Reads polled backends and lookups again first. */
   refresh: handleUnaryCall<RenderRefreshRequest, RenderRefreshResponse>;

@@ -3,6 +3,7 @@
  *
  * This module only listens. Nothing that decides or acts imports it, and asking it changes nothing. Start with
  * `reporter.ts`, which the reconciler tells what happens, `progress.ts`, which derives the status, and `waits.ts`.
+ * `verdict.ts` judges a wait.
  */
 
 export { changeWarnings } from './change-warnings.js';
@@ -17,5 +18,6 @@ export { Reporter, type ReporterDeps } from './reporter.js';
 export { awaitsReloads, type RenderSummary, summaryText } from './summary.js';
 export { terminal } from './terminal.js';
 export { readFileTexts } from './texts.js';
+export { judgeChange, judgeRevision, type RevisionOptions } from './verdict.js';
 export type { WaitOptions, WaitRequest } from './waits.js';
 export { why } from './why.js';

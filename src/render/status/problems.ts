@@ -17,16 +17,27 @@ export function encodeProblems(
 ): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
   const reported = new Set(problems.map((problem) => JSON.stringify(problem)));
   const others = notices.filter((notice) => !reported.has(JSON.stringify(notice)));
-  // The warnings of the change itself must not be displaced by the failures of many other files.
-  const listed =
-    others.length <= MAX_NOTICES
-      ? others
-      : others.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_NOTICES);
+  const listed = others.length <= MAX_NOTICES ? others : mostImportant(others);
   return {
     problems: problems.map(encode),
     notices: listed.map(encode),
     moreNotices: others.length - listed.length,
   };
+}
+
+/**
+ * The warnings of the change itself must not be displaced by the failures of many other files. The first warning of each
+ * kind stays in any case, since the verdict rests on it.
+ */
+function mostImportant(notices: readonly Notice[]): readonly Notice[] {
+  const codes = new Set<string>();
+  return notices
+    .toSorted((a, b) => rank(a) - rank(b))
+    .filter((notice, index) => {
+      const isFirst = 'warning' in notice && !codes.has(notice.warning.code);
+      if (isFirst) codes.add(notice.warning.code);
+      return isFirst || index < MAX_NOTICES;
+    });
 }
 
 function rank(problem: Notice): number {

@@ -4,6 +4,7 @@ import type {
   RenderHostResponse,
   RenderPreviewRequest,
   RenderPreviewResponse,
+  RenderRefreshResponse,
   RenderStatusResponse,
   RenderWaitResponse,
   RenderWhyResponse,
@@ -54,11 +55,13 @@ export interface RenderControl {
       readonly includesEarlier?: boolean;
       readonly serversTimeoutMs?: number | undefined;
       readonly skipsHooks?: boolean | undefined;
+      readonly digest?: string | undefined;
+      readonly listsSince?: number | undefined;
     },
     reveal?: boolean,
   ): Promise<RenderWaitResponse>;
   /** Returns a revision that includes every change of the source before this call. Rejects if it can't be read in time. */
-  refresh(timeoutMs: number): Promise<number>;
+  refresh(timeoutMs: number): Promise<RenderRefreshResponse>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
   /** Also runs the services' checks on those files, in a sandbox. One check runs at a time. */

@@ -15,9 +15,8 @@ import {
   type ResourceStatus,
   type ServiceStatus,
   type Status,
-  Status_State,
 } from '../../proto/generated/render.js';
-import { caveatOf, failsRevision } from '../../success/index.js';
+import { caveatOf, isWarning, sortedBySeverity } from '../../success/index.js';
 import { maySee, type Origin, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { Explanation, FileOrigins } from './render-control.js';
 
@@ -74,15 +73,9 @@ export class Redactor {
       hooks,
       hiddenHooks: status.hooks.length - hooks.length,
       staleLists: status.staleLists.map((list) =>
-        this.#shows({ subtrees: [list.prefix.replace(/\/$/, '')] })
-          ? list
-          : {
-              ...list,
-              prefix: '',
-              reason: Reason.fromPartial({ code: list.reason?.code ?? '', message: HIDDEN_LIST }),
-            },
+        this.#showsPrefix(list.prefix) ? list : { ...list, prefix: '', reason: hideList(list.reason) },
       ),
-      skippedKeys: status.skippedKeys.filter((key) => this.#shows({ subtrees: [key.replace(/\/$/, '')] })),
+      skippedKeys: status.skippedKeys.filter((key) => this.#showsPrefix(key)),
     };
     if (this.#shows(WHOLE_HOST)) return visible;
     // The error may name this daemon's user and its key range.
@@ -96,14 +89,14 @@ export class Redactor {
     };
   }
 
-  /** The writer of a key learns which hidden files and hooks have failed or aren't confirmed, but not why. */
+  /** The writer of a key learns which hidden files and hooks have failed or aren't confirmed, but not why. The verdict stays. */
   wait(
     result: RenderWaitResponse,
     hooks: RenderStatusResponse['hooks'],
     includesEarlier = false,
   ): RenderWaitResponse {
     const hookNamed = (dest: string) => hooks.find(({ name }) => name === dest);
-    const isShown = ({ dest }: RenderProblem): boolean =>
+    const isShown = ({ dest }: { readonly dest: string }): boolean =>
       this.#shows(hookNamed(dest) ?? this.#originOf(dest));
     const redact = ({ dest, state, reason, previousFile, mayRead }: RenderProblem): RenderProblem => ({
       dest,
@@ -112,20 +105,23 @@ export class Redactor {
       mayRead,
       reason: dest === '' || hookNamed(dest) ? reason : reason && this.#reason(reason, dest),
     });
-    // A wait for all files also judges their status, which the caller doesn't get for the hidden ones.
-    const earlier = (includesEarlier ? result.notices : [])
-      .filter(failsRevision)
-      .map((notice) => ({ ...notice, state: notice.state || Status_State.FAILED }));
+    const redactNotice = (notice: RenderProblem) => {
+      const { dest, reason } = notice;
+      const staleList = dest === '' && isWarning(notice) && reason?.item;
+      if (staleList) return this.#showsPrefix(staleList) ? notice : { ...notice, reason: hideList(reason) };
+      return isShown(notice) ? redact(notice) : hideNotice(notice);
+    };
+    const shown = result.problems.filter(isShown).map(redact);
     // One entry stands for all hidden errors of a file, or of the configuration.
     const hidden = new Map(
-      [...earlier, ...result.problems]
-        .filter((one) => !isShown(one))
-        .map((one) => [one.dest, hideProblem(one)]),
-    );
+      result.problems.filter((one) => !isShown(one)).map((one) => [one.dest, hideProblem(one)]),
+    ).values();
     return {
       ...result,
-      problems: [...result.problems.filter(isShown).map(redact), ...hidden.values()],
-      notices: result.notices.flatMap((notice) => (isShown(notice) ? redact(notice) : hideNotice(notice))),
+      // Those without a latency aren't files of the caller's revision.
+      files: result.files.filter((file) => file.latencyMs !== undefined || isShown(file)),
+      problems: sortedBySeverity(includesEarlier ? [...hidden, ...shown] : [...shown, ...hidden]),
+      notices: result.notices.flatMap(redactNotice),
       moreNotices: this.#shows(WHOLE_HOST) ? result.moreNotices : 0,
     };
   }
@@ -155,6 +151,10 @@ export class Redactor {
 
   #shows(origin: Origin): boolean {
     return maySee(this.#viewer, 'status', origin);
+  }
+
+  #showsPrefix(prefix: string): boolean {
+    return this.#shows({ subtrees: [prefix.replace(/\/$/, '')] });
   }
 
   /** Nothing is known about a file that has just been removed. */
@@ -239,7 +239,11 @@ function hideProblem(problem: RenderProblem): RenderProblem {
   };
 }
 
-/** Keeps only the code of a warning that `--strict` has to know of. */
+function hideList(reason: Reason | undefined): Reason {
+  return Reason.fromPartial({ code: reason?.code ?? '', message: HIDDEN_LIST });
+}
+
+/** Keeps only the code of a warning that puts the change in doubt. */
 function hideNotice({ dest, state, reason }: RenderProblem): readonly RenderProblem[] {
   if (reason === undefined || caveatOf(reason) === undefined) return [];
   const { code, summary, caveat } = reason;

@@ -78,7 +78,18 @@ export function renderMethods(
       permission: 'user',
       check: checkWait,
       run: async (
-        { revision, timeoutMs, keys, since, reveal, includesEarlier, skipsHooks, awaitsServers },
+        {
+          revision,
+          timeoutMs,
+          keys,
+          since,
+          reveal,
+          includesEarlier,
+          skipsHooks,
+          awaitsServers,
+          digest,
+          listsSince,
+        },
         principal,
         caller,
       ) => {
@@ -92,19 +103,20 @@ export function renderMethods(
           since: since || revision,
           includesEarlier,
           skipsHooks,
+          digest,
+          listsSince,
           ...(awaitsServers && { serversTimeoutMs: limitMs }),
         };
         const result = await render.wait(revision, limitMs, change, isRevealed);
-        if (seesAllQuotes(viewer) || result.problems.length + result.notices.length === 0) return result;
+        const mayHaveHidden = includesEarlier || result.problems.length + result.notices.length > 0;
+        if (seesAllQuotes(viewer) || !mayHaveHidden) return result;
         return (await redactorFor(viewer)).wait(result, (await render.briefStatus()).hooks, includesEarlier);
       },
     }),
     refresh: authorizer.method({
       permission: 'user',
       check: ({ timeoutMs }) => checkNotNegative('timeout_ms', timeoutMs),
-      run: async ({ timeoutMs }) => ({
-        revision: await render.refresh(Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS)),
-      }),
+      run: ({ timeoutMs }) => render.refresh(Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS)),
     }),
     why: authorizer.method({
       permission: 'user',

@@ -184,21 +184,11 @@ export class RenderingHost {
   ) {
     const { name, waitCheck } = this.#options;
     if (waitCheck === undefined) return undefined;
-    const status = async () => (await started).status();
     const reporter = new HostReporter(
       { name, version: 'sim', ttlMs: REPORT_TTL_MS },
       { ...ports, status: async () => (await started).briefStatus() },
     );
-    const handlers = requestHandlers({
-      status,
-      briefStatus: async () => (await started).briefStatus(),
-      wait: async (...args) => (await started).wait(...args),
-      reread: async (timeoutMs) =>
-        (await started).refresh(timeoutMs).then(
-          () => true,
-          () => false,
-        ),
-    });
+    const handlers = requestHandlers({ wait: async (...args) => (await started).wait(...args) });
     const wait: Handlers['wait'] = async (request, revision, signal) => {
       const answer = await handlers.wait(request, revision, signal);
       if (answer === undefined) return undefined;

@@ -1,21 +1,27 @@
 import { expect, test, vi } from 'vitest';
 import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/report.js';
+import { Status_State } from '../../../src/proto/generated/render.js';
 import { type Configuration, type Hook, NO_DEFINITIONS } from '../../../src/render/confdir/index.js';
 import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
-import { HOOK_GRACE_MS, RendererSession, type SessionDeps } from '../../../src/render/session.js';
+import {
+  HOOK_GRACE_MS,
+  RendererSession,
+  type SessionDeps,
+  type SessionWaitOptions,
+} from '../../../src/render/session.js';
 import type { WaitOptions } from '../../../src/render/status/index.js';
 import { briefOf } from '../../support/brief-status.js';
 import { hook } from './hooks/rig.js';
 import { Rig, resource, sourceOf } from './scenarios/support/rig.js';
 
-async function startSession(rig: Rig, read: () => Promise<Partial<Configuration>>) {
+async function startSession(rig: Rig, read: () => Promise<Partial<Configuration>>, digest = async () => '') {
   const deps: SessionDeps = {
     ...rig.deps,
     send: async () => undefined,
     coordinator: NO_COORDINATOR,
     storePosition: async () => undefined,
     confdir: {
-      digest: async () => '',
+      digest,
       watch: async () => ({ close: async () => {} }),
       parseCopies: () => [],
       read: async () => ({ ...NO_DEFINITIONS, problems: [], ...(await read()) }),
@@ -28,6 +34,14 @@ async function startSession(rig: Rig, read: () => Promise<Partial<Configuration>
   });
   await session.start();
   return session;
+}
+
+/** Lets a second pass. */
+async function settle({ clock }: Rig): Promise<void> {
+  for (let step = 0; step < 20; step++) {
+    clock.advance(50);
+    await new Promise(setImmediate);
+  }
 }
 
 /** Shuts an empty session down while it reads a conf.d with a new hook, and while a caller waits for a key of that hook. */
@@ -101,20 +115,44 @@ test.each([
   },
 );
 
+test('a deployment is confirmed only if it was loaded before the wait, and still is', async () => {
+  const rig = new Rig();
+  let onDisk = 'old';
+  const session = await startSession(
+    rig,
+    async () => ({}),
+    async () => onDisk,
+  );
+  const wait = async (options: SessionWaitOptions) =>
+    (await Promise.all([session.wait(0, 900, { includesEarlier: true, ...options }), settle(rig)]))[0];
+  const deploy = (digest: string) => {
+    onDisk = digest;
+    return session.reload();
+  };
+  const repeatLookups = vi.spyOn(session.renderer, 'repeatLookups');
+  const pending = { timedOut: true, verdict: { state: Status_State.PENDING } };
+
+  expect(await wait({ digest: 'new', refreshes: true })).toMatchObject(pending);
+  expect(repeatLookups).not.toHaveBeenCalled();
+  const [early] = await Promise.all([wait({ digest: 'new' }), deploy('new')]);
+  expect(early).toMatchObject({ ...pending, otherDigest: 'old' });
+
+  expect((await wait({ digest: 'new', refreshes: true })).verdict?.state).toBe(Status_State.UP_TO_DATE);
+  repeatLookups.mockRejectedValueOnce(new Error('no answer'));
+  expect(await wait({ digest: 'new', refreshes: true })).toMatchObject(pending);
+  vi.spyOn(session.renderer, 'checkDrift').mockImplementationOnce(() => deploy('newer'));
+  expect(await wait({ digest: 'new' })).toMatchObject({ ...pending, otherDigest: 'newer' });
+  await session.shutdown(0);
+});
+
 test("a value that didn't fit into a hook's environment is reported only to its own change", async () => {
   const rig = new Rig();
   const session = await startSession(rig, async () => ({ hooks: [hook('a', ['/jobs'], { batch: false })] }));
-  const settle = async (): Promise<void> => {
-    for (let step = 0; step < 20; step++) {
-      rig.clock.advance(50);
-      await new Promise(setImmediate);
-    }
-  };
   rig.source.sendSnapshot();
-  await settle();
+  await settle(rig);
   const revision = rig.source.put({ '/jobs/1': 'a\0b' });
   const codes = async (options: WaitOptions) => {
-    const [{ notices }] = await Promise.all([session.wait(revision, 900, options), settle()]);
+    const [{ notices }] = await Promise.all([session.wait(revision, 900, options), settle(rig)]);
     return notices.map(({ reason }) => reason?.code);
   };
   expect(await codes({ keys: ['/jobs/1'] })).toEqual(['HookValueOmitted']);

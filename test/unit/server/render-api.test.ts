@@ -65,7 +65,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
         commands.push(`accept ${dest}`);
         return { dests: [dest], effect: '' };
       },
-      refresh: async () => 0,
+      refresh: async () => ({ revision: 0, beganAt: 0 }),
       retry: async (dest) => {
         commands.push(`retry ${dest}`);
         return [dest];

@@ -78,10 +78,6 @@ export function describeHosts(replies: Replies<'drain'>): readonly HostDrain[] {
   ].sort((a, b) => compare(a.name, b.name));
 }
 
-export function isDone({ state }: HostDrain): boolean {
-  return state === 'drained' || state === 'unconcerned';
-}
-
 function messageOf({ state, reason = '', applied, downBackends }: FleetAnswer<'drain'>): string {
   switch (state) {
     case 'drained':

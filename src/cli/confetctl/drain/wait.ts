@@ -1,16 +1,15 @@
 import { type FleetRequest, patternFor, type Replies } from '../../../fleet/index.js';
 import { formatDuration, messageOf } from '../../../lib/index.js';
 import { plural, printableLine } from '../../../lib/text/index.js';
-import { isFailure } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../command.js';
 import { hostLines, printUncounted } from '../hosts/request.js';
-import { type FleetWait, findUnread } from '../hosts/wait.js';
+import type { FleetWait } from '../hosts/wait.js';
 import { absentHostsAdvice, waitCommand } from '../hosts/wait-again.js';
 import type { Report } from '../report.js';
-import { enforceFindings, printWait } from '../wait/report.js';
-import { describeHosts, type HostDrain, isDone, requestDrain } from './request.js';
+import { isDone, judgeWait } from '../wait/judge.js';
+import { describeHosts, type HostDrain, requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
 
 const ADVICE: Readonly<Partial<Record<HostDrain['state'], string>>> = {
@@ -64,23 +63,14 @@ async function judgeDrain(
 ): Promise<void> {
   const { addresses } = request;
   const results = describeHosts(replies);
-  const { uncounted } = replies;
-  const answered = replies.answered.flatMap(({ name, answer: { applied } }) =>
-    applied ? { name, answer: applied } : [],
-  );
-  const unread =
-    change && replies.silent.length === 0 ? findUnread(change, request, { answered, uncounted }) : undefined;
   const problem = whyUndrained(replies, timeoutMs);
   const unverified = problem === undefined ? whyUnverified(replies, request) : [];
-
-  const revision = request.revision ?? replies.revision - 1;
-  const result = { revision, hosts: results, text: hostLines(results), uncounted, unread };
-  await printWait(invocation, report, result);
-  await report('', { addresses: [...addresses], unverified: [...unverified] });
-  await printUncounted(invocation, replies);
-  for (const sentence of unverified) await invocation.deps.stderr(`warning: ${printableLine(sentence)}\n`);
-
-  if (problem !== undefined) {
+  const printMore = async (): Promise<void> => {
+    await report('', { addresses: [...addresses], unverified: [...unverified] });
+    await printUncounted(invocation, replies);
+    for (const sentence of unverified) await invocation.deps.stderr(`warning: ${printableLine(sentence)}\n`);
+  };
+  const whyFailed = (): string => {
     const isUnhealthy = [...replies.pending.values()].some(({ applied }) =>
       applied?.findings?.includes('unhealthy'),
     );
@@ -88,11 +78,20 @@ async function judgeDrain(
       `${abbreviateList(addresses)} may still be in use: ${problem}`,
       ...(isUnhealthy ? [NEW_SERVER_DOWN] : new Set(results.flatMap(({ state }) => ADVICE[state] ?? []))),
     ];
-    throw failure(lines.map(printableLine).join('\n'));
-  }
-  if (unverified.length > 0 && isFailure('unconfirmed', strictness))
-    throw failure('the drain is unverified (--strict)');
-  enforceFindings(result, strictness);
+    return lines.map(printableLine).join('\n');
+  };
+  const result = {
+    revision: request.revision ?? replies.revision - 1,
+    hosts: results,
+    text: hostLines(results),
+    uncounted: replies.uncounted,
+    change,
+    isInconclusive: problem !== undefined,
+    isUnverified: unverified.length > 0,
+    printMore,
+    whyFailed,
+  };
+  await judgeWait(invocation, report, result, strictness);
 }
 
 /**

@@ -1,13 +1,13 @@
 import type { Client } from '../../../client/index.js';
 import { codeOf } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
-import type { RenderWaitResponse } from '../../../proto/generated/render.js';
+import type { RenderedFile, RenderWaitRequest, RenderWaitResponse } from '../../../proto/generated/render.js';
 import { stateName } from '../../../proto/index.js';
+import { verdictOf } from '../../../success/index.js';
 import { NoRendererError } from '../../exit-error.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
-import { type RequestedChange, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import { shortenPath } from './paths.js';
 
@@ -23,19 +23,9 @@ export function callRenderer<T>(call: Promise<T>): Promise<T> {
   });
 }
 
-/** A file that changed during the wait. */
-export interface ChangedFile {
-  readonly dest: string;
-  readonly revision: number;
-  /** Time from the revision's commit until the file was installed and reloaded; undefined if another revision caused the change. */
-  readonly latencyMs?: number | undefined;
-  /** See `RenderedFile`. */
-  readonly activation?: string | undefined;
-}
-
 /**
  * Waits, for at most `timeoutMs`, until the daemon's renderer has processed everything up to a revision, and shows
- * progress on a terminal. With a `change`, only the files that it concerns are waited for.
+ * progress on a terminal.
  * @throws `unimplemented` if the server has no renderer.
  */
 export async function awaitRender(
@@ -43,7 +33,7 @@ export async function awaitRender(
   client: Client,
   revision: number,
   timeoutMs: number,
-  change?: RequestedChange,
+  request: Partial<Omit<RenderWaitRequest, 'revision' | 'timeoutMs'>>,
 ): Promise<RenderWaitResponse> {
   const { clock } = invocation.deps;
   const progress = invocation.progress();
@@ -58,14 +48,6 @@ export async function awaitRender(
     const suffix = files === '' ? '' : `: ${files}`;
     return `waiting for revision ${revision} to be rendered for ${formatElapsed(elapsedMs)}${suffix}`;
   });
-  const request =
-    change === undefined
-      ? { includesEarlier: true }
-      : {
-          ...waitRequestOf(change),
-          skipsHooks: change.skipsHooks === true,
-          awaitsServers: change.strict === true,
-        };
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   try {
     for (;;) {
@@ -75,8 +57,8 @@ export async function awaitRender(
       // If the daemon returns early, retrying would be a busy loop.
       const returnedEarly =
         deadlineMs - clock.monotonicMs() > remainingMs - requestedMs + EARLY_RETURN_TOLERANCE_MS;
-      const isPending =
-        response.timedOut || response.notices.some(({ reason }) => reason?.caveat === 'unhealthy');
+      const { state, findings } = verdictOf(response);
+      const isPending = state === 'pending' || findings.includes('unhealthy');
       if (!isPending || remainingMs <= MAX_CALL_MS || returnedEarly) return response;
     }
   } finally {
@@ -86,10 +68,10 @@ export async function awaitRender(
 }
 
 /** Formats the files, such as `out/nginx.conf  rev 7  1.7 ms`. */
-export function fileLines(files: readonly ChangedFile[]): string {
+export function fileLines(files: readonly RenderedFile[]): string {
   const names = files.map(({ dest }) => shortenPath(dest));
   const width = maxDisplayWidth(names);
-  const line = ({ revision, latencyMs, activation }: ChangedFile, index: number): string => {
+  const line = ({ revision, latencyMs, activation }: RenderedFile, index: number): string => {
     const latency = latencyMs === undefined ? '' : `  ${formatMilliseconds(latencyMs)}`;
     return `${padToWidth(names[index] ?? '', width)}  rev ${revision}${latency}${activation ? `  ${activation}` : ''}\n`;
   };

@@ -249,31 +249,25 @@ export async function printUncounted(invocation: Invocation, replies: Replies<Re
 }
 
 /**
- * Fails unless every host that counts has done what it was asked, and there was one. `failed` are those that have
- * answered that they haven't, and `task` completes "hasn't …".
+ * Says why it isn't known that every host has done what it was asked. `failed` are those that have answered that they
+ * haven't, and `task` completes "hasn't …".
  */
-export async function requireAllHosts(
+export async function whyIncomplete(
   invocation: Invocation,
   { answered, silent, uncounted, outage }: Replies<RequestKind>,
   { failed, task, timeoutMs }: { readonly failed: number; readonly task: string; readonly timeoutMs: number },
-): Promise<void> {
+): Promise<string> {
   const total = answered.length + silent.length;
   const behind = failed + silent.length;
   if (outage !== undefined)
-    throw failure(
-      `it isn't known whether all hosts have ${task}: the store can't be read: ${messageOf(outage)}`,
-    );
-  if (total === 0)
-    throw failure(uncounted.length === 0 ? NO_HOSTS : `no host has ${task}, because none was counted`);
-  if (behind === 0) return;
+    return `it isn't known whether all hosts have ${task}: the store can't be read: ${messageOf(outage)}`;
+  if (total === 0) return uncounted.length === 0 ? NO_HOSTS : `no host has ${task}, because none was counted`;
   const isLate = silent.some(({ presence }) => presence === 'running');
   const within = isLate ? ` within ${formatDuration(timeoutMs)}` : '';
   const alarm = silent.length > 0 ? await alarmAdvice(invocation) : undefined;
   // The problems of the hosts that have answered are already printed.
   const advice = alarm ?? (isLate ? `see ${suggest(storeConnection(invocation), 'why')}` : '');
-  throw failure(
-    `${behind} of ${plural(total, 'host')} ${behind === 1 ? "hasn't" : "haven't"} ${task}${within}${advice && `: ${advice}`}`,
-  );
+  return `${behind} of ${plural(total, 'host')} ${behind === 1 ? "hasn't" : "haven't"} ${task}${within}${advice && `: ${advice}`}`;
 }
 
 async function alarmAdvice(invocation: Invocation): Promise<string | undefined> {

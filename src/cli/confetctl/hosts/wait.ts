@@ -5,25 +5,22 @@ import {
   type HostDetails,
   type Replies,
   readDetails,
-  unreadByAll,
 } from '../../../fleet/index.js';
-import { messageOf } from '../../../lib/index.js';
 import { byteText } from '../../../lib/text/index.js';
-import { cleanKey } from '../../../render/backends/index.js';
 import type { Strictness } from '../../../success/index.js';
-import { failure } from '../../exit-error.js';
-import { describeUnread, type RequestedChange, waitRequestOf } from '../change.js';
+import { type RequestedChange, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
-import { describeAnswer, enforceFindings, type HostResult, printWait } from '../wait/report.js';
+import { judgeWait } from '../wait/judge.js';
+import { describeAnswer, type HostResult } from '../wait/report.js';
 import { reader, readHosts } from './reports.js';
 import {
   hostLines,
   type KnownFleet,
   NO_ANSWER_TEXT,
   printUncounted,
-  requireAllHosts,
   sendRequest,
+  whyIncomplete,
 } from './request.js';
 import { absentHostsAdvice } from './wait-again.js';
 
@@ -84,18 +81,23 @@ async function judgeReplies(
     ...answered.map(({ name, answer }) => ({ name, ...describeAnswer(answer) })),
     ...silent.map((host) => ({ name: host.name, ...describeSilence(host, late?.get(host.name), request) })),
   ].sort((a, b) => compare(a.name, b.name));
-  const unread = change && silent.length === 0 ? findUnread(change, request, replies) : undefined;
-  const result = { revision, hosts, text: hostLines(hosts), uncounted, unread };
-  await printWait(invocation, report, result);
-  await printUncounted(invocation, replies);
-
   const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;
   const task = change?.since === undefined ? `applied revision ${revision}` : 'applied it';
-  await requireAllHosts(invocation, replies, { failed, task, timeoutMs }).catch((error: unknown) => {
-    const advice = absentHostsAdvice(invocation, { ...request, ...strictness, confdir }, replies);
-    throw failure([messageOf(error), ...advice].join('\n'));
-  });
-  enforceFindings(result, strictness);
+  const result = {
+    revision,
+    hosts,
+    text: hostLines(hosts),
+    uncounted,
+    change,
+    isInconclusive: replies.outage !== undefined,
+    printMore: () => printUncounted(invocation, replies),
+    whyFailed: async () =>
+      [
+        await whyIncomplete(invocation, replies, { failed, task, timeoutMs }),
+        ...absentHostsAdvice(invocation, { ...request, ...strictness, confdir }, replies),
+      ].join('\n'),
+  };
+  await judgeWait(invocation, report, result, strictness);
 }
 
 interface LastReport {
@@ -132,22 +134,4 @@ function describeSilence(
   const reason = pending === undefined ? details?.errors[0] : `${pending.dest}: ${pending.reason.message}`;
   const message = reason === undefined ? NO_ANSWER_TEXT : `no answer; last report: ${reason.split('\n')[0]}`;
   return { state: 'pending', message };
-}
-
-/** A key is unread only if no host reads it. */
-export function findUnread(
-  change: RequestedChange,
-  request: FleetRequest<'wait'>,
-  { answered, uncounted }: Pick<Replies<'wait'>, 'answered' | 'uncounted'>,
-): string | undefined {
-  if (answered.length === 0) return undefined;
-  const answers = answered.map(({ answer }) => answer);
-  const unreadKeys = [...new Set(unreadByAll(request.change?.keys ?? [], answers).map(cleanKey))];
-  const where = uncounted.length === 0 ? 'on any host' : 'on any host that was counted';
-  return describeUnread(
-    change,
-    { unread: answers.every(({ unread }) => unread === true), unreadKeys },
-    where,
-    answers.flatMap(({ warnings = [] }) => warnings),
-  );
 }

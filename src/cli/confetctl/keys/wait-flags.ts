@@ -144,9 +144,10 @@ async function preparePlainWait(
 ): Promise<WaitForChange> {
   const own = local ? await endpointHost(invocation) : await hostAt(await invocation.client());
   if (own !== undefined && (local || (own.isOnly && hosts === ''))) {
-    const { awaitChange, judgeDaemon } = await import('../wait/one-daemon.js');
+    const { awaitChange } = await import('../wait/one-daemon.js');
+    const { judgeWait } = await import('../wait/judge.js');
     return async (report, change) =>
-      judgeDaemon(invocation, report, await awaitChange(invocation, own.name, change, timeoutMs), strictness);
+      judgeWait(invocation, report, await awaitChange(invocation, own.name, change, timeoutMs), strictness);
   }
   const fleet = await (await import('../hosts/request.js')).prepareWaitRequest(invocation, 'wait', hosts);
   const { awaitHosts, requestForChange } = await import('../hosts/wait.js');

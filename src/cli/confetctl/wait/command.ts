@@ -11,7 +11,8 @@ import { awaitHosts } from '../hosts/wait.js';
 import { DRAIN_TIMEOUT_MS, HOST_FLAGS, validateHostFlags } from '../keys/wait-flags.js';
 import { withReport } from '../report.js';
 import { findScope, findStore } from '../scope.js';
-import { awaitRevision, judgeDaemon } from './one-daemon.js';
+import { judgeWait } from './judge.js';
+import { awaitRevision } from './one-daemon.js';
 
 export const waitForHosts = command({
   synopsis: '[REVISION] [--confdir DIR] [--drain=ADDRESSES] [--hosts GLOBS | --local] [flags]',
@@ -53,7 +54,7 @@ export const waitForHosts = command({
     const needsStore = addresses !== undefined || hosts !== '' || daemon?.globals.endpoints.length !== 1;
     await withReport(invocation, async (report) => {
       if (daemon !== undefined && store === undefined && !needsStore)
-        return await judgeDaemon(daemon, report, await awaitRevision(daemon, target, timeoutMs), strictness);
+        return await judgeWait(daemon, report, await awaitRevision(daemon, target, timeoutMs), strictness);
       const asked = store ?? (await findStore(invocation));
       const pattern = await selectHosts(daemon ?? asked, { hosts, local });
       const fleet = await prepareWaitRequest(asked, addresses ? 'drain' : 'wait', pattern, daemon);

@@ -8,13 +8,13 @@ import {
   type Occurrence,
   type Replies,
 } from '../../../fleet/index.js';
-import { type GoJsonObject, printable, truncatedList } from '../../../lib/text/index.js';
+import { type GoJsonObject, truncatedList } from '../../../lib/text/index.js';
+import type { RenderProblem } from '../../../proto/generated/render.js';
 import { type PreviousFile, warningLabel } from '../../../proto/index.js';
-import type { Finding, Strictness } from '../../../success/index.js';
 import { omitEmpty } from '../../output/json-line.js';
 import { INDENT, wrap } from '../../output/layout.js';
 import { abbreviateList } from '../../progress.js';
-import { enforceContract } from '../change.js';
+import type { RequestedChange } from '../change.js';
 import type { Invocation } from '../command.js';
 import { stepsJson } from '../files/json.js';
 import { shortenPathsIn } from '../files/paths.js';
@@ -25,7 +25,8 @@ import { type Connection, causeLines, stepLines, storeConnection, suggest } from
 const MAX_CAUSES = 10;
 const MAX_NAMED_FILES = 10;
 
-type Message = Pick<Occurrence, 'dest' | 'state' | 'reason'> & { readonly previousFile?: string | undefined };
+type Message = Pick<Occurrence, 'dest' | 'state' | 'reason'> &
+  Pick<RenderProblem, 'previousFile' | 'mayRead'>;
 
 const PREVIOUS_FILE_TEXT: Readonly<Record<PreviousFile, string>> = {
   serving: 'The previous file still serves',
@@ -38,6 +39,8 @@ const PREVIOUS_FILE_TEXT: Readonly<Record<PreviousFile, string>> = {
 export type Answer = Omit<FleetAnswer<'wait'>, 'problems' | 'warnings'> & {
   readonly problems?: readonly Message[] | undefined;
   readonly warnings?: readonly Message[] | undefined;
+  /** A daemon that is asked directly names its unread keys, instead of a bitmap. */
+  readonly unreadKeys?: readonly string[];
 };
 
 export interface HostResult {
@@ -58,8 +61,16 @@ export interface WaitResult {
   /** Set if one daemon was asked directly. Messages and commands then name no host. */
   readonly daemon?: Connection;
   readonly uncounted?: Replies<'wait'>['uncounted'];
-  /** Says which keys of the change nothing reads. */
-  readonly unread?: string | undefined;
+  /** Undefined in a wait for all files. */
+  readonly change?: RequestedChange | undefined;
+  /** The answers aren't enough even if all hosts are done: the store can't be read, or a drain has seen no load balancer. */
+  readonly isInconclusive?: boolean;
+  /** A drain can't tell whether the load balancers had its servers. */
+  readonly isUnverified?: boolean;
+  /** Prints what only this kind of wait has to say. */
+  printMore?(): Promise<void>;
+  /** The message of the error if the result is inconclusive, or a host isn't done. */
+  whyFailed(): string | Promise<string>;
 }
 
 export function describeAnswer(answer: Answer): Omit<HostResult, 'name'> {
@@ -80,8 +91,13 @@ function summaryOf({ state, activation, findings = [], problems: [first] = [] }:
 }
 
 /** Reports the result, and prints on standard error what the hosts have found. */
-export async function printWait(invocation: Invocation, report: Report, result: WaitResult): Promise<void> {
-  const { revision, hosts, text, daemon, uncounted = [], unread } = result;
+export async function printWait(
+  invocation: Invocation,
+  report: Report,
+  result: WaitResult,
+  unread: string | undefined,
+): Promise<void> {
+  const { revision, hosts, text, daemon, uncounted = [] } = result;
   await report(text, {
     wait: {
       revision,
@@ -98,19 +114,7 @@ export async function printWait(invocation: Invocation, report: Report, result: 
     ...(unread === undefined ? [] : [`warning: ${unread}`]),
   ];
   for (const line of lines) await invocation.deps.stderr(`${line}\n`);
-}
-
-/** Fails if the findings of the hosts, or an unread key, are a failure. */
-export function enforceFindings({ hosts, daemon, unread }: WaitResult, strictness: Strictness): void {
-  const findings: Finding[] = hosts.flatMap(({ answer }) => answer?.findings ?? []);
-  if (unread !== undefined) findings.push('unread');
-  enforceContract(findings, strictness, (clause, finding) => {
-    if (finding === 'unread') return `${clause}: check the name of the key`;
-    const names = hosts.filter(({ answer }) => answer?.findings?.includes(finding)).map(({ name }) => name);
-    if (daemon === undefined) return `${clause} on ${printable(abbreviateList(names))}`;
-    // The status doesn't show the health of servers.
-    return finding === 'unhealthy' ? clause : `${clause}: see ${suggest(daemon, 'status')}`;
-  });
+  await result.printMore?.();
 }
 
 /** Each cause once, with its hosts and its next steps. */

@@ -15,6 +15,7 @@ import {
   type ProposedKey,
   type RenderPreviewRequest,
   type RenderPreviewResponse,
+  type RenderRefreshResponse,
   type RenderStatusResponse,
 } from '../../../proto/generated/render.js';
 import type { BriefStatus, StatusOptions } from '../../../proto/index.js';
@@ -54,7 +55,6 @@ export interface RendererClientOptions extends Omit<RendererConnectionOptions, '
   readonly diffs: boolean;
   /** Returns warnings about the daemon itself, which are added to the status. */
   readonly warnings?: () => string[];
-  readonly staleLists?: () => RenderStatusResponse['staleLists'];
   /** The name under which this host reports to the cluster; '' if it doesn't. */
   readonly reportedAs?: () => string;
   /** The newest revision of the store, from a linearizable read; undefined if the backend is no such store. */
@@ -89,7 +89,7 @@ export class RendererClient implements RenderControl {
   /** Paths of the templates that have made a thread run out of memory. The next thread doesn't render them. */
   readonly #quarantined = new Set<string>();
   readonly host: RenderControl['host'] = (readStatus) => this.#options.host(readStatus);
-  readonly wait: RenderControl['wait'] = async (...args) => {
+  readonly wait: RendererMethods['wait'] = async (...args) => {
     const response = await this.#requireConnection().call('wait', ...args);
     // A shutdown ends all waits as if their time were up.
     if (response.timedOut && this.#isClosed) throw new ConfetdError('unavailable', 'confetd has stopped');
@@ -112,14 +112,6 @@ export class RendererClient implements RenderControl {
     await this.#requireConnection().call('verdict', ...args);
   readonly summary = async (): Promise<RenderSummary> => await this.#requireConnection().call('summary');
   readonly endOfReloads = async (): Promise<void> => await this.#requireConnection().call('endOfReloads');
-  /** Like {@link refresh}, for a caller that has its revision. Resolves with whether the inputs were read in time. */
-  readonly reread = async (timeoutMs: number): Promise<boolean> =>
-    await this.#requireConnection()
-      .call('refresh', timeoutMs)
-      .then(
-        () => true,
-        () => false,
-      );
   /** Reads conf.d, the templates and the polled inputs again. */
   readonly reload = async (): Promise<void> => await this.#requireConnection().call('reload');
 
@@ -182,18 +174,19 @@ export class RendererClient implements RenderControl {
     };
   }
 
-  async refresh(timeoutMs: number): Promise<number> {
+  async refresh(timeoutMs: number): Promise<RenderRefreshResponse> {
     const { clock, log, newestRevision } = this.#options;
     const read = this.#requireConnection()
       .call('refresh', timeoutMs)
-      .then(async ({ revision, isCurrent }) =>
-        isCurrent ? revision : ((await newestRevision?.()) ?? revision),
-      );
+      .then(async ({ revision, beganAt, isCurrent }) => ({
+        revision: isCurrent ? revision : ((await newestRevision?.()) ?? revision),
+        beganAt,
+      }));
     // The error may quote the source. The status shows that only to those who may see it.
-    const revision = await withTimeout(clock, timeoutMs, read).catch((err: unknown) =>
+    const response = await withTimeout(clock, timeoutMs, read).catch((err: unknown) =>
       log.debug({ err }, "can't read the present keys"),
     );
-    if (revision !== undefined) return revision;
+    if (response !== undefined) return response;
     throw new ConfetdError(
       'failed_precondition',
       "confetd: the daemon couldn't read its present keys or configuration, so its files may be outdated: see confetctl status",

@@ -1,5 +1,6 @@
 import { ConfetdError } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
+import type { RenderStatusResponse } from '../../../proto/generated/render.js';
 import {
   type ClusterClient,
   type EmbeddedFeed,
@@ -21,6 +22,7 @@ export interface RendererConnectionOptions {
   readonly clusterClient?: () => Promise<ClusterClient>;
   /** See {@link MainThreadMethods.storePosition}. Never rejects. */
   readonly storePosition?: MainThreadMethods['storePosition'];
+  readonly staleLists?: () => RenderStatusResponse['staleLists'];
   readonly onEvent: (event: RenderEvent) => void;
   /** Limits how many hosts apply a change at a time. If undefined, this host never waits. */
   readonly slots?: RolloutSlots | undefined;
@@ -60,6 +62,7 @@ export class RendererConnection {
       reportToRollout: async (report) => await slots?.report(report),
       feed: (request) => this.#feedServer?.receive(request),
       storePosition: async () => await options.storePosition?.(),
+      staleLists: async () => options.staleLists?.() ?? [],
       event: onEvent,
       commandState: async () => (await supervised?.state()) ?? { is: 'stopped' },
       restartCommand: async () => await supervised?.restart(),

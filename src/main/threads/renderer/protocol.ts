@@ -42,9 +42,11 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
 }
 
 /** The methods of the renderer's thread, which the main thread calls. */
-export interface RendererMethods extends Omit<RenderControl, 'host' | 'preview' | 'check' | 'refresh'> {
+export interface RendererMethods
+  extends Omit<RenderControl, 'host' | 'preview' | 'check' | 'refresh' | 'wait'> {
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
+  wait: RendererSession['wait'];
   refresh: RendererSession['refresh'];
   provenance: RendererSession['renderer']['provenance'];
   /** Unlike `status`, it examines no file and no service. */
@@ -71,6 +73,7 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
   storePosition: SessionDeps['storePosition'];
+  staleLists: NonNullable<SessionDeps['staleLists']>;
   event(event: RenderEvent): void;
   commandState: SupervisedProgram['state'];
   restartCommand: SupervisedProgram['restart'];

@@ -104,9 +104,10 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     };
     const confdir = configDirectory(settings.confdir, { ...settings, env }, clock);
     const storePosition = () => rpc.call('storePosition');
+    const staleLists = () => rpc.call('staleLists');
     const created = new RendererSession(
       source,
-      { ...deps, log, slots, engine, services, coordinator, confdir, storePosition, quarantine },
+      { ...deps, log, slots, engine, services, coordinator, confdir, storePosition, staleLists, quarantine },
       {
         templates: join(settings.confdir, 'templates'),
         reserved: reservedDirectories(settings.confdir, { dataDirectory: settings.dataDirectory }),

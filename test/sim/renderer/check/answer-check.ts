@@ -8,6 +8,7 @@ import type {
 import { stateName } from '../../../../src/proto/render-status.js';
 import type { OnceResult, RenderEvent } from '../../../../src/render/index.js';
 import { HOOK_GRACE_MS } from '../../../../src/render/session.js';
+import { isFailure, verdictOf } from '../../../../src/success/index.js';
 import { SHARED_KEY } from '../content.js';
 import { HANG_TIMEOUT_MS } from '../files.js';
 import type { Daemon } from '../host.js';
@@ -116,6 +117,18 @@ export class AnswerCheck {
     if (isRepaired) this.#world.file(event.dest).believed.clear();
   }
 
+  /** Whether confetctl would exit with 0. It goes by the verdict alone, so the messages have to agree with that. */
+  isSuccess(response: RenderWaitResponse): boolean {
+    const { state, findings } = verdictOf(response);
+    const isSuccess = state === 'up_to_date' && !findings.some((finding) => isFailure(finding, {}));
+    this.#world.check(
+      'a verdict agrees with its problems',
+      isSuccess === (!response.timedOut && response.problems.length === 0),
+      `${state}, ${findings.join(' ')}: ${response.problems.map(({ dest }) => dest).join(' ')}`,
+    );
+    return isSuccess;
+  }
+
   /** Waits for a revision as `put --wait` does, and checks each file that the revision changes. */
   async wait(daemon: Daemon, revision: number): Promise<RenderWaitResponse> {
     const { process, session } = daemon;
@@ -186,7 +199,7 @@ export class AnswerCheck {
       const detail = `revision ${revision}: ${unrelated.map(({ dest, reason }) => `${dest}: ${reason?.message}`).join(' ')}`;
       world.check('an unrelated file fails no wait', unrelated.length === 0, detail);
     }
-    if (timedOut || problems.length > 0) return response;
+    if (!this.isSuccess(response)) return response;
     world.count('successful waits');
     for (const file of destinations) {
       const { dest, key, text, loaded, program } = file;

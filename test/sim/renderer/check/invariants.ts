@@ -20,6 +20,7 @@ export const INVARIANTS = [
   'an up-to-date file is loaded',
   'no second instance is overlooked',
   'a successful wait is true',
+  'a verdict agrees with its problems',
   'a successful one-shot is true',
   'an unrelated file fails no wait',
   'an unrelated file delays no wait',

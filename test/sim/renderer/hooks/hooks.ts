@@ -4,7 +4,6 @@ import type { RenderProblem } from '../../../../src/proto/generated/render.js';
 import { stateName } from '../../../../src/proto/render-status.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import type { RendererSession, SessionDeps } from '../../../../src/render/index.js';
-import { isWarning } from '../../../../src/success/index.js';
 import { HookCheck } from '../check/hook-check.js';
 import type { Dice } from '../dice.js';
 import type { Process } from '../process.js';
@@ -95,16 +94,14 @@ export class Hooks {
     if (process === undefined || session === undefined) return;
     const changed = keys.changes(revision, revision).map(({ key }) => key);
     const options = this.#dice.pick([{ keys: changed }, {}, { includesEarlier: true }]);
-    const { timedOut, problems, notices } = await process.call('wait for hooks', () =>
-      session.wait(revision, WAIT_MS, options),
-    );
+    const response = await process.call('wait for hooks', () => session.wait(revision, WAIT_MS, options));
+    const { timedOut, problems } = response;
     const answer = timedOut ? 'timed out' : problems.map(({ dest }) => dest).join(' ') || 'success';
     const isOfHook = ({ dest }: RenderProblem) => this.checks.some(({ hook }) => dest.startsWith(hook.kind));
     trace.add('wait', `hooks for revision ${revision}, ${JSON.stringify(options)}: ${answer}`);
     const isForAll = 'includesEarlier' in options;
-    // `wait` also fails for a hook that is stuck on an earlier change.
-    const isStuck = isForAll && notices.some((notice) => isOfHook(notice) && !isWarning(notice));
-    if (timedOut || problems.some(isOfHook) || isStuck) return;
+    // If only files have failed, the hooks are checked all the same.
+    if (!this.#world.checks.answers.isSuccess(response) && (timedOut || problems.some(isOfHook))) return;
     for (const check of this.checks) check.onWait(isForAll ? 0 : revision, revision);
   }
 

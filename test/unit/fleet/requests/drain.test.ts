@@ -1,16 +1,14 @@
 import { expect, test } from 'vitest';
 import { type DrainedRenderer, drainHandler } from '../../../../src/fleet/requests/drain.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
-import { RenderStatusResponse, RenderWaitResponse } from '../../../../src/proto/generated/render.js';
+import { RenderWaitResponse } from '../../../../src/proto/generated/render.js';
+import { judgeChange } from '../../../../src/render/status/index.js';
 import { fleetStore } from '../support.js';
 
 test('a host whose first observation is slow says that it is working', async () => {
   const { clock } = await fleetStore();
   const renderer: DrainedRenderer = {
-    status: async () => RenderStatusResponse.fromPartial({}),
-    briefStatus: async () => ({ configDigest: '' }),
-    reread: async () => true,
-    wait: async () => RenderWaitResponse.fromPartial({}),
+    wait: async () => judgeChange(RenderWaitResponse.fromPartial({})),
     drainState: () => sleep(clock, 10_000).then(() => ({ state: 'drained' })),
   };
   const told: string[] = [];
@@ -34,10 +32,7 @@ test.each([
     const { clock } = await fleetStore();
     let observations = 0;
     const renderer: DrainedRenderer = {
-      status: async () => RenderStatusResponse.fromPartial({}),
-      briefStatus: async () => ({ configDigest: '' }),
-      reread: async () => true,
-      wait: async () => RenderWaitResponse.fromPartial({}),
+      wait: async () => judgeChange(RenderWaitResponse.fromPartial({})),
       drainState: async () => ({ state: 'routed', reason: 'a route', connections: 3 - ++observations }),
     };
     const told: unknown[] = [];
@@ -62,10 +57,7 @@ test.each([
     const { clock } = await fleetStore();
     let observations = 0;
     const renderer: DrainedRenderer = {
-      status: async () => RenderStatusResponse.fromPartial({}),
-      briefStatus: async () => ({ configDigest: '' }),
-      reread: async () => true,
-      wait: async () => RenderWaitResponse.fromPartial({}),
+      wait: async () => judgeChange(RenderWaitResponse.fromPartial({})),
       drainState: async () => ({
         state: 'drained',
         [++observations < checkedAt ? 'uncheckedBackends' : 'downBackends']: ['web'],

@@ -1,26 +1,16 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type RequestedRenderer, requestHandlers } from '../../../../src/fleet/requests/handlers.js';
+import { requestHandlers } from '../../../../src/fleet/requests/handlers.js';
 import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.js';
-import {
-  RenderProblem,
-  RenderStatusResponse,
-  RenderWaitResponse,
-  Status_State,
-} from '../../../../src/proto/generated/render.js';
+import { RenderProblem, RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.js';
 import { REASONS } from '../../../../src/render/model/index.js';
+import { judgeChange } from '../../../../src/render/status/index.js';
 
 const { signal } = new AbortController();
 const CHANGE = { revision: 5, change: { keys: ['/a', '/b'], since: 5 } };
 
-function handlers(response: Partial<RenderWaitResponse>, more: Partial<RequestedRenderer> = {}) {
-  return requestHandlers({
-    wait: async () => RenderWaitResponse.fromPartial(response),
-    status: async () => RenderStatusResponse.fromPartial({}),
-    briefStatus: async () => ({ configDigest: '' }),
-    reread: async () => true,
-    ...more,
-  });
+function handlers(response: Partial<RenderWaitResponse>, judge = judgeChange) {
+  return requestHandlers({ wait: async () => judge(RenderWaitResponse.fromPartial(response)) });
 }
 
 const answer = (request: Partial<FleetRequest<'wait'>>, ...args: Parameters<typeof handlers>) =>
@@ -36,6 +26,10 @@ test('there is no answer while a file is pending', async () => {
 
 test('the answer to an ordinary change has nothing but its state', async () => {
   expect(await answer(CHANGE, {})).toEqual({ state: 'up_to_date' });
+});
+
+test('a response without a verdict is no answer', async () => {
+  await expect(answer(CHANGE, {}, (response) => response)).rejects.toThrow('no verdict');
 });
 
 test('a host counts as updated only if none of its files took a reload', async () => {
@@ -84,30 +78,4 @@ test('a key is unread only if every host says so', () => {
       expect(unreadByAll(keys, answers)).toEqual(expected);
     }),
   );
-});
-
-test('a file that has matched the revision fails a wait for all files, unless a later change is the cause', async () => {
-  const stateWith = async (causeRevision: number | undefined) => {
-    const status = { state: Status_State.FAILED, appliedRevision: 9, reason: { message: 'exit 1' } };
-    const cause = causeRevision === undefined ? undefined : { revision: causeRevision };
-    const resources = [{ dest: '/a', status, cause }];
-    return (await answer({}, {}, { status: async () => RenderStatusResponse.fromPartial({ resources }) }))
-      ?.state;
-  };
-  expect([await stateWith(undefined), await stateWith(10)]).toEqual(['failed', 'up_to_date']);
-});
-
-test('a deployment is answered only if it was loaded before the wait, and still is', async () => {
-  const answerWith = (...digests: string[]) =>
-    answer(
-      { digest: 'new' },
-      {},
-      {
-        briefStatus: async () => ({ configDigest: digests.shift() ?? '' }),
-        status: async () => RenderStatusResponse.fromPartial({ configDigest: digests.shift() ?? '' }),
-      },
-    );
-  expect(await answerWith('old', 'new')).toBeUndefined();
-  expect(await answerWith('new', 'newer')).toBeUndefined();
-  expect(await answerWith('new', 'new')).toEqual({ state: 'up_to_date' });
 });

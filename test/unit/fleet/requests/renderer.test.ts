@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { requestHandlers } from '../../../../src/fleet/requests/handlers.js';
 import type { FleetRequest } from '../../../../src/fleet/requests/records.js';
+import { judgedWait } from '../../../support/judged-wait.js';
 import { Rig, resource, sourceOf } from '../../render/scenarios/support/rig.js';
 
 async function started(more: Parameters<typeof resource>[1] = {}): Promise<Rig> {
@@ -13,12 +14,7 @@ async function started(more: Parameters<typeof resource>[1] = {}): Promise<Rig> 
 }
 
 function ask({ renderer }: Rig, request: Partial<FleetRequest<'wait'>>) {
-  const handlers = requestHandlers({
-    status: async () => renderer.status(),
-    briefStatus: async () => renderer.briefStatus(),
-    wait: (...args) => renderer.wait(...args),
-    reread: () => renderer.repeatLookups().then(() => true),
-  });
+  const handlers = requestHandlers({ wait: judgedWait(() => renderer) });
   return handlers.wait({ hosts: '', ...request }, 1_000, new AbortController().signal);
 }
 

@@ -5,9 +5,9 @@ import { NodeDisk } from '../../../../src/lib/fs/disk.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
 import { checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
+import { judgeChange, judgeRevision } from '../../../../src/render/status/verdict.js';
 import { GoTemplateEngine } from '../../../../src/render/template/engines/gotemplate/engine.js';
 import { findingOfProposal } from '../../../../src/success/proposal.js';
-import { outcomeOfChange, outcomeOfRevision } from '../../../../src/success/wait-outcome.js';
 import { scratch } from '../../../support/daemon.js';
 import { MemoryFiles } from '../scenarios/support/memory-files.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
@@ -49,24 +49,27 @@ test.each([
     [{ key, value }],
   );
   const response = await rig.renderer.wait(await rig.put({ [key]: value }), 1_000);
-  expect([files.map(findingOfProposal), outcomeOfChange(response).findings]).toEqual([findings, findings]);
+  expect([files.map(findingOfProposal), judgeChange(response).verdict?.findings]).toEqual([
+    findings,
+    findings,
+  ]);
 });
 
 test('a wait for all files reports an earlier mistake', async () => {
   const { rig } = await started('off');
   const revision = await rig.put({ '/other': '1' });
   const response = await rig.renderer.wait(revision, 1_000, { includesEarlier: true });
-  expect(outcomeOfRevision(revision, response, RenderStatusResponse.fromPartial({}))).toMatchObject({
-    findings: ['warned'],
-    warnings: [{ reason: { code: 'TemplateMistake' } }],
+  expect(judgeRevision(revision, response, RenderStatusResponse.fromPartial({}))).toMatchObject({
+    verdict: { findings: ['warned'] },
+    notices: [{ reason: { code: 'TemplateMistake' } }],
   });
 });
 
 test('a wait reports that its change has created a secret which every account can read', async () => {
   const rig = new Rig({ source: sourceOf({ '/other': '1' }) }).template('x', '$/password');
   await rig.start(resource('x', { sensitive: true, mode: undefined }));
-  expect(outcomeOfChange(await rig.renderer.wait(await rig.put({ '/password': 'p' }), 1_000))).toMatchObject({
-    findings: ['warned'],
-    warnings: [{ reason: { code: 'SecretReadable' } }],
+  expect(judgeChange(await rig.renderer.wait(await rig.put({ '/password': 'p' }), 1_000))).toMatchObject({
+    verdict: { findings: ['warned'] },
+    notices: [{ reason: { code: 'SecretReadable' } }],
   });
 });

@@ -8,6 +8,7 @@ import {
 } from '../../../../src/proto/generated/render.js';
 import type { Warning } from '../../../../src/render/model/index.js';
 import { encodeReason } from '../../../../src/render/status/encode.js';
+import { judgeRevision } from '../../../../src/render/status/verdict.js';
 import { Redactor, redactPreview, redactStatus } from '../../../../src/server/methods/render-redaction.js';
 
 test('a public status keeps its state and codes, but no text of a reason or a warning', () => {
@@ -65,18 +66,45 @@ describe('for a user who may read only /web', () => {
     ]);
   });
 
-  test('in a wait for all files, the earlier failure or unanswered lookup of a hidden one is a problem', () => {
-    const problemsFor = (state: Status_State, code: string, includesEarlier = true) => {
-      const notices = [{ dest: '/etc/db', state, reason: { code, message: 'secret' } }];
-      return redactor.wait(RenderWaitResponse.fromPartial({ notices }), [], includesEarlier).problems;
-    };
-    const hidden = [
-      { state: Status_State.FAILED, reason: { code: '', message: expect.not.stringContaining('secret') } },
-    ];
-    expect(problemsFor(Status_State.FAILED, 'CheckFailed')).toMatchObject(hidden);
-    expect(problemsFor(Status_State.UNSPECIFIED, 'LookupUnanswered')).toMatchObject(hidden);
-    expect(problemsFor(Status_State.PAUSED, 'Paused')).toEqual([]);
-    expect(problemsFor(Status_State.FAILED, 'CheckFailed', false)).toEqual([]);
+  test.each([
+    [
+      'failure',
+      { state: Status_State.FAILED, reason: { code: 'CheckFailed', message: 'secret' } },
+      ['failed'],
+    ],
+    ['unanswered lookup', { warnings: [{ code: 'LookupUnanswered', message: 'secret' }] }, ['failed']],
+    ['warning', { warnings: [{ code: 'OtherWriter', message: 'secret' }] }, ['warning']],
+    ['harmless pause', { state: Status_State.PAUSED, appliedRevision: 9 }, []],
+  ])(
+    'the %s of a hidden file counts in a wait for all files as it does for root',
+    (_name, fields, findings) => {
+      const status = Status.fromPartial({ state: Status_State.UP_TO_DATE, ...fields });
+      const dest = '/etc/db';
+      const judged = judgeRevision(
+        9,
+        RenderWaitResponse.fromPartial({ notices: status.warnings.map((reason) => ({ dest, reason })) }),
+        RenderStatusResponse.fromPartial({ resources: [{ dest, status, swappedAt: 5 }] }),
+        { listsSince: 1 },
+      );
+      const redacted = redactor.wait(judged, [], true);
+      expect(redacted.verdict).toEqual({ ...judged.verdict, findings });
+      expect([redacted.problems.length, redacted.files]).toEqual([judged.problems.length, []]);
+      expect(JSON.stringify(redacted)).not.toContain('secret');
+    },
+  );
+
+  test('a wait names only those stale lists that the user may read', () => {
+    const staleLists = ['/web/', '/db/'].map((item) => ({ prefix: item, reason: { item, message: item } }));
+    const status = RenderStatusResponse.fromPartial({ staleLists });
+    const redacted = redactor.wait(judgeRevision(9, RenderWaitResponse.fromPartial({}), status), [], true);
+    expect(redacted).toMatchObject({
+      verdict: { findings: ['stale'] },
+      notices: [
+        { reason: { message: '/web/' } },
+        { reason: { message: expect.stringContaining('is stale') } },
+      ],
+    });
+    expect(JSON.stringify(redacted)).not.toContain('/db');
   });
 
   test('the status names only those skipped keys and resources that the user may read', () => {

@@ -48,7 +48,7 @@ const render: RenderControl = {
       // A line of conf.d that looks like a problem of a file isn't one.
       { dest: '', reason: { code: 'ConfigInvalid', message: '/etc/web: wrong' } },
     ];
-    const files = [{ dest: '/etc/db' }, { dest: '/etc/web' }];
+    const files = ['/etc/db', '/etc/web'].map((dest) => ({ dest, latencyMs: 1 }));
     return RenderWaitResponse.fromPartial({ files, problems, notices: problems });
   },
   async why(dest) {
@@ -65,7 +65,7 @@ const render: RenderControl = {
     paused.push(dest);
   },
   async resume() {},
-  refresh: async () => 0,
+  refresh: async () => ({ revision: 0, beganAt: 0 }),
   accept: async (dest) => ({ dests: [dest], effect: '' }),
   retry: async (dest) => [dest],
   async check({ mayRead, requester }) {

@@ -55,7 +55,7 @@ beforeEach(async () => {
       pause: unused,
       resume: unused,
       accept: unused,
-      refresh: async () => 0,
+      refresh: async () => ({ revision: 0, beganAt: 0 }),
       retry: unused,
       host: unused,
       origins: unused,

@@ -33,7 +33,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
     pause: unused,
     resume: unused,
     accept: unused,
-    refresh: async () => 0,
+    refresh: async () => ({ revision: 0, beganAt: 0 }),
     retry: unused,
     preview: unused,
     check: unused,

@@ -23,7 +23,7 @@ function setup() {
       pause: () => Promise.reject(new Error('not used')),
       resume: () => Promise.reject(new Error('not used')),
       accept: () => Promise.reject(new Error('not used')),
-      refresh: async () => 0,
+      refresh: async () => ({ revision: 0, beganAt: 0 }),
       retry: () => Promise.reject(new Error('not used')),
       host: () => Promise.reject(new Error('not used')),
       origins: () => Promise.reject(new Error('not used')),

@@ -1,12 +1,14 @@
 import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import {
+  type RenderRefreshResponse,
   RenderService,
   RenderStatusResponse,
   type RenderWaitRequest,
   RenderWaitResponse,
   ResourceStatus,
 } from '../../../../../src/proto/generated/render.js';
+import { judgeRevision } from '../../../../../src/render/status/verdict.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { blocked, failed, paused, pending, upToDate } from '../../../../support/file-status.js';
 import { NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../../../support/messages.js';
@@ -14,11 +16,10 @@ import { serve } from '../../../client/servers.js';
 
 /** A file that is up to date at revision 7. */
 const good = ResourceStatus.fromPartial({ dest: '/etc/a', status: upToDate({ appliedRevision: 7 }) });
-const unchanged = { before: [good], after: [good] };
+const unchanged = { after: [good] };
 
 interface Daemon {
   readonly response?: Partial<RenderWaitResponse>;
-  readonly before: readonly ResourceStatus[];
   readonly after: readonly ResourceStatus[];
   readonly configErrors?: string[];
   /** The newest revision of the renderer, and of the store; undefined: the store can't be read. */
@@ -27,25 +28,32 @@ interface Daemon {
 }
 
 async function wait(daemon: Daemon, ...args: readonly string[]) {
-  const { response = {}, before, after, configErrors = [], seen = 7 } = daemon;
+  const { response = {}, after, configErrors = [], seen = 7 } = daemon;
   const newest = 'newest' in daemon ? daemon.newest : 7;
   const requests: RenderWaitRequest[] = [];
-  let statusCalls = 0;
+  const status = RenderStatusResponse.fromPartial({
+    resources: [...after],
+    configErrors,
+    sourceRevision: seen,
+  });
   const server = await serve([
     [
       RenderService,
       {
-        refresh: (_call: unknown, callback: sendUnaryData<{ revision: number }>) => {
+        refresh: (_call: unknown, callback: sendUnaryData<RenderRefreshResponse>) => {
           if (newest === undefined) callback({ code: grpcStatus.FAILED_PRECONDITION, details: 'no keys' });
-          else callback(null, { revision: newest });
+          else callback(null, { revision: newest, beganAt: 6 });
         },
         wait: (call: { request: RenderWaitRequest }, callback: sendUnaryData<RenderWaitResponse>) => {
           requests.push(call.request);
-          callback(null, RenderWaitResponse.fromPartial(response));
+          const { revision, listsSince } = call.request;
+          callback(
+            null,
+            judgeRevision(revision, RenderWaitResponse.fromPartial(response), status, { listsSince }),
+          );
         },
         status: (_call: unknown, callback: sendUnaryData<RenderStatusResponse>) => {
-          const resources = [...(statusCalls++ === 0 ? before : after)];
-          callback(null, RenderStatusResponse.fromPartial({ resources, configErrors, sourceRevision: seen }));
+          callback(null, status);
         },
       },
     ],
@@ -82,7 +90,7 @@ describe('wait', () => {
   test('the error of a template is shown once, as the reason of its file', async () => {
     const status = failed({ code: 'TemplateFailed', message: 'in other words' });
     const after = [{ ...good, status }];
-    const { stderr } = await wait({ before: after, after });
+    const { stderr } = await wait({ after });
     expect(stderr).toMatch(/^\/etc\/a: in other words\nError: /);
   });
 
@@ -105,21 +113,16 @@ describe('wait', () => {
     const after = [
       { ...good, status: failed({ code: 'TemplateFailed', message: 'in other words' }), swappedAt: 9 },
     ];
-    expect(await wait({ response: {}, before: [good], after })).toMatchObject({ exitCode: 1, stdout: '' });
+    expect(await wait({ response: {}, after })).toMatchObject({ exitCode: 1, stdout: '' });
   });
 
   test('prints what the revision changed, and what earlier ones changed during the wait', async () => {
     const daemon = {
       response: { files: [{ dest: '/etc/a', revision: 7, latencyMs: 1.72 }], latencyMs: 3 },
-      before: [
-        good,
-        { ...good, dest: '/etc/bb', status: pending(), swappedAt: 5 },
-        { ...good, dest: '/etc/c' },
-      ],
       after: [
         { ...good, swappedAt: 9 },
         { ...good, dest: '/etc/bb', swappedAt: 9 },
-        { ...good, dest: '/etc/c' },
+        { ...good, dest: '/etc/c', swappedAt: 5 },
       ],
     };
     expect(await wait(daemon)).toMatchObject({
@@ -166,7 +169,7 @@ describe('wait', () => {
       },
       { ...good, dest: '/etc/d' },
     ];
-    const run = await wait({ before: after, after });
+    const run = await wait({ after });
     expect(run).toMatchObject({ exitCode: 1, stdout: '' });
     expect(run.stderr).toContain(
       '/etc/a: check failed: exit 1\n/etc/c: reload failed: exit 2\n/etc/b: paused\n',
@@ -183,17 +186,17 @@ describe('wait', () => {
       },
       { ...good, dest: '/etc/b' },
     ];
-    expect(await wait({ response, before: after, after }, '6')).toMatchObject({ exitCode: 0, stderr: '' });
+    expect(await wait({ response, after }, '6')).toMatchObject({ exitCode: 0, stderr: '' });
   });
 
   test('a file that has the revision, but whose new template has failed, is a failure', async () => {
     const after = [{ ...good, status: failed('check failed: exit 1', { appliedRevision: 7 }) }];
-    expect(await wait({ before: after, after })).toMatchObject({ exitCode: 1 });
+    expect(await wait({ after })).toMatchObject({ exitCode: 1 });
   });
 
   test('a timeout has its own message, which lists the pending files', async () => {
     const after = [good, { ...good, dest: '/etc/b', status: pending() }];
-    const daemon = { response: { timedOut: true }, before: after, after, seen: 6 };
+    const daemon = { response: { timedOut: true }, after, seen: 6 };
     expect(await wait(daemon, '--timeout', '50ms')).toMatchObject({
       exitCode: 1,
       stdout: '',

@@ -1,5 +1,5 @@
 import type { ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   DeleteRangeResponse,
   KVService,
@@ -17,6 +17,7 @@ import {
   RenderWaitResponse,
   Status_State,
 } from '../../../../../src/proto/generated/render.js';
+import { judgeChange } from '../../../../../src/render/status/verdict.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { failed, UNVERIFIED, upToDate } from '../../../../support/file-status.js';
 import { freezeDate } from '../../../../support/frozen-date.js';
@@ -27,6 +28,7 @@ const NOW = freezeDate();
 describe('a daemon that renders', () => {
   let server: FakeServer;
   let response: RenderWaitResponse;
+  let judge = judgeChange;
   let lastRequest: RenderWaitRequest | undefined;
   const run = (...argv: string[]) => confetctl([...argv, '--endpoints', server.endpoint]);
 
@@ -56,7 +58,7 @@ describe('a daemon that renders', () => {
             callback: sendUnaryData<RenderWaitResponse>,
           ) => {
             lastRequest = call.request;
-            callback(null, response);
+            callback(null, judge(response));
           },
           status: (
             _call: ServerUnaryCall<RenderStatusRequest, RenderStatusResponse>,
@@ -205,6 +207,23 @@ describe('a daemon that renders', () => {
     expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining('not rendered within 30s'),
+    });
+  });
+
+  test.each([
+    ['no verdict', undefined, 'has no verdict'],
+    ['a failure without messages', { state: Status_State.FAILED, findings: [] }, 'there are errors'],
+    ['an unknown finding', { state: Status_State.UP_TO_DATE, findings: ['newer'] }, 'there are errors'],
+    ['an unknown state', { state: Status_State.UNSPECIFIED, findings: [] }, 'not rendered'],
+  ])('an answer with %s fails', async (_name, verdict, message) => {
+    response = RenderWaitResponse.fromPartial({});
+    judge = (waited) => ({ ...waited, verdict });
+    onTestFinished(() => {
+      judge = judgeChange;
+    });
+    expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining(message),
     });
   });
 

@@ -2,10 +2,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
+import { judgeChange } from '../../../../../src/render/status/verdict.js';
 import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { isFailure } from '../../../../../src/success/findings.js';
-import { outcomeOfChange } from '../../../../../src/success/wait-outcome.js';
+import { verdictOf } from '../../../../../src/success/verdict.js';
 import { scratch } from '../../../../support/daemon.js';
 import { DNS_UNANSWERED, FILE_KEPT } from '../../../../support/messages.js';
 import { eachReadFailing, MemoryFiles } from '../support/memory-files.js';
@@ -52,7 +53,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     const { state, warning } = rig.status('x');
     expect(state).toBe('up_to_date');
     expect(warning).toContain('the addresses of app: SERVFAIL; the last answer is used');
-    const { findings } = outcomeOfChange(await rig.renderer.wait(revision, 1_000));
+    const { findings } = verdictOf(judgeChange(await rig.renderer.wait(revision, 1_000)));
     expect([false, true].map((strict) => findings.some((one) => isFailure(one, { strict })))).toEqual([
       false,
       true,

@@ -19,6 +19,7 @@ import {
   FileCheck_Result as Result,
   Status_State,
 } from '../../../../../../src/proto/generated/render.js';
+import { judgeChange } from '../../../../../../src/render/status/verdict.js';
 import { confetctl } from '../../../../../support/confetctl.js';
 import { closeLater, serve } from '../../../../client/servers.js';
 
@@ -68,7 +69,7 @@ async function apply({ check, sensitiveSubtrees = [], hidesReports }: Daemon, ..
         ),
         status: respond(RenderStatusResponse.fromPartial({ sensitiveSubtrees })),
         host: respond(RenderHostResponse.fromPartial({ isOnly: !hidesReports })),
-        wait: respond(RenderWaitResponse.fromPartial({ problems })),
+        wait: respond(judgeChange(RenderWaitResponse.fromPartial({ problems }))),
       },
     ],
   ]);

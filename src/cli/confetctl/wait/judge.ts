@@ -1,0 +1,60 @@
+// Decides the exit code of every wait and drain. Each host has judged itself, so only what takes all answers is left.
+
+import { unreadByAll } from '../../../fleet/index.js';
+import { byteText, printable } from '../../../lib/text/index.js';
+import { cleanKey } from '../../../render/backends/index.js';
+import { type Finding, isFailure, type Strictness } from '../../../success/index.js';
+import { failure } from '../../exit-error.js';
+import { abbreviateList } from '../../progress.js';
+import { describeUnread, enforceContract, waitRequestOf } from '../change.js';
+import type { Invocation } from '../command.js';
+import type { Report } from '../report.js';
+import { suggest } from '../suggestions.js';
+import { type HostResult, printWait, type WaitResult } from './report.js';
+
+/** Prints the result, and fails unless every host is done, and nothing that was found is a failure. */
+export async function judgeWait(
+  invocation: Invocation,
+  report: Report,
+  result: WaitResult,
+  strictness: Strictness,
+): Promise<void> {
+  const { hosts, daemon, isInconclusive, isUnverified } = result;
+  const unread = findUnread(result);
+  await printWait(invocation, report, result, unread);
+
+  if (isInconclusive || hosts.length === 0 || !hosts.every(isDone)) throw failure(await result.whyFailed());
+  if (isUnverified && isFailure('unconfirmed', strictness))
+    throw failure('the drain is unverified (--strict)');
+  const findings: Finding[] = hosts.flatMap(({ answer }) => answer?.findings ?? []);
+  if (unread !== undefined) findings.push('unread');
+  enforceContract(findings, strictness, (clause, finding) => {
+    if (finding === 'unread') return `${clause}: check the name of the key`;
+    const names = hosts.filter(({ answer }) => answer?.findings?.includes(finding)).map(({ name }) => name);
+    if (daemon === undefined) return `${clause} on ${printable(abbreviateList(names))}`;
+    // The status doesn't show the health of servers.
+    return finding === 'unhealthy' ? clause : `${clause}: see ${suggest(daemon, 'status')}`;
+  });
+}
+
+/** Whether a host has said that it is up to date and, in a drain, that it doesn't use the servers. */
+export function isDone({ state, answer }: HostResult): boolean {
+  return (
+    answer?.state === 'up_to_date' && ['up_to_date', 'unaffected', 'drained', 'unconcerned'].includes(state)
+  );
+}
+
+/** A key is unread only if every host has answered, and none reads it. */
+function findUnread({ change, hosts, daemon, uncounted = [] }: WaitResult): string | undefined {
+  const answers = hosts.flatMap(({ answer }) => answer ?? []);
+  if (change === undefined || answers.length === 0 || answers.length < hosts.length) return undefined;
+  const keys = waitRequestOf(change).keys.map((key) => byteText(key));
+  const unreadKeys = answers[0]?.unreadKeys ?? [...new Set(unreadByAll(keys, answers).map(cleanKey))];
+  const everywhere = uncounted.length === 0 ? 'on any host' : 'on any host that was counted';
+  return describeUnread(
+    change,
+    { unread: answers.every(({ unread }) => unread === true), unreadKeys },
+    daemon === undefined ? everywhere : 'on this host',
+    answers.flatMap(({ warnings = [] }) => warnings),
+  );
+}

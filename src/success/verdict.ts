@@ -1,0 +1,35 @@
+// Reads the response to a wait, which the daemon has judged in `render/status/verdict.ts`.
+
+import { ConfetdError } from '../lib/index.js';
+import { type RenderProblem, type RenderWaitResponse, Status_State } from '../proto/generated/render.js';
+import { STATES, stateName } from '../proto/index.js';
+import { FINDINGS } from './findings.js';
+
+/**
+ * A finding that only a newer version knows counts as a failure.
+ * @throws if the response has no verdict, since the absence of problems proves nothing.
+ */
+export function verdictOf({ verdict }: RenderWaitResponse) {
+  if (verdict === undefined)
+    throw new ConfetdError(
+      'failed_precondition',
+      "the daemon's answer has no verdict: use the same version of confetd and confetctl",
+    );
+  const activation = (['reloaded', 'updated'] as const).find((method) => method === verdict.activation);
+  return {
+    state: stateName(verdict),
+    findings: verdict.findings.map((name) => FINDINGS.find((finding) => finding === name) ?? 'failed'),
+    ...(activation && { activation }),
+  };
+}
+
+/** Whether a notice is the warning of a file, such as `Unverified`, and not the problem of another one. */
+export function isWarning({ state }: RenderProblem): boolean {
+  return state === Status_State.UNSPECIFIED;
+}
+
+/** The most severe first. A skipped value has no state, and comes last. */
+export function sortedBySeverity(problems: readonly RenderProblem[]): RenderProblem[] {
+  const rank = (one: RenderProblem) => (isWarning(one) ? STATES.length : STATES.indexOf(stateName(one)));
+  return problems.toSorted((a, b) => rank(a) - rank(b));
+}
