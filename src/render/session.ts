@@ -67,6 +67,8 @@ export class RendererSession {
   readonly #settings: SessionSettings;
   readonly #reloader: ConfigReloader;
   readonly #closing = new AbortController();
+  /** Those that end a wait for all files. A shutdown lets them finish. */
+  readonly #examinations = new Set<Promise<void>>();
   /** The configuration as it was last loaded from conf.d. */
   #configuration: Configuration = { ...NO_DEFINITIONS, problems: [] };
   #hasLoaded = false;
@@ -126,7 +128,11 @@ export class RendererSession {
     // The wait covers only a configuration that was loaded before it.
     const digestBefore = this.#reloader.digest;
     const waited = await this.#waitForFilesAndHooks(revision, timeoutMs, options, reveal);
-    if (!this.#closing.signal.aborted) await this.#examine();
+    if (!this.#closing.signal.aborted) {
+      const examination = this.#examine();
+      this.#examinations.add(examination);
+      await examination.finally(() => this.#examinations.delete(examination));
+    }
     const staleLists = (await this.#deps.staleLists?.()) ?? [];
     const status = { ...this.#completed(this.renderer.status()), staleLists };
     const otherDigest = [status.configDigest, digestBefore].find((loaded) => loaded !== (digest ?? loaded));
@@ -256,6 +262,7 @@ export class RendererSession {
     this.#closing.abort();
     await this.#reloader.close();
     await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.hooks.close(reloadTimeoutMs)]);
+    await Promise.allSettled(this.#examinations);
     await this.#source.close();
   }
 
