@@ -124,7 +124,12 @@ export class SimulatedHost {
     const store = new HostStore({ ...deps, api: this.#withoutChecks(api) });
     const report = { name, version: '0.1.0', ttlMs: 3_600_000, member: undefined };
     this.#reports = new FleetReports({ ...report, store, render, log });
-    this.#requests = new FleetRequests({ ...common, name: () => this.#reports.reportedAs, render });
+    this.#requests = new FleetRequests({
+      ...common,
+      name: () => this.#reports.reportedAs,
+      flushReport: (hasProblems) => this.#reports.flush(hasProblems),
+      render,
+    });
   }
 
   async start(): Promise<void> {

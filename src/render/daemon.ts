@@ -777,6 +777,7 @@ export class Renderer {
     // A service may have rejected files because of a paused one.
     const files = [...this.#controller.files];
     this.#controller.markDirty(files, { trigger: 'resume', request: 'resume', range: this.#now() });
+    this.#progress.onPending();
   }
 
   /** Marks files dirty for another attempt. They count as pending, also for waiting callers, until that reconcile has ended. */
@@ -787,6 +788,7 @@ export class Renderer {
       isForced: trigger === 'retry',
       range: this.#now(),
     });
+    this.#progress.onPending();
   }
 
   #scheduleResync(): void {
@@ -828,6 +830,7 @@ export class Renderer {
     this.#lookupsChangedAt = this.revision;
     for (const file of files) file.onLookupChanged(this.revision);
     this.#controller.markDirty(files, { trigger: 'lookup', range: this.#now() });
+    this.#progress.onPending();
   }
 
   #schedulePoll(): void {

@@ -6,15 +6,13 @@ import {
   downMembers,
   withPresence,
 } from '../fleet/index.js';
-import { inKeyRanges } from '../render/backends/index.js';
 import { serverTime } from './api/gateway.js';
 import type { HistoryChange } from './api/history.js';
 import type { LocalStatus } from './api/render.js';
 import type { Session } from './api/session.js';
 import { type Fleet, NO_FLEET } from './fleet-records.js';
-import { decodeUtf8 } from './model/bytes.js';
 import { headline } from './model/headline.js';
-import { type HostView, localHostView, toHostViews } from './model/host.js';
+import { type HostView, localHostView, toHostView } from './model/host.js';
 import { findProblems } from './model/problems.js';
 import { capitalize } from './model/text.js';
 
@@ -57,21 +55,9 @@ export const changes = signal<readonly HistoryChange[] | undefined>(undefined);
 /** The serving host's time. It is updated with each refresh, and relative times follow it. */
 export const now = signal(serverTime());
 
-/** The revision of the newest change that a host may read. Other changes don't redraw the hosts. */
-const newestReadRevision = computed(() => {
-  const resources = new Set(fleet.value.hosts.map((host) => host.resources));
-  const subtrees = [
-    ...new Set([...resources].flatMap((one) => one?.files.flatMap((file) => file.subtrees) ?? [])),
-  ];
-  return changes.value?.find(({ key }) => inKeyRanges(subtrees, decodeUtf8(key) ?? ''))?.revision;
-});
 const reportingHosts = computed(() =>
-  toHostViews(
-    fleet.value.hosts.map((one) => ({
-      ...one,
-      host: withPresence(one.host, downMembers(clusterView.value)),
-    })),
-    newestReadRevision.value === undefined ? [] : changes.peek(),
+  fleet.value.hosts.map((one) =>
+    toHostView({ ...one, host: withPresence(one.host, downMembers(clusterView.value)) }),
   ),
 );
 export const hosts = computed((): readonly HostView[] => {

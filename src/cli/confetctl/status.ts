@@ -86,11 +86,7 @@ export const status = command({
         const causes = problems.causes.filter(({ occurrences }) => occurrences[0].state !== 'pending');
         paragraphs.push(
           isTable ? hostsTable(hosts) : hostsText(hosts, indicators, all, own?.host),
-          problemsText(
-            { ...problems, causes, offline: [], lagging: [], truncated: [] },
-            shownBy(own),
-            connection,
-          ),
+          problemsText({ ...problems, causes, offline: [], truncated: [] }, shownBy(own), connection),
           args.length === 0 ? driftText(hosts) : '',
         );
       }

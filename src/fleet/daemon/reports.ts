@@ -55,6 +55,11 @@ export class FleetReports {
     this.#reporter?.changed();
   }
 
+  /** See {@link HostReporter.flush}. */
+  async flush(hasProblems: boolean): Promise<void> {
+    await this.#reporter?.flush(hasProblems);
+  }
+
   async close(): Promise<void> {
     this.#closed.abort();
     await this.#reporter?.close();

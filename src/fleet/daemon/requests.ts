@@ -7,7 +7,7 @@ import { requestHandlers } from '../requests/handlers.js';
 import { Responder, type ResponderDeps } from '../requests/responder.js';
 import type { FleetStore } from './store.js';
 
-export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'soleName'> {
+export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'soleName' | 'flushReport'> {
   readonly store: Pick<FleetStore, 'open'>;
   readonly render: DrainedRenderer & Parameters<typeof controlHandler>[0] & Pick<HookFiles, 'verdict'>;
   readonly log: Log;

@@ -105,7 +105,7 @@ export function buildDetails(status: ReportedStatus): HostDetails {
     },
     hooks: hooks
       .slice(0, MAX_HOOKS)
-      .map(({ name, state, status }) => ({ name, state, reason: reportedReason(status?.reason) })),
+      .map(({ name, state, status }) => ({ name, state, reason: reasonOf(status) })),
     hookCount: hooks.length,
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
     ...(staleLists.length > 0 && { staleLists }),
@@ -140,11 +140,22 @@ export function isAheadOfStore({ status }: Pick<FileStatus, 'status'>): boolean 
   return code === 'SourceBehind' || code === 'SourceChanged';
 }
 
+/** A problem counts as pending while a newer change is tried, so that no report blames that change for it. */
+export function reportedState(status: FileStatus['status']): State {
+  return status?.triesNewerChange ? 'pending' : stateName(status);
+}
+
+function reasonOf(status: FileStatus['status']): ReportedReason {
+  return status?.triesNewerChange
+    ? { code: 'Applying', message: `is trying a newer change after ${status.reason?.code}` }
+    : reportedReason(status?.reason);
+}
+
 /** Sorted by severity, so that many paused files don't displace one that has failed. */
 function outdated<Item extends Pick<FileStatus, 'status'>>(items: readonly Item[]) {
   return items
     .flatMap((item) => {
-      const state = stateName(item.status);
+      const state = reportedState(item.status);
       return state === 'up_to_date' ? [] : [{ ...item, state }];
     })
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
@@ -152,14 +163,14 @@ function outdated<Item extends Pick<FileStatus, 'status'>>(items: readonly Item[
 
 function reportedFile(file: FileStatus & Pick<ReportedFile, 'state'>, changedRevision: number): ReportedFile {
   const { dest, name, state, status, subtrees, cause } = file;
-  const [change] = cause?.keys ?? [];
+  const change = state === 'pending' ? undefined : cause?.keys[0];
   return {
     dest,
     name,
     state,
     // A file that only lacks its reload has the store's newest revision, which each report would raise again.
     revision: isAheadOfStore(file) ? 0 : Math.min(status?.appliedRevision ?? 0, changedRevision),
-    reason: reportedReason(status?.reason),
+    reason: reasonOf(status),
     ...(change && {
       cause: {
         key: truncateMiddle(change.key),

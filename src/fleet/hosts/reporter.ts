@@ -1,12 +1,13 @@
-import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
+import { type Backoff, backoffMs, coalesced, codeOf, Mutex, messageOf } from '../../lib/index.js';
 import { sleep, unlessAborted, withTimeout } from '../../lib/io/index.js';
 import { RenderStatusResponse } from '../../proto/generated/render.js';
-import { type BriefStatus, isProblem, stateName } from '../../proto/index.js';
+import type { BriefStatus } from '../../proto/index.js';
 import { isUnreachable } from '../api.js';
 import { PERMISSION_HINT } from '../keys.js';
 import { awaitFirstWrite, RESTORE_DELAY_MS } from './first-write.js';
 import { NameClaim, type NameClaimDeps } from './name-claim.js';
 import { buildReportFromBrief } from './report.js';
+import { ReportSchedule } from './schedule.js';
 import { RecordWriter } from './writer.js';
 
 export interface HostReporterOptions {
@@ -24,35 +25,41 @@ export interface HostReporterDeps extends NameClaimDeps {
   readonly status: () => Promise<BriefStatus>;
 }
 
-/** Minimum time between two reads of the status. */
-const INTERVAL_MS = 1_000;
 /** Most changes are applied within this time, and then take a single read. */
 const COALESCE_MS = 100;
-/** A pending state is written only if it lasts this long, and then at most this often. */
-const LASTING_MS = 10_000;
+/** The time from a read of the status until the next event counts. With `COALESCE_MS`, it bounds the rate of reads. */
+const REST_MS = 200;
+/** How often a transient status is read: no event says that one more file is pending, or for another reason. */
+const POLL_MS = 1_000;
 /** How often the lease of the records is renewed, unless its TTL demands more. */
 const REFRESH_MS = 15_000;
-const RETRY_BACKOFF: Backoff = { initialMs: INTERVAL_MS, maxMs: 10_000 };
+const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 10_000 };
 const CLOSE_TIMEOUT_MS = 2_000;
 
 /**
  * Keeps a host's records in the store equal to the status of its renderer, from its creation until `close`. An ordinary
- * change costs one write of the summary, when it has been applied. Errors of the store never reach the renderer.
+ * change costs one write of the summary, when it has been applied: see `schedule.ts`. Errors of the store never reach the
+ * renderer.
  */
 export class HostReporter {
   readonly #options: HostReporterOptions;
   readonly #deps: HostReporterDeps;
   readonly #claim: NameClaim;
   readonly #writer: RecordWriter;
+  readonly #schedule = new ReportSchedule();
+  /** Held from a read of the status until its write, so that an older status never replaces a newer one. */
+  readonly #mutex = new Mutex();
   readonly #closed = new AbortController();
   readonly #done: Promise<unknown>;
   /** Aborted when the status may differ from the last one that was read. */
   #changed = new AbortController();
-  /** The renderer's last status, and its problems as of the last write. */
+  /** The renderer's last status. */
   #status: BriefStatus = { ...RenderStatusResponse.fromPartial({}), notableFiles: [], fileCount: 0 };
-  #writtenProblems: ReadonlySet<string> = new Set();
-  /** Set while the status is transient: the time until which it isn't written, by the monotonic clock. */
-  #deferredUntilMs: number | undefined;
+  /** When the status is read again even without an event, by the monotonic clock. */
+  #pollAtMs = Number.POSITIVE_INFINITY;
+  #flushedAtMs = Number.NEGATIVE_INFINITY;
+  /** Concurrent waits share a flush. */
+  readonly #sharedFlush = coalesced<HostReporter>(() => this.#flush());
   /** Set from the store's rejection of a write until the next success. */
   #warning: string | undefined;
 
@@ -84,6 +91,18 @@ export class HostReporter {
     this.#changed.abort();
   }
 
+  /**
+   * Called before the host answers a wait, so that the records don't contradict the answer. Costs nothing if both say that
+   * the host is up to date. Rejects only if the store is unreachable.
+   */
+  async flush(hasProblems: boolean): Promise<void> {
+    // A report that is under way may still say that the change is pending.
+    const isUpToDate = await this.#mutex.run(
+      () => this.#writer.hasWritten && this.#schedule.isWrittenAsUpToDate,
+    );
+    if (hasProblems || !isUpToDate) await this.#sharedFlush(this);
+  }
+
   /** Marks the host as stopped. If the store doesn't respond in time, the host will be offline instead. */
   async close(): Promise<void> {
     this.#closed.abort();
@@ -91,7 +110,7 @@ export class HostReporter {
     const leave = async (): Promise<void> => {
       await this.#done;
       // A full store rejects the put, but not the revocation.
-      await this.#writer.markStopped().catch(() => undefined);
+      await this.#mutex.run(() => this.#writer.markStopped()).catch(() => undefined);
       await this.#claim.release();
     };
     await withTimeout(this.#deps.clock, CLOSE_TIMEOUT_MS, leave()).catch(() => undefined);
@@ -109,21 +128,24 @@ export class HostReporter {
     const refreshMs = Math.min(REFRESH_MS, this.#options.ttlMs / 3);
     let refreshAtMs = clock.monotonicMs() + refreshMs;
     for (let failures = 0; ; ) {
-      await sleep(clock, refreshAtMs - clock.monotonicMs(), this.#changed.signal);
+      const wakeAtMs = Math.min(refreshAtMs, this.#pollAtMs - COALESCE_MS);
+      await sleep(clock, wakeAtMs - clock.monotonicMs(), this.#changed.signal);
+      if (wakeAtMs < refreshAtMs) this.changed();
       await sleep(clock, COALESCE_MS, signal);
       if (signal.aborted) return;
       let delayMs = 0;
       try {
         let isIntact = true;
         if (clock.monotonicMs() >= refreshAtMs) {
-          isIntact = await this.#writer.refresh();
+          isIntact = await this.#mutex.run(() => this.#writer.refresh());
           refreshAtMs = clock.monotonicMs() + refreshMs;
         }
         if (isIntact && this.#changed.signal.aborted) {
           this.#changed = new AbortController();
+          this.#pollAtMs = Number.POSITIVE_INFINITY;
           if (this.#claim.isHeld) {
-            delayMs = Math.min(INTERVAL_MS, refreshMs);
-            isIntact = await this.#report(signal);
+            delayMs = REST_MS;
+            isIntact = await this.#mutex.run(() => this.#report());
           }
         }
         if (!isIntact) {
@@ -141,40 +163,60 @@ export class HostReporter {
     }
   }
 
-  /** Writes the status, unless it is transient. Returns false if the store has lost the previous records. */
-  async #report(signal: AbortSignal): Promise<boolean> {
-    const result = await unlessAborted(this.#readStatus(), signal);
-    if (result === undefined) return true;
-    const { status, isTransient } = result;
-    const nowMs = this.#deps.clock.monotonicMs();
-    const problems = problemsOf(status);
-    if (isTransient) {
-      // No event says that the reason of a pending file has changed.
-      this.changed();
-      this.#deferredUntilMs ??= nowMs + LASTING_MS;
-      const hasNewProblem = [...problems].some((problem) => !this.#writtenProblems.has(problem));
-      if (this.#writer.hasWritten && !hasNewProblem && nowMs < this.#deferredUntilMs) return true;
+  /** Writes the status if that is due. Returns false if the store has lost the previous records. */
+  async #report(): Promise<boolean> {
+    const { clock } = this.#deps;
+    if (!(await this.#read())) return true;
+    const dueAtMs = this.#writer.hasWritten ? this.#schedule.dueAtMs : Number.NEGATIVE_INFINITY;
+    const isDue = dueAtMs <= clock.monotonicMs();
+    if (!isDue) this.#pollAtMs = dueAtMs;
+    if (this.#schedule.isTransient) this.#pollAtMs = Math.min(this.#pollAtMs, clock.monotonicMs() + POLL_MS);
+    return !isDue || (await this.#write());
+  }
+
+  /** Writes the status without delay if it has news, but at most once in `COALESCE_MS`. The loop does the rest. */
+  async #flush(): Promise<void> {
+    const { clock } = this.#deps;
+    this.changed();
+    try {
+      await this.#mutex.run(async () => {
+        if (!this.#claim.isHeld || !(await this.#read())) return;
+        if (this.#writer.hasWritten && !this.#schedule.hasNews) return;
+        await sleep(clock, this.#flushedAtMs + COALESCE_MS - clock.monotonicMs());
+        this.#flushedAtMs = clock.monotonicMs();
+        // The second write replaces records that the store has lost.
+        if (!(await this.#write())) await this.#write();
+      });
+    } catch (error) {
+      if (isUnreachable(error)) throw error;
+      this.#onError(error);
     }
-    this.#deferredUntilMs = undefined;
-    const { version, memberId } = this.#options;
-    const source = { version, digest: status.configDigest, member: memberId?.toString(16) };
-    if (!(await this.#writer.write(buildReportFromBrief(status), source))) return false;
-    this.#writtenProblems = problems;
-    if (this.#warning !== undefined) this.#deps.log.info({}, 'this host reports to the cluster again');
-    this.#warning = undefined;
+  }
+
+  /**
+   * Returns false if the reporter is closed. A renderer that isn't running is an error of the source: the files are as they
+   * were, and don't follow the keys.
+   */
+  async #read(): Promise<boolean> {
+    const { status, clock } = this.#deps;
+    const reading = status().catch((error: unknown) => ({ ...this.#status, sourceError: messageOf(error) }));
+    const result = await unlessAborted(reading, this.#closed.signal);
+    if (result === undefined) return false;
+    this.#status = result;
+    this.#schedule.onRead(result, clock.monotonicMs());
     return true;
   }
 
-  /** A renderer that isn't running is an error of the source: the files are as they were, and don't follow the keys. */
-  async #readStatus(): Promise<{ readonly status: BriefStatus; readonly isTransient: boolean }> {
-    const status = await this.#deps
-      .status()
-      .catch((error: unknown) => ({ ...this.#status, sourceError: messageOf(error) }));
-    this.#status = status;
-    const isPending = [...status.notableFiles, ...status.hooks].some(
-      (one) => stateName(one.status) === 'pending',
-    );
-    return { status, isTransient: isPending || !status.filesKnown || status.sourceError !== '' };
+  /** Writes the status that was last read. Returns false if the store has lost the previous records. */
+  async #write(): Promise<boolean> {
+    const { version, memberId } = this.#options;
+    const source = { version, digest: this.#status.configDigest, member: memberId?.toString(16) };
+    this.#schedule.onWriting();
+    if (!(await this.#writer.write(buildReportFromBrief(this.#status), source))) return false;
+    this.#schedule.onWritten(this.#deps.clock.monotonicMs());
+    if (this.#warning !== undefined) this.#deps.log.info({}, 'this host reports to the cluster again');
+    this.#warning = undefined;
+    return true;
   }
 
   #onError(error: unknown): void {
@@ -187,10 +229,4 @@ export class HostReporter {
     this.#warning = `the store rejects this host's reports, so other hosts can't show its state or wait for it: ${messageOf(error)}${hints[codeOf(error) ?? ''] ?? ''}`;
     this.#deps.log.warn({ host: this.name }, this.#warning);
   }
-}
-
-/** Identifies the errors, and the files and hooks that have failed or are blocked or paused. */
-function problemsOf({ notableFiles, hooks, configErrors }: BriefStatus): ReadonlySet<string> {
-  const problems = [...notableFiles, ...hooks].filter(({ status }) => isProblem(stateName(status)));
-  return new Set([...configErrors, ...problems.map(({ name, status }) => `${status?.reason?.code} ${name}`)]);
 }

@@ -25,7 +25,7 @@ export interface ReportedStatus
 
 export interface FileStatus extends Pick<ResourceStatus, 'name' | 'dest' | 'subtrees' | 'cause'> {
   readonly status:
-    | (Pick<Status, 'state' | 'appliedRevision'> & {
+    | (Pick<Status, 'state' | 'appliedRevision' | 'triesNewerChange'> & {
         readonly reason: ReasonFields | undefined;
         readonly warnings: readonly ReasonFields[];
       })

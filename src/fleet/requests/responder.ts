@@ -48,6 +48,8 @@ export interface ResponderDeps {
   readonly name: () => string;
   /** The name of a single member that doesn't report, or else ''. It answers all the same. */
   readonly soleName?: () => string;
+  /** Brings the host's report up to date, for whoever runs `status` after a wait or a drain. */
+  readonly flushReport?: (hasProblems: boolean) => Promise<void>;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -56,6 +58,8 @@ export interface ResponderDeps {
 /** Further requests wait until one of these has ended. */
 const MAX_RUNNING = 256;
 const RETRY_BACKOFF: Backoff = { initialMs: 100, maxMs: 1_000 };
+/** The states of the answers to waits and drains that imply no problem of a file or a hook. */
+const SUCCESSES: readonly string[] = ['up_to_date', 'drained', 'unconcerned'];
 
 /** A version of a request's key that this host is answering, has answered, or ignores. */
 interface Task {
@@ -113,14 +117,14 @@ export class Responder {
 
   /** Lasts as long as the request: a host that has crashed may answer under a temporary name, and then get its own back. */
   async #respond(entry: Entry, signal: AbortSignal): Promise<void> {
-    const { name, soleName, clock, random, log } = this.#deps;
+    const { name, soleName, flushReport, clock, random, log } = this.#deps;
     const request = this.#parse(entry);
     if (request instanceof IgnoredRecord) {
       log.warn({}, printableLine(request.message));
       return;
     }
     const isSelected = hostMatcher(request.hosts);
-    let answer: object | undefined;
+    let answer: FleetAnswer<RequestKind> | undefined;
     let isBegun = false;
     let answeredAs = '';
     /** Returns whether the answer is stored. */
@@ -132,7 +136,10 @@ export class Responder {
         await this.#write(entry, host, pending).catch(() => undefined);
       };
       answer ??= await request.handle(signal, progress);
-      return answer !== undefined && !signal.aborted && (await this.#write(entry, host, answer));
+      if (answer === undefined || signal.aborted) return false;
+      if (request.kind === 'wait' || request.kind === 'drain')
+        await flushReport?.(!SUCCESSES.includes(answer.state));
+      return await this.#write(entry, host, answer);
     };
     for (let attempt = 0; !signal.aborted; attempt++) {
       const host = name() || soleName?.() || '';

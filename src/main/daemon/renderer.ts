@@ -159,6 +159,7 @@ function createFleetComponents(
       new FleetRequests({
         name: () => reports.reportedAs,
         soleName: () => reports.soleName,
+        flushReport: (hasProblems) => reports.flush(hasProblems),
         store,
         render,
         log,

@@ -564,6 +564,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"warnings","number":3,"type":"message","typeName":"confetdpb.Reason","repeated":true},
     {"name":"applied_revision","jsonName":"appliedRevision","number":4,"type":"int64"},
     {"name":"retry_at","jsonName":"retryAt","number":5,"type":"int64"},
+    {"name":"tries_newer_change","jsonName":"triesNewerChange","number":6,"type":"bool","oneof":"_tries_newer_change"},
   ],
   "confetdpb.Reason": [
     {"name":"code","number":1,"type":"string"},

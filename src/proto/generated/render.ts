@@ -24,6 +24,8 @@ export interface Status {
   appliedRevision: number;
   /** The next attempt, in Unix milliseconds; 0: none is scheduled. */
   retryAt: number;
+  /** It has failed or is blocked, but a newer change is being tried. Its host reports it to others as pending. */
+  triesNewerChange?: boolean | undefined;
 }
 
 export enum Status_State {
@@ -883,7 +885,7 @@ export interface RenderedFile {
 }
 
 function createBaseStatus(): Status {
-  return { state: 0, reason: undefined, warnings: [], appliedRevision: 0, retryAt: 0 };
+  return { state: 0, reason: undefined, warnings: [], appliedRevision: 0, retryAt: 0, triesNewerChange: undefined };
 }
 
 export const Status: MessageFns<Status> = {
@@ -902,6 +904,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.retryAt !== 0) {
       writer.uint32(40).int64(message.retryAt);
+    }
+    if (message.triesNewerChange !== undefined) {
+      writer.uint32(48).bool(message.triesNewerChange);
     }
     return writer;
   },
@@ -949,6 +954,12 @@ export const Status: MessageFns<Status> = {
             message.retryAt = reader.int64Number();
             continue;
           }
+          case 6: {
+            if (tag !== 48) throw wrongWireType(tag);
+
+            message.triesNewerChange = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -971,6 +982,7 @@ export const Status: MessageFns<Status> = {
     message.warnings = object.warnings?.map((e) => Reason.fromPartial(e)) || [];
     message.appliedRevision = object.appliedRevision ?? 0;
     message.retryAt = object.retryAt ?? 0;
+    message.triesNewerChange = object.triesNewerChange ?? undefined;
     return message;
   },
 };

@@ -14,6 +14,8 @@ export interface WaitedHook {
   hasWorkWithoutRevision(): boolean;
   /** Set after a failed run: no change up to this revision is a reason to try again early. */
   readonly failedThrough: number | undefined;
+  /** The last run has ended, but the hook's status is pending until its position is saved. */
+  readonly isFinishing: boolean;
   readonly isPaused: boolean;
   /** Whether the hook runs once in the cluster. */
   readonly isShared: boolean;
@@ -87,7 +89,8 @@ export class HookWaits {
     // The result must not depend on whether another host has already run the hook.
     if (hasArrived && hook.isPaused && hook.isShared) return 'failed';
     const hasPassed = own?.origin === received.origin && own.revision >= wanted;
-    if (hasPassed && activity.is !== 'Starting' && !hook.hasWorkWithoutRevision()) return 'delivered';
+    if (hasPassed && activity.is !== 'Starting' && !hook.hasWorkWithoutRevision())
+      return hook.isFinishing ? undefined : 'delivered';
     if (!hasArrived) return undefined;
     const failed = hasHistory && newestEventRevision < revision ? 'failedEarlier' : 'failed';
     const needed = Math.min(wanted, newestEventRevision);

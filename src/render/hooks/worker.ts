@@ -126,6 +126,7 @@ export class HookWorker {
         hasWorkWithoutRevision: () =>
           [this.#backlog, this.#gate, intake].some((stage) => stage.hasWorkWithoutRevision),
         failedThrough: this.#failure?.through,
+        isFinishing: this.#backlog.isEmpty && ['Running', 'RunningElsewhere'].includes(this.#activity.is),
         isPaused: this.#pause !== undefined,
         isShared: id !== undefined,
         isClosed: this.#closing.signal.aborted && this.#cancelRun === undefined,

@@ -101,7 +101,7 @@ export type RenderEvent =
   | { readonly type: 'hook'; readonly name: string; readonly run?: HookRunEvent | undefined }
   | { readonly type: 'source lost'; readonly source: string; readonly reason: string }
   | { readonly type: 'source back'; readonly source: string; readonly revision: number }
-  /** A change that may affect a file has arrived. Not emitted again before `processed`. */
+  /** Files may have become pending. Further changes of keys don't emit it again before `processed`. */
   | { readonly type: 'pending' }
   /** Every change up to this revision has been applied or has failed. Emitted after changes that may affect a file. */
   | { readonly type: 'processed'; readonly revision: number }

@@ -10,6 +10,8 @@ export interface Status {
   readonly appliedRevision: number;
   /** Unix milliseconds of the next attempt; undefined if none is scheduled. */
   readonly retryAt?: number | undefined;
+  /** The reason is a problem from before a change that is being tried. */
+  readonly triesNewerChange?: boolean;
 }
 
 /** All that the status of a file follows from. */

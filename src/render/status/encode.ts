@@ -14,7 +14,7 @@ import {
 
 /** Converts a status to its message in render.proto. */
 export function encodeStatus(
-  { reason, warnings, appliedRevision, retryAt }: Status,
+  { reason, warnings, appliedRevision, retryAt, triesNewerChange }: Status,
   situation: Situation,
 ): api.Status {
   return {
@@ -23,6 +23,7 @@ export function encodeStatus(
     warnings: warnings.map((warning) => encodeReason(warning, situation)),
     appliedRevision,
     retryAt: Math.round(retryAt ?? 0),
+    ...(triesNewerChange && { triesNewerChange }),
   };
 }
 

@@ -32,6 +32,7 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
     file.finished !== undefined && (file.reason ?? file.pendingRevision) === undefined && !file.isSuperseded;
   const status = {
     ...findingsOf(file, input, options),
+    triesNewerChange: file.triesNewerChange && !file.isSuperseded && configFailure === undefined,
     appliedRevision: isCurrent ? revision : file.matchedRevision || (applied?.revision ?? 0),
     retryAt:
       retryAtMs === undefined ? undefined : clock.wallMs() + Math.max(0, retryAtMs - clock.monotonicMs()),

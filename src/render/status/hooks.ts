@@ -58,6 +58,7 @@ function encodeHook(report: HookReport, configFailure: ConfigFailure | undefined
     ],
     appliedRevision: deliveredRevision,
     retryAt: state.is === 'Failed' ? state.retryAt : undefined,
+    triesNewerChange: configFailure === undefined && triesNewerChange(report),
   };
   const { name, subtrees } = hook;
   return {
@@ -71,6 +72,13 @@ function encodeHook(report: HookReport, configFailure: ConfigFailure | undefined
     lastRun: lastRun && encodeRun(lastRun),
     lastOutput: lastRun?.result.output ?? '',
   };
+}
+
+/** Whether the retry that runs has newer changes. Without `batch`, it only repeats the change that has failed. */
+function triesNewerChange({ hook, state, wantedRevision }: HookReport): boolean {
+  return (
+    hook.batch && state.is === 'Failed' && state.retryAt === undefined && wantedRevision > state.run.revision
+  );
 }
 
 function encodeHookProblem(problem: Notice): RenderProblem {

@@ -100,6 +100,11 @@ export class Progress {
     this.#waits.onCommitted(keys, marks);
   }
 
+  /** Called when files have become pending without a change of their keys. */
+  onPending(): void {
+    this.#deps.reporter.emit({ type: 'pending' });
+  }
+
   /** See {@link Waits.onItemsChanged}. */
   onItemsChanged(range: Range, marks: readonly Mark[]): void {
     this.#waits.onItemsChanged(range, marks);

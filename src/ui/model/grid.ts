@@ -226,10 +226,10 @@ function hostCells(view: HostView, columns: readonly Column[]): Row['cells'] {
   });
 }
 
-/** Counts the files of all hosts that aren't stopped by their badge. A pattern that lags behind counts as one file. */
+/** Counts the files of all hosts that aren't stopped by their badge. */
 export function countBadges(views: readonly HostView[]): Readonly<Partial<Record<Badge, number>>> {
   const counts = { up_to_date: 0, pending: 0, failed: 0, blocked: 0, paused: 0, unknown: 0 };
-  for (const { host, details, badges } of views) {
+  for (const { host, details } of views) {
     const { files = 0, problems = 0 } = host.summary ?? {};
     if (host.presence === 'offline') counts.unknown += files;
     if (host.presence !== 'running') continue;
@@ -238,9 +238,7 @@ export function countBadges(views: readonly HostView[]): Readonly<Partial<Record
     else
       for (const state of ['failed', 'blocked', 'paused', 'pending'] as const)
         counts[state] += details.counts[state];
-    const lagging = Math.min(files - problems, Math.max(0, badges.size - problems));
-    counts.pending += lagging;
-    counts.up_to_date += files - problems - lagging;
+    counts.up_to_date += files - problems;
   }
   return counts;
 }

@@ -3,16 +3,13 @@ import {
   type Host,
   type HostDetails,
   type HostResources,
-  type HostState,
   hostState,
   isSkipped,
 } from '../../fleet/index.js';
 import { stateName } from '../../proto/index.js';
 import { cleanKey, inKeyRanges } from '../../render/backends/index.js';
-import type { HistoryChange } from '../api/history.js';
 import type { LocalStatus } from '../api/render.js';
 import type { Badge } from './badges.js';
-import { decodeUtf8 } from './bytes.js';
 import { declaredPath } from './paths.js';
 
 /** A host's records. `details` and `resources` are undefined unless the page has read them. */
@@ -38,47 +35,19 @@ export interface HostView extends HostRecords {
 const NO_FILES: readonly string[] = [];
 const pathsCache = new WeakMap<HostResources, readonly string[]>();
 
-/**
- * A host doesn't report a change while it applies it. So its files count as pending if one of `changes`, the newest of
- * which comes first, is newer than its summary and concerns their keys.
- */
-export function toHostViews(
-  records: readonly HostRecords[],
-  changes: readonly Pick<HistoryChange, 'key' | 'revision'>[] = [],
-): readonly HostView[] {
-  const names = changes.map(({ key, revision }) => ({ name: decodeUtf8(key) ?? '', revision }));
-  const newestChanges = new Map(
-    [...new Set(records.map(({ resources }) => resources))].map((resources) => [
-      resources,
-      (resources?.files ?? []).flatMap(({ dest, subtrees }) => {
-        const change = names.find(({ name }) => inKeyRanges(subtrees, name));
-        return change === undefined ? [] : { dest, revision: change.revision };
-      }),
-    ]),
-  );
-  return records.map(({ host, details, resources }) => {
-    const { summary, presence } = host;
-    const isRunning = presence === 'running';
-    const lagging = (isRunning && summary?.revision ? (newestChanges.get(resources) ?? []) : []).filter(
-      ({ revision }) => revision > (summary?.revision ?? 0),
-    );
-    const listed = details?.files ?? [];
-    return {
-      host,
-      details,
-      resources,
-      isRunning,
-      files: resources === undefined ? NO_FILES : pathsOf(resources),
-      isBehind:
-        isRunning &&
-        (hostState(host) === 'pending' || lagging.length > 0 || Boolean(details?.counts.pending)),
-      badges: new Map([
-        ...lagging.map(({ dest }) => [dest, 'pending'] as const),
-        ...listed.map(({ dest, state }) => [dest, state] as const),
-      ]),
-      isComplete: summary?.problems === listed.length,
-    };
-  });
+export function toHostView({ host, details, resources }: HostRecords): HostView {
+  const isRunning = host.presence === 'running';
+  const listed = details?.files ?? [];
+  return {
+    host,
+    details,
+    resources,
+    isRunning,
+    files: resources === undefined ? NO_FILES : pathsOf(resources),
+    isBehind: isRunning && (hostState(host) === 'pending' || Boolean(details?.counts.pending)),
+    badges: new Map(listed.map(({ dest, state }) => [dest, state])),
+    isComplete: host.summary?.problems === listed.length,
+  };
 }
 
 function pathsOf(resources: HostResources): readonly string[] {
@@ -108,12 +77,6 @@ export function localHostView(name: string, status: LocalStatus): HostView {
 export function fileBadge({ host, isRunning, files, badges, isComplete }: HostView, dest: string): Badge {
   if (!isRunning) return hostState(host);
   return badges.get(dest) ?? badges.get(declaredPath(files, dest)) ?? (isComplete ? 'up_to_date' : 'unknown');
-}
-
-/** The state of the host as a whole. */
-export function viewState({ host, isBehind }: HostView): HostState {
-  const state = hostState(host);
-  return state === 'up_to_date' && isBehind ? 'pending' : state;
 }
 
 /** Returns what the badges of a host's files don't show about it; undefined if that is nothing. */

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
@@ -24,7 +24,7 @@ check_cmd = "! grep bad {{.src}}"
 src = "web.tmpl"
 dest = "out/web.conf"
 keys = ["/"]
-check_cmd = "! grep bad {{.src}}"
+check_cmd = "while test -e hold; do sleep 0.05; done; ! grep bad {{.src}}"
 `,
   'templates/site.tmpl': '{{range getvs "/sites/*"}}{{.}}{{end}}\n',
   'templates/web.tmpl': '{{getv "/web" "none"}}\n',
@@ -79,6 +79,24 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     expect(JSON.parse((await put('/web', '2', '-w', 'json')).stdout).wait).toMatchObject({
       hosts: ['a', 'b'].map((name) => ({ name, state: 'up_to_date', message: 'up to date' })),
     });
+  });
+
+  test('leaves a status that agrees, and a slow host is pending after a failure or a deletion', async () => {
+    const totals = async () => (await ctl('status')).stdout.split('\n')[0];
+    expect(await put('/web', 'bad')).toMatchObject({ exitCode: 1 });
+    expect(await totals()).toBe('2 hosts: 2 failed');
+    for (const change of [
+      ['put', '/web', 'good'],
+      ['del', '/web'],
+    ]) {
+      writeFiles(directoryOf('b'), { hold: '' });
+      const waited = ctl(...change, '--wait');
+      await eventually(async () => expect(await totals()).toBe('2 hosts: 1 pending, 1 up to date'));
+      rmSync(join(directoryOf('b'), 'hold'));
+      expect(await waited).toMatchObject({ exitCode: 0 });
+      expect(await totals()).toBe('2 hosts: 2 up to date');
+    }
+    await put('/web', '2');
   });
 
   test('withdraws its request at Ctrl-C, and then ends by that signal', async () => {

@@ -204,7 +204,11 @@ export class RenderingHost {
         control: async () => undefined,
         drain: async () => undefined,
       },
-      { ...ports, name: () => reporter.reportedAs },
+      {
+        ...ports,
+        name: () => reporter.reportedAs,
+        flushReport: (hasProblems) => reporter.flush(hasProblems),
+      },
     );
     return { reporter, responder };
   }

@@ -27,9 +27,8 @@ import type { Invocation } from '../command.js';
 import { askEndpoints, printSections, type Section, showEndpoints } from '../files/endpoints.js';
 import { findScope, findStore } from '../scope.js';
 import { type Connection, storeConnection } from '../suggestions.js';
-import { readHostsAndLag } from './lag.js';
 import { type Members, memberTroubles, readMembers, requireMembers } from './member-troubles.js';
-import { NO_HOSTS, printIgnored, reader, reportsDenied } from './reports.js';
+import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from './reports.js';
 import { checkStoreSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
 import { type Trouble, troublesJson, troublesText } from './troubles.js';
 
@@ -44,8 +43,6 @@ export interface HostStatus extends HostWithResources {
   readonly state: HostState;
   /** Undefined if they weren't read. */
   readonly details: HostDetails | undefined;
-  /** The revision of a change that the host hasn't reported yet; undefined if none is known. */
-  readonly wantedRevision: number | undefined;
 }
 
 interface Reports {
@@ -192,10 +189,7 @@ async function readStore(
   const firstAttempt = readMembers(store, endpoints);
   try {
     const client = await store.createClient(endpoints, timeoutMs);
-    const [{ fleet, lagging }, space] = await Promise.all([
-      readHostsAndLag(client, store.deps.clock),
-      checkStoreSpace(client, endpoints),
-    ]);
+    const [fleet, space] = await Promise.all([readHosts(client), checkStoreSpace(client, endpoints)]);
     const members = (await firstAttempt) ?? (await requireMembers(store, client));
     const down = downMembers(members?.view);
     const expired = down.length === 0 ? [] : await readExpiredMembers(reader(client), fleet.hosts);
@@ -203,7 +197,7 @@ async function readStore(
       ...fleet.hosts.map((host) => withPresence(host, down)),
       ...expired.filter((host) => down.some((member) => isHostOf(member, host))),
     ];
-    return { ...(await readRecords(store, client, { ...fleet, hosts }, options, lagging)), space, members };
+    return { ...(await readRecords(store, client, { ...fleet, hosts }, options)), space, members };
   } catch (error) {
     return { ...NO_REPORTS, members: await firstAttempt, error };
   }
@@ -242,7 +236,6 @@ async function readRecords(
   client: Client,
   fleet: Fleet,
   { limit }: Options,
-  lagging?: ReadonlyMap<string, number>,
 ): Promise<Omit<Reports, 'space'>> {
   const named = fleet.hosts.filter(({ name }) => args.includes(name));
   const needsResources = args.length > named.length || variantsOf(fleet.hosts, 'digest').length > 1;
@@ -252,10 +245,9 @@ async function readRecords(
   ]);
   const hosts = fleet.hosts.map((host) => ({
     host,
-    state: hostState(host) === 'up_to_date' && lagging?.has(host.name) ? 'pending' : hostState(host),
+    state: hostState(host),
     details: details.of(host),
     resources: resources?.of(host),
-    wantedRevision: lagging?.get(host.name),
   }));
   return { hosts, ignored: [...fleet.ignored, ...details.ignored], error: undefined };
 }
@@ -290,11 +282,9 @@ function withOwnStatus(hosts: readonly HostStatus[], status: RenderStatusRespons
       // Hosts with equal details share one object.
       details: isDeepStrictEqual(details, stored?.details) ? stored?.details : details,
       resources,
-      wantedRevision: undefined,
     };
   };
   if (hosts.length === 0) return [updated()];
-  const isOwn = ({ host, wantedRevision = 0 }: HostStatus): boolean =>
-    host.name === status.host && host.presence === 'running' && wantedRevision <= summary.revision;
+  const isOwn = ({ host }: HostStatus): boolean => host.name === status.host && host.presence === 'running';
   return hosts.map((host) => (isOwn(host) ? updated(host) : host));
 }

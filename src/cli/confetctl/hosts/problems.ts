@@ -23,8 +23,6 @@ import type { Selection } from './selection.js';
 export interface Problems {
   readonly causes: readonly Cause[];
   readonly offline: readonly string[];
-  /** Hosts that haven't reported the newest change of their keys. */
-  readonly lagging: readonly string[];
   /** Hosts that have a problem, but whose details weren't read. */
   readonly unread: readonly string[];
   /** Other hosts that have more problems than their reports list. */
@@ -53,7 +51,6 @@ export function findProblems({ hosts, daemon }: Overview, selection: Selection):
   return {
     causes: causes.filter((cause) => flatten(cause).some(selection.includes)),
     offline: namesOf(({ state }) => state === 'offline'),
-    lagging: namesOf(({ wantedRevision }) => wantedRevision !== undefined),
     unread: namesOf(({ host, details }) => host.summary !== undefined && details === undefined),
     truncated: namesOf((one) => one.host.name !== daemon?.status.host && omitsFailures(one)),
     templates: differentTemplates(hosts).filter(({ dest, name, variants }) =>
@@ -110,14 +107,13 @@ export function joinParagraphs(paragraphs: readonly string[]): string {
 
 /** Empty if there is nothing to add to what is shown. */
 export function problemsText(
-  { causes, offline, lagging, unread, truncated, templates }: Problems,
+  { causes, offline, unread, truncated, templates }: Problems,
   isShown: IsShown,
   connection: Connection,
 ): string {
   const paragraphs = [
     ...causes.map((cause) => remainingLines(cause, isShown, connection)),
     offline.length === 0 ? [] : describeOffline(offline, connection),
-    lagging.length === 0 ? [] : describeLagging(lagging, connection),
     unread[0] === undefined
       ? []
       : [
@@ -174,14 +170,6 @@ function templateLines(templates: readonly DifferentTemplate[]): readonly string
   ];
 }
 
-function describeLagging(names: readonly string[], connection: Connection): readonly string[] {
-  return [
-    `${abbreviateList(names)} ${names.length === 1 ? "hasn't" : "haven't"} reported the newest change yet`,
-    `${INDENT}To wait until it is applied:`,
-    `${INDENT}  ${suggest(connection, 'wait')}`,
-  ];
-}
-
 function describeOffline(names: readonly string[], connection: Connection): readonly string[] {
   const operands = names.some((name) => name.startsWith('-')) ? ['--', ...names] : names;
   return [
@@ -191,17 +179,9 @@ function describeOffline(names: readonly string[], connection: Connection): read
   ];
 }
 
-export function problemsJson({
-  causes,
-  offline,
-  lagging,
-  unread,
-  truncated,
-  templates,
-}: Problems): GoJsonObject {
+export function problemsJson({ causes, offline, unread, truncated, templates }: Problems): GoJsonObject {
   return {
     offline,
-    lagging,
     omitted: [...unread, ...truncated],
     problems: causes.map(causeJson),
     different_templates: templates.map(({ dest, variants }) => ({ dest, variants })),

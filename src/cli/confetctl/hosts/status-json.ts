@@ -10,10 +10,9 @@ export function hostsJson(hosts: readonly HostStatus[], store: StoreSpace): GoJs
       HOST_STATES.map((state) => [state, hosts.filter((host) => host.state === state).length]),
     ),
     store: { full: store.isFull, warnings: store.warnings },
-    hosts: hosts.map(({ host: { name, summary }, state, details, wantedRevision }) => ({
+    hosts: hosts.map(({ host: { name, summary }, state, details }) => ({
       name,
       state,
-      wanted_revision: wantedRevision,
       report:
         summary === undefined
           ? null

@@ -107,9 +107,8 @@ function describeContents({ host: { summary } }: HostStatus): string {
   return `${summary.problems === 0 ? files : `${summary.problems} of ${files} not up to date`}${hooks}`;
 }
 
-function describeRevision({ host: { summary }, wantedRevision }: HostStatus): string {
-  if (!summary?.revision) return '';
-  return `rev ${summary.revision}${wantedRevision === undefined ? '' : `, wanted ${wantedRevision}`}`;
+function describeRevision({ host: { summary } }: HostStatus): string {
+  return summary?.revision ? `rev ${summary.revision}` : '';
 }
 
 /** What a host is working on. Its problems follow the list of hosts, where each cause is told once. */

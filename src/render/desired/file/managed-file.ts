@@ -196,13 +196,23 @@ export class ManagedFile {
 
   /** True while a reconcile is about to replace {@link finished}. A retry after a backoff leaves the failure visible. */
   get isSuperseded(): boolean {
-    const accumulated = [this.#taken?.dirty, this.#dirty];
-    if (accumulated.some((dirty) => dirty?.request === 'retry')) return true;
+    if ([this.#taken?.dirty, this.#dirty].some((dirty) => dirty?.request === 'retry')) return true;
     if (this.deferral === undefined) return this.#taken?.differs === true && this.reason === undefined;
-    const isNew = accumulated.some(
+    return this.#hasNewChange || stateOf(this.reason) !== 'Failed';
+  }
+
+  /** Whether a change has yet to be tried after a failure, or is being applied after a block. */
+  get triesNewerChange(): boolean {
+    const state = stateOf(this.reason ?? this.reloadFailure);
+    return (
+      this.#hasNewChange && (state === 'Failed' || (state === 'Blocked' && this.#taken?.differs === true))
+    );
+  }
+
+  get #hasNewChange(): boolean {
+    return [this.#taken?.dirty, this.#dirty].some(
       (dirty) => dirty?.cause !== undefined || dirty?.trigger === 'configuration',
     );
-    return isNew || stateOf(this.reason) !== 'Failed';
   }
 
   /** The first revision whose callers wait for this file; undefined if none do. */

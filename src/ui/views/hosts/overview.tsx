@@ -1,6 +1,5 @@
-import { describeTotals } from '../../../fleet/index.js';
+import { describeTotals, hostState } from '../../../fleet/index.js';
 import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
-import { viewState } from '../../model/host.js';
 import { findNotices } from '../../model/problems.js';
 import { formatList } from '../../model/text.js';
 import {
@@ -51,7 +50,8 @@ export function OverviewPage() {
         )}
         {reporting.length > 0 && (
           <p class="muted">
-            {describeTotals(views.map(viewState))}.{stopped.length > 0 && ` Stopped: ${formatList(stopped)}.`}
+            {describeTotals(views.map(({ host }) => hostState(host)))}.
+            {stopped.length > 0 && ` Stopped: ${formatList(stopped)}.`}
           </p>
         )}
         {!canRead(RESERVED) && (cluster.value?.members.length ?? 0) > 1 && (

@@ -95,18 +95,18 @@ async function change(): Promise<number> {
 }
 
 describe('the cost of a change', () => {
-  test('is one summary, also if it takes seconds and adds an item; an idle host writes nothing', async () => {
+  test('is one summary if it takes under 300 ms, also if it adds an item; an idle host writes nothing', async () => {
     const host = start('web');
     await advance(3_000);
     const revision = await change();
     host.set({ filesKnown: false });
-    await advance(2_000);
+    await advance(120);
     const files = (status: Status) => [
       ...host.renderer.status.resources.slice(0, 1),
       { dest: '/new', status },
     ];
     host.set({ filesKnown: true, changedRevision: revision, resources: files(pending()) });
-    await advance(6_000);
+    await advance(170);
     expect((await records()).summary).toMatchObject({ state: 'up_to_date', revision: 1 });
     host.set({ resources: files(upToDate()) });
     await advance(2_000);
@@ -127,6 +127,60 @@ describe('the cost of a change', () => {
       await advance(100);
     }
     expect((await records()).revision - revision - 100).toBeLessThanOrEqual(12);
+  });
+
+  test('is no more if the host is always busy with another fast change', async () => {
+    const host = start('web');
+    await advance(3_000);
+    const { revision } = await records();
+    for (let index = 0; index < 40; index++) {
+      host.setFile(pending('', { appliedRevision: index }));
+      await advance(200);
+    }
+    expect((await records()).revision).toBe(revision);
+  });
+
+  test.each<[string, (status: Status) => DeepPartial<RenderStatusResponse>, Status, Status]>([
+    ['a file', (status) => ({ resources: [{ dest: '/a', status }] }), upToDate(), pending()],
+    ['a hook', (status) => ({ hooks: [{ name: 'h', status }] }), upToDate(), pending()],
+    [
+      'a failed file that tries a newer change',
+      (status) => ({ resources: [{ dest: '/a', status }] }),
+      failed(),
+      { ...failed(), triesNewerChange: true },
+    ],
+  ])('is one more write if %s is slow, even right after a report', async (_what, having, before, during) => {
+    const host = start('web');
+    await advance(3_000);
+    host.set({ ...having(before), changedRevision: 2 });
+    await advance(150);
+    const { revision } = await records();
+    host.set(having(during));
+    await advance(700);
+    expect((await records()).summary?.state).toBe('pending');
+    host.set(having(upToDate()));
+    await advance(350);
+    expect(await records()).toMatchObject({ revision: revision + 2, summary: { state: 'up_to_date' } });
+  });
+
+  test('a second pending file is written too, although no event announces it', async () => {
+    const host = start('web');
+    host.setFile(pending());
+    await advance(3_000);
+    host.renderer.status.resources = ['/a', '/b'].map((dest) => ({ dest, status: pending() }));
+    await advance(1_500);
+    expect((await records()).summary?.problems).toBe(2);
+  });
+
+  test('a source that is lost for a moment costs nothing', async () => {
+    const host = start('web', { status: { hooks: [{ name: 'h', status: upToDate() }] } });
+    await advance(3_000);
+    const { revision } = await records();
+    host.set({ sourceError: 'no leader', hooks: [{ name: 'h', status: pending() }] });
+    await advance(5_000);
+    host.set({ sourceError: '', hooks: [{ name: 'h', status: upToDate() }] });
+    await advance(15_000);
+    expect((await records()).revision).toBe(revision);
   });
 
   test('a pending state is written when it lasts, and again only if its reason changes', async () => {
@@ -168,6 +222,58 @@ describe('the cost of a change', () => {
     await fail('2026/12/24 12:32:01 [emerg] 4733#4733: no backend at port 81');
     await advance(12_000);
     expect((await records()).writtenAfter(revision)).toEqual(['details/web', 'hosts/web']);
+  });
+});
+
+describe('before the answer to a wait', () => {
+  test.each<[string, Status, Status, string]>([
+    ['a failure that has ended', failed(), upToDate(), 'up_to_date'],
+    ['a pending state that has ended', pending(), upToDate(), 'up_to_date'],
+    ['a new failure', upToDate(), failed(), 'failed'],
+  ])('%s is written at once, and once for all waits', async (_what, before, after, state) => {
+    const host = start('web');
+    host.setFile(before);
+    await advance(3_000);
+    const { revision } = await records();
+    host.setFile(after);
+    const startMs = store.clock.monotonicMs();
+    await store.clock.until(Promise.all([1, 2, 3].map(() => host.reporter.flush(state === 'failed'))));
+    expect(store.clock.monotonicMs() - startMs).toBeLessThan(100);
+    expect(await records()).toMatchObject({ revision: revision + 1, summary: { state } });
+  });
+
+  test('a pending state that is being written is replaced', async () => {
+    let onWrite = (): void => undefined;
+    const host = start('web', {
+      api: (api) => ({
+        txn(request) {
+          onWrite();
+          return api.txn(request);
+        },
+      }),
+    });
+    await advance(3_000);
+    const flushed = new Promise<void>((resolve) => {
+      onWrite = () => {
+        onWrite = () => undefined;
+        host.setFile(upToDate());
+        resolve(host.reporter.flush(false));
+      };
+    });
+    const { revision } = await records();
+    host.setFile(pending());
+    await store.clock.until(flushed);
+    expect(await records()).toMatchObject({ revision: revision + 2, summary: { state: 'up_to_date' } });
+  });
+
+  test.each([upToDate(), failed()])('a revision alone isn’t written: %#', async (status) => {
+    const host = start('web');
+    host.setFile(status);
+    await advance(3_000);
+    const { revision } = await records();
+    host.set({ changedRevision: 2 });
+    await store.clock.until(host.reporter.flush(false));
+    expect((await records()).revision).toBe(revision);
   });
 });
 

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { sleep } from '../../../../src/lib/io/clock.js';
+import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
+import { withHooks } from '../../../../src/render/status/hooks.js';
 import { fleetStore } from '../../fleet/support.js';
 import { HistorySource, Host, hook } from './rig.js';
 
@@ -22,6 +24,36 @@ test('wait: a hook runs when its keys are quiet, or after max', async () => {
   expect(host.attempts).toEqual(['a: /a/1 /a/2 /a/3']);
   await clock.advance(400);
   expect(host.attempts.slice(1)).toEqual(['a: /a/4']);
+});
+
+test('a wait ends only when the status of the hook is up to date', async () => {
+  const { source, clock, host } = await setup(A);
+  host.saved = sleep(clock, 1_000);
+  const revision = await source.put('/a/1');
+  await clock.advance(200);
+  const waited = host.hooks.wait(revision, {}, new AbortController().signal);
+  expect(await clock.until(waited.then(() => host.state))).toBe('Idle');
+});
+
+test.each([
+  [A, true],
+  [EACH, false],
+])('the retry of a failed hook tries a newer change only in a batch: %#', async (one, expected) => {
+  const { source, clock, host } = await setup(one);
+  const triesNewer = () =>
+    withHooks(RenderStatusResponse.fromPartial({}), host.hooks.reports()).hooks[0]?.status
+      ?.triesNewerChange ?? false;
+  const retry = async (): Promise<boolean> => {
+    await clock.advance(200);
+    host.hooks.retry('a');
+    await clock.advance(50);
+    return triesNewer();
+  };
+  host.fails = () => true;
+  await source.put('/a/1');
+  expect(await retry()).toBe(false);
+  await source.put('/a/2');
+  expect([await retry(), await retry()]).toEqual([expected, false]);
 });
 
 describe('a pause', () => {

@@ -164,6 +164,8 @@ export class Host {
   members: readonly string[] = [];
   running = 0;
   commandMs = 100;
+  /** Delays each save of the positions. */
+  saved: Promise<void> | undefined;
   #isDead = false;
   #isPaused = false;
   #onPause = (): void => {};
@@ -230,7 +232,11 @@ export class Host {
       log: logTo((_level, _fields, message) => this.logged.push(message)),
       stateFiles: {
         readText: async (name) => disk.get(name),
-        saveText: (name, text) => alive(async () => void disk.set(name, text)),
+        saveText: (name, text) =>
+          alive(async () => {
+            disk.set(name, text);
+            await this.saved;
+          }),
       },
       coordinator:
         api === undefined

@@ -1,21 +1,13 @@
 import { expect, test } from 'vitest';
 import { copiesOf, countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
 import { headline } from '../../../../src/ui/model/headline.js';
-import { fileBadge, toHostViews, viewState } from '../../../../src/ui/model/host.js';
+import { fileBadge, toHostView } from '../../../../src/ui/model/host.js';
 import { findProblems } from '../../../../src/ui/model/problems.js';
-import { fakeRecords } from '../../../support/fleet-records.js';
-import { failed, host, viewOf, waitingHost } from './support.js';
+import { failed, host, waitingHost } from './support.js';
 
-test('a file is pending if its keys have changed since the summary of its host', () => {
-  const records = [5, 6].map((revision) => fakeRecords({ name: 'a', files: ['/x'], revision }));
-  const changes = [
-    { key: '/db/a', revision: 9 },
-    { key: '/web/a', revision: 6 },
-  ];
-  expect(toHostViews(records, changes).map((view) => [viewState(view), fileBadge(view, '/x')])).toEqual([
-    ['pending', 'pending'],
-    ['up_to_date', 'up_to_date'],
-  ]);
+test('a file is pending if its host says so', () => {
+  const view = waitingHost('a');
+  expect([view.isBehind, fileBadge(view, '/web.conf')]).toEqual([true, 'pending']);
 });
 
 test('a file isn’t up to date just because the details leave it out', () => {
@@ -26,7 +18,7 @@ test('a file isn’t up to date just because the details leave it out', () => {
 });
 
 test('a host whose details weren’t read still has a problem, and hasn’t applied the change', () => {
-  const unread = viewOf({ ...host('c', ['/x'], [failed('/x')]), details: undefined });
+  const unread = toHostView({ ...host('c', ['/x'], [failed('/x')]), details: undefined });
   const views = [host('a', ['/x'], [failed('/x')]), host('b', ['/x'], [failed('/x')]), unread];
   const problems = findProblems(views);
   expect(headline(views, problems)).toBe('Problems on 3 hosts');

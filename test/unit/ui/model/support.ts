@@ -1,9 +1,7 @@
 import type { ReportedFile } from '../../../../src/fleet/hosts/details.js';
-import { type HostRecords, type HostView, toHostViews } from '../../../../src/ui/model/host.js';
+import { toHostView } from '../../../../src/ui/model/host.js';
 import { reportedFile } from '../../../support/file-status.js';
 import { type FakeHost, fakeRecords } from '../../../support/fleet-records.js';
-
-export const viewOf = (records: HostRecords) => toHostViews([records])[0] as HostView;
 
 /** Creates the view of a running host that has reported revision 7, and whose files may read every key. */
 export const host = (
@@ -11,7 +9,7 @@ export const host = (
   files: readonly string[],
   problemFiles: readonly ReportedFile[] = [],
   overrides: Partial<FakeHost> = {},
-) => viewOf(fakeRecords({ name, files, problemFiles, revision: 7, subtrees: [''], ...overrides }));
+) => toHostView(fakeRecords({ name, files, problemFiles, revision: 7, subtrees: [''], ...overrides }));
 
 /** Creates the report of a file that has failed and is at revision 3. */
 export const failed = (dest: string, message = 'broken') =>

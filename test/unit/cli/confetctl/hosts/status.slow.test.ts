@@ -142,28 +142,16 @@ DIFFERENT: the hosts have 2 configurations
     });
   });
 
-  test('calls a host pending that hasn’t reported a change of its keys', async () => {
+  test('shows each report as it is, with its revision', async () => {
     const { ctl } = await fleet([
       { name: 'm1' },
       { name: 'm2', revision: 4 },
-      { name: 'm3', revision: 4, subtrees: ['/db'] },
+      { name: 'm3', problemFiles: [reportedFile('/a', 'pending', 'Applying', 'is being checked')] },
     ]);
-    expect((await ctl('status')).stdout).toContain(
-      'pending    m2  4 files, rev 4, wanted 5\nup to date m1  4 files, rev 5\nup to date m3  4 files, rev 4\n',
-    );
-    expect((await ctl('why')).stdout).toMatch(/^m2 hasn't reported the newest change/);
-  });
-
-  test('says that a failure is older than the keys, and still counts it', async () => {
-    const { ctl } = await fleet([
-      { name: 'm1', problemFiles: broken() },
-      { name: 'm2', revision: 4, problemFiles: broken('/a', 'older') },
-      { name: 'm3', revision: 0, details: { errors: ['the source is lost'] } },
-    ]);
-    const [status, why] = await Promise.all([ctl('status', 'm2'), ctl('why')]);
-    expect(status.stdout).toMatch(/^FAILED +m2 .* rev 4, wanted 5$/m);
-    expect(status.exitCode).toBe(1);
-    expect(why.stdout).toMatch(/^m2 hasn't reported the newest change/m);
+    const { stdout, exitCode } = await ctl('status');
+    expect(stdout).toMatch(/^pending +m3 .* rev 5\n +\/a.*: is being checked\n/m);
+    expect(stdout).toContain('up to date m1  4 files, rev 5\nup to date m2  4 files, rev 4\n');
+    expect(exitCode).toBe(0);
   });
 
   test.each<[string, Partial<FakeHost>, number]>([

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { buildReport } from '../../../../../src/fleet/hosts/report.js';
 import {
   Exit_Type,
   RenderReconcile_Trigger,
@@ -73,6 +74,27 @@ it('a file whose reload has failed is failed, not pending, until a retry succeed
   rig.onRun = () => 0;
   await rig.advance(delayMs + 1);
   expect(rig.status('x').status).toMatchObject({ state: State.UP_TO_DATE, reason: undefined, retryAt: 0 });
+});
+
+it('a failed file is reported as pending while it tries a newer change, but not during a retry', async () => {
+  const rig = await withFailingCommands({ checkCmd: 'check' });
+  await rig.put({ '/a': '2' });
+  const reported = () => buildReport(rig.renderer.status()).summary.state;
+  const duringChecks: string[] = [];
+  rig.onRun = () => duringChecks.push(reported());
+  await rig.advance(60_000);
+  expect(new Set(duringChecks.splice(0))).toEqual(new Set(['failed']));
+  await rig.put({ '/a': '3' });
+  expect([duringChecks, reported()]).toEqual([['pending'], 'failed']);
+});
+
+it('a file that an operator retries is announced as pending', async () => {
+  const rig = await withFailingCommands({ checkCmd: 'check' });
+  await rig.put({ '/a': '2' });
+  rig.events.length = 0;
+  rig.renderer.retry('/out/x');
+  expect(rig.events).toContainEqual({ type: 'pending' });
+  await rig.renderer.idle();
 });
 
 it('a paused file says until when, and which pause it is', async () => {
