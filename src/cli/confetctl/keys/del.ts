@@ -5,9 +5,9 @@ import { deleteRangeJson } from '../../output/json.js';
 import { goQuote } from '../../output/text.js';
 import { keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { withReport } from '../report.js';
 import { warnOfOtherSpelling } from './other-spelling.js';
-import { prepareWait, previousIn, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
+import { previousIn, submitChange } from './submit.js';
+import { validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
 const RANGE_DELETE_DELAY_MS = 2_000;
@@ -55,25 +55,23 @@ export const del = command({
       await sleep(deps.clock, RANGE_DELETE_DELAY_MS);
     }
     const printer = await invocation.printer();
-    const client = await invocation.client();
-    const waitFor = await prepareWait(invocation, flags, origins, {
+    await submitChange(invocation, flags, origins, {
       puts: [],
       readPrevious: previousIn(invocation, [request]),
-    });
-    const response = await client.deleteRange(request);
-    if (response.deleted === 0 && request.rangeEnd.length === 0)
-      await warnOfOtherSpelling(client, request.key, deps);
-    const revision = response.header?.revision ?? 0;
-    const change = {
-      revision,
-      since: response.deleted > 0 ? revision : undefined,
-      written: [],
-      unmatched: response.deleted === 0 ? [request.key] : [],
-      deleted: request.rangeEnd.length === 0 ? [request.key] : undefined,
-    };
-    await withReport(invocation, async (report) => {
-      await report(printer.del(response), deleteRangeJson(response));
-      await waitFor(report, change);
+      async store(client) {
+        const response = await client.deleteRange(request);
+        if (response.deleted === 0 && request.rangeEnd.length === 0)
+          await warnOfOtherSpelling(client, request.key, deps);
+        const revision = response.header?.revision ?? 0;
+        const change = {
+          revision,
+          since: response.deleted > 0 ? revision : undefined,
+          written: [],
+          unmatched: response.deleted === 0 ? [request.key] : [],
+          deleted: request.rangeEnd.length === 0 ? [request.key] : undefined,
+        };
+        return { change, text: printer.del(response), json: deleteRangeJson(response) };
+      },
     });
   },
 });

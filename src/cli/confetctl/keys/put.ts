@@ -4,9 +4,8 @@ import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
 import { putJson } from '../../output/json.js';
 import { parseLeaseId, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
-import { withReport } from '../report.js';
-import { warnOfMissingSlash } from './other-spelling.js';
-import { prepareWait, previousIn, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
+import { previousIn, submitChange } from './submit.js';
+import { validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** Flags that are also valid for a put inside a transaction. */
 export const PUT_FLAGS = {
@@ -73,35 +72,27 @@ export const put = command({
     if (flags.ttl > 0 && (request.lease !== 0n || request.ignoreLease))
       throw badArguments('--ttl creates a lease, so it can’t be used with --lease or --ignore-lease');
     const printer = await invocation.printer();
-    const client = await invocation.client();
-    const previous = previousIn(invocation, [{ key: request.key, rangeEnd: Buffer.alloc(0) }]);
-    const waitFor = await prepareWait(invocation, flags, origins, {
-      puts: [{ ...request, hasNewLease: flags.ttl > 0 }],
-      readPrevious: previous,
-    });
     const choosesLease = flags.ttl > 0 || request.lease !== 0n || request.ignoreLease;
-    await withReport(invocation, async (report) => {
-      const writer = flags.check
-        ? await (await import('./apply/checked-put.js')).reviewPut(
-            invocation,
-            report,
-            request,
-            choosesLease,
-            flags,
-          )
-        : client;
-      const lease =
-        flags.ttl > 0 ? (await client.leaseGrant({ TTL: Math.ceil(flags.ttl / 1_000) })).ID : request.lease;
-      const response = await writer.put({ ...request, lease });
-      await report(printer.put(response), putJson(response));
-      const revision = response.header?.revision ?? 0;
-      await warnOfMissingSlash(client, [request.key], revision, invocation.deps);
-      await waitFor(report, {
-        revision,
-        since: revision,
-        written: [request.key],
-        deleted: [],
-      });
+    await submitChange(invocation, flags, origins, {
+      puts: [{ ...request, hasNewLease: flags.ttl > 0 }],
+      readPrevious: previousIn(invocation, [{ key: request.key, rangeEnd: Buffer.alloc(0) }]),
+      hasTypedKeys: true,
+      async propose() {
+        if (!flags.check) return undefined;
+        const { proposePut } = await import('./apply/checked-put.js');
+        return await proposePut(await invocation.client(), request, choosesLease);
+      },
+      async store(client, reviewed) {
+        const lease =
+          flags.ttl > 0 ? (await client.leaseGrant({ TTL: Math.ceil(flags.ttl / 1_000) })).ID : request.lease;
+        const response = await (reviewed ?? client).put({ ...request, lease });
+        const revision = response.header?.revision ?? 0;
+        return {
+          change: { revision, since: revision, written: [request.key], deleted: [] },
+          text: printer.put(response),
+          json: putJson(response),
+        };
+      },
     });
   },
 });

@@ -2,11 +2,9 @@ import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
-import type { Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
-import { badArguments, command, type Invocation } from '../command.js';
-import { type Report, withReport } from '../report.js';
-import { review, tooLargeToCheck } from './apply/review.js';
+import { badArguments, command } from '../command.js';
+import { type Proposal, tooLargeToCheck } from './apply/review.js';
 import { STEP_OVERHEAD_BYTES, transactionLimits } from './apply/write.js';
 import {
   isUnder,
@@ -18,7 +16,8 @@ import {
 import { explainRevision, showLastChange } from './last-change.js';
 import { nestedTransaction } from './nested-transaction.js';
 import { planRollback, type Restoration, readPrefixes } from './rollback-plan.js';
-import { checkListSyncs, prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
+import { type Summary, submitChange } from './submit.js';
+import { validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 export const rollback = command({
   synopsis: 'PREFIX… [--revision N]',
@@ -68,58 +67,50 @@ export const rollback = command({
     if (changes.length + leased.length + kept.length === 0)
       await explainRevision(invocation, prefixes, flags.revision);
     const changed = new Set(changes.map(({ key }) => key.toString('latin1')));
-    const previous = async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1')));
-    const planned = {
+    const limits = transactionLimits(flags['max-txn-ops'], invocation.globals['max-request-bytes']);
+    const isPreview = flags['dry-run'] && changes.length > 0;
+    const dryRun = isPreview
+      ? { text: 'dry run, nothing was written\n', json: { revisions: [] } }
+      : summaryOf([], []);
+
+    await submitChange(invocation, flags, origins, {
       puts: changes.flatMap(({ key, put }) => (put === undefined ? [] : { ...put, key })),
-      readPrevious: previous,
-    };
-    // A rollback is meant to last, so it warns even if it doesn't wait.
-    if (flags['dry-run'] || (!flags.wait && flags.drain === ''))
-      await checkListSyncs(invocation, flags, planned);
-    if (flags['dry-run']) return await preview(invocation, changes, latest.pairs, flags);
-    const waitFor = await prepareWait(invocation, flags, origins, planned);
-    const revisions = await applyChanges(
-      client,
-      changes,
-      latest.revision,
-      transactionLimits(flags['max-txn-ops'], invocation.globals['max-request-bytes']),
-    );
-    await withReport(invocation, async (report) => {
-      await reportSummary(report, changes, revisions);
-      // Keys that are already restored may not have been applied.
-      const unchanged = changes.length === 0 ? [...latest.pairs].map(({ key }) => key) : [];
-      await waitFor(report, {
-        revision: revisions.at(-1) ?? latest.revision,
-        since: revisions[0],
-        written: [...unchanged, ...changes.filter(({ put }) => put !== undefined).map(({ key }) => key)],
-        deleted: changes.filter(({ put }) => put === undefined).map(({ key }) => key),
-      });
+      readPrevious: async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1'))),
+      isMeantToLast: true,
+      propose: async () => (isPreview ? proposalOf(changes, latest.pairs, limits) : undefined),
+      dryRun: flags['dry-run'] ? dryRun : undefined,
+      async store() {
+        const revisions = await applyChanges(client, changes, latest.revision, limits);
+        // Keys that are already restored may not have been applied.
+        const unchanged = changes.length === 0 ? latest.pairs.map(({ key }) => key) : [];
+        const change = {
+          revision: revisions.at(-1) ?? latest.revision,
+          since: revisions[0],
+          written: [...unchanged, ...changes.filter(({ put }) => put !== undefined).map(({ key }) => key)],
+          deleted: changes.filter(({ put }) => put === undefined).map(({ key }) => key),
+        };
+        return { change, ...summaryOf(changes, revisions) };
+      },
     });
   },
 });
 
-/** Shows and checks the changes as `apply --dry-run` does. */
-function preview(
-  invocation: Invocation,
+function proposalOf(
   restorations: readonly Restoration[],
   latest: readonly KeyValue[],
-  strictness: Strictness,
-): Promise<void> {
+  { maxBytes }: TransactionLimits,
+): Proposal {
   const current = new Map(latest.map((pair) => [pair.key.toString('latin1'), pair]));
   const changes = restorations.map(({ key, put }) => ({
     key,
     before: current.get(key.toString('latin1')),
     value: put?.value,
   }));
-  return withReport(invocation, async (report) => {
-    if (changes.length === 0) return await reportSummary(report, [], []);
-    const { maxBytes } = transactionLimits(changes.length, invocation.globals['max-request-bytes']);
-    await review(invocation, report, changes, strictness, {
-      skipped: tooLargeToCheck(changes, maxBytes),
-      bypass: 'restore them without checks by omitting --dry-run',
-    });
-    await report('dry run, nothing was written\n', { revisions: [] });
-  });
+  return {
+    changes,
+    skipped: tooLargeToCheck(changes, maxBytes),
+    bypass: 'restore them without checks by omitting --dry-run',
+  };
 }
 
 /** Applies the changes and returns the revisions that it created. */
@@ -163,16 +154,12 @@ function restorationOp({ key, put }: Restoration) {
     : putOp({ key, value: put.value, ignoreLease: put.keepsLease });
 }
 
-function reportSummary(
-  report: Report,
-  changes: readonly Restoration[],
-  revisions: readonly number[],
-): Promise<void> {
+function summaryOf(changes: readonly Restoration[], revisions: readonly number[]): Summary {
   const put = changes.filter(({ put: restored }) => restored !== undefined).length;
   const deleted = changes.length - put;
   const text =
     revisions.length === 0
       ? 'nothing to do: the keys already match that revision'
       : `${revisionsText(revisions)}: ${put} put, ${deleted} deleted`;
-  return report(`${text}\n`, { put, deleted, revisions });
+  return { text: `${text}\n`, json: { put, deleted, revisions } };
 }

@@ -12,13 +12,12 @@ import type { RangeSelector } from '../arguments.js';
 import type { RequestedChange } from '../change.js';
 import { badArguments, command } from '../command.js';
 import { readLines } from '../lines.js';
-import { withReport } from '../report.js';
 import { goUnquote, parseTokens, tokenize } from '../tokenize.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
-import { warnOfMissingSlash } from './other-spelling.js';
 import { PUT_FLAGS, putRequest } from './put.js';
-import { prepareWait, previousIn, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
+import { previousIn, submitChange } from './submit.js';
+import { validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 export const txn = command({
   synopsis: '[-i]',
@@ -44,18 +43,16 @@ export const txn = command({
     const success = await parseRequests(await readSection(lines));
     await prompt('failure requests (get, put, del):');
     const failure = await parseRequests(await readSection(lines));
-    const client = await invocation.client();
-    const previous = previousIn(invocation, rangesOf([...success, ...failure]));
-    const puts = [...success, ...failure].flatMap(({ request }) =>
-      request?.$case === 'requestPut' ? request.value : [],
-    );
-    const waitFor = await prepareWait(invocation, flags, origins, { puts, readPrevious: previous });
-    const response = await client.txn({ compare, success, failure });
-    await withReport(invocation, async (report) => {
-      await report(printer.txn(response), txnJson(response));
-      const change = changeOf(response.succeeded ? success : failure, response);
-      await warnOfMissingSlash(client, change.written, change.revision, invocation.deps);
-      await waitFor(report, change);
+    const ops = [...success, ...failure];
+    await submitChange(invocation, flags, origins, {
+      puts: ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? request.value : [])),
+      readPrevious: previousIn(invocation, rangesOf(ops)),
+      hasTypedKeys: true,
+      async store(client) {
+        const response = await client.txn({ compare, success, failure });
+        const change = changeOf(response.succeeded ? success : failure, response);
+        return { change, text: printer.txn(response), json: txnJson(response) };
+      },
     });
   },
 });

@@ -1,15 +1,14 @@
-import { messageOf } from '../../../../lib/index.js';
 import { plural } from '../../../../lib/text/index.js';
-import { EXIT, ExitError, failure } from '../../../exit-error.js';
+import { EXIT, ExitError } from '../../../exit-error.js';
 import { textOrJson } from '../../../output/printer.js';
 import { badArguments, command } from '../../command.js';
-import { withReport } from '../../report.js';
 import { revisionsText } from '../bulk.js';
-import { prepareWait, validateWaitFlags } from '../wait-flags.js';
+import { submitChange } from '../submit.js';
+import { validateWaitFlags } from '../wait-flags.js';
 import { APPLY_FLAGS } from './flags.js';
 import { readInput } from './input.js';
 import { rejectLeased } from './plan.js';
-import { changeOf, checkPlan, countsText, planList, writeWithProgress } from './steps.js';
+import { changeOf, countsText, planList, proposePlan, writeWithProgress } from './steps.js';
 import { undoAdvice } from './undo.js';
 
 export const apply = command({
@@ -25,8 +24,6 @@ export const apply = command({
     if (flags.prune && flags.prefix === '')
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
     validateWaitFlags(flags, origins);
-    // The checks run by default, but only an explicit --check insists on them.
-    const strictness = { strict: flags.strict, check: flags.check && origins.check === 'flag' };
     if (flags.follow || origins.interval !== 'default') {
       const { followSource } = await import('./follow/follow.js');
       return await followSource(invocation, { flags, origins });
@@ -34,53 +31,46 @@ export const apply = command({
     if (origins.ttl !== 'default')
       throw badArguments('--ttl needs --interval or --follow, which keep the keys alive');
     if (paths.length === 0) throw badArguments('apply needs a file, a directory, or - for standard input');
-    const waitFlags = {
-      ...flags,
-      ...strictness,
-      ...(flags['dry-run'] && { wait: false, drain: '' }),
-    };
     // Fails for other formats before anything is written.
     textOrJson(globals['write-out'], 'text', 'json');
     const desired = await readInput(deps, paths, flags.prefix);
     const plan = await planList(invocation, flags, desired);
     rejectLeased(plan.changes, 'remove it from the file, or delete it first');
-    const previous = async () => plan.changes.flatMap(({ before }) => before ?? []);
-    const puts = plan.changes.flatMap(({ key, value }) => (value === undefined ? [] : { key, value }));
-    const waitFor = await prepareWait(invocation, { ...waitFlags, list: desired }, origins, {
-      puts,
-      readPrevious: previous,
-    });
+    const { changes, unchanged } = plan;
+    const isEmpty = changes.length === 0;
+    const nothingToDo = { text: `nothing to do: ${plural(unchanged.length, 'key')} unchanged\n`, json: {} };
+    const dryRun = isEmpty
+      ? nothingToDo
+      : { text: `dry run, nothing was written: ${countsText(plan)}\n`, json: {} };
+    // The checks run by default, but only an explicit --check insists on them.
+    const check = flags.check && origins.check === 'flag';
 
-    await withReport(invocation, async (report) => {
-      await report('', { keys: [], unchanged: plan.unchanged.length, check: null, revisions: [] });
-      if (plan.changes.length === 0) {
-        await report(`nothing to do: ${plural(plan.unchanged.length, 'key')} unchanged\n`, {});
-        if (flags['dry-run']) return;
-        // An earlier run may have stored keys that weren't applied.
-        const written = plan.unchanged.map(({ key }) => key);
-        return await waitFor(report, {
-          revision: plan.revision,
-          since: undefined,
-          written,
-          deleted: [],
-        });
-      }
-      const transactions = await checkPlan(invocation, flags, plan, { report, strictness });
-      if (flags['dry-run']) {
-        await report(`dry run, nothing was written: ${countsText(plan)}\n`, {});
-        if (flags['exit-code']) throw new ExitError(EXIT.wouldChange, '');
-        return;
-      }
-
-      const keys = plan.changes.map(({ key }) => key);
-      const undo = (firstRevision: number) => undoAdvice(keys, firstRevision - 1, globals);
-      const revisions = await writeWithProgress(invocation, transactions, keys.length, undo);
-      await report(`${revisionsText(revisions)}: ${countsText(plan)}\n`, { revisions });
-      try {
-        await waitFor(report, changeOf(plan, revisions));
-      } catch (error) {
-        throw failure(`${messageOf(error)}\n${undo(revisions[0] ?? 0)}`);
-      }
+    await submitChange(invocation, { ...flags, check, list: desired }, origins, {
+      puts: changes.flatMap(({ key, value }) => (value === undefined ? [] : { key, value })),
+      readPrevious: async () => changes.flatMap(({ before }) => before ?? []),
+      defaultJson: { keys: [], unchanged: unchanged.length, check: null, revisions: [] },
+      propose: async () => (isEmpty ? undefined : proposePlan(invocation, flags, plan)),
+      dryRun: flags['dry-run'] ? dryRun : undefined,
+      async store(_client, transactions) {
+        if (transactions === undefined) {
+          // An earlier run may have stored keys that weren't applied.
+          const written = unchanged.map(({ key }) => key);
+          return {
+            ...nothingToDo,
+            change: { revision: plan.revision, since: undefined, written, deleted: [] },
+          };
+        }
+        const keys = changes.map(({ key }) => key);
+        const undo = (firstRevision: number) => undoAdvice(keys, firstRevision - 1, globals);
+        const revisions = await writeWithProgress(invocation, transactions, keys.length, undo);
+        return {
+          change: changeOf(plan, revisions),
+          text: `${revisionsText(revisions)}: ${countsText(plan)}\n`,
+          json: { revisions },
+          undo: () => undo(revisions[0] ?? 0),
+        };
+      },
     });
+    if (flags['exit-code'] && !isEmpty) throw new ExitError(EXIT.wouldChange, '');
   },
 });

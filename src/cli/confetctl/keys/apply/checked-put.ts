@@ -1,31 +1,25 @@
 import type { Client } from '../../../../client/index.js';
 import type { PutRequest } from '../../../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../../../proto/index.js';
-import type { Strictness } from '../../../../success/index.js';
 import { failure } from '../../../exit-error.js';
-import type { Invocation } from '../../command.js';
-import type { Report } from '../../report.js';
 import { rejectLeased } from './plan.js';
-import { review } from './review.js';
+import type { Proposal } from './review.js';
 import { CHANGED_MEANWHILE } from './write.js';
 
 /**
- * `put --check`: reviews a put as `apply` reviews a file. Returns a writer that fails if the key has changed since.
- * `choosesLease` means that the user has said which lease the key gets.
+ * `put --check`: returns what to review, and a `put` that fails if the key has changed since. `choosesLease` means that the
+ * user has said which lease the key gets.
  */
-export async function reviewPut(
-  invocation: Invocation,
-  report: Report,
+export async function proposePut(
+  client: Client,
   { key, value }: PutRequest,
   choosesLease: boolean,
-  strictness: Strictness,
-): Promise<Pick<Client, 'put'>> {
-  const client = await invocation.client();
+): Promise<Proposal & Pick<Client, 'put'>> {
   const [before] = (await client.range({ key })).kvs;
   const changes = [{ key, before, value }];
   if (!choosesLease) rejectLeased(changes, 'keep its lease with --ignore-lease, or delete it first');
-  await review(invocation, report, changes, strictness);
   return {
+    changes,
     async put(request) {
       const { header, responses } = await client.txn({
         compare: [modifiedAt(key, before?.modRevision ?? 0)],

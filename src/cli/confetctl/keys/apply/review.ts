@@ -1,4 +1,4 @@
-// What `apply` and `put --check` do before they write: show the changes, and have a host check its files with them.
+// The review of a change before it is written: shows the keys, and has a host check its files with them.
 
 import { type HostWithResources, mayReadElsewhere } from '../../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../../lib/index.js';
@@ -25,20 +25,22 @@ const KEY_OVERHEAD_BYTES = 12;
 
 export const DISABLED: SkippedCheck = { type: 'disabled', reason: '--check is false' };
 
-interface ReviewOptions {
+export interface Proposal {
+  readonly changes: readonly KeyChange[];
   /** Why no check is run, if none is. */
   readonly skipped?: SkippedCheck | undefined;
   /** How to write the keys in spite of a failure; follows "or" in the error. */
   readonly bypass?: string;
+  /** Printed on standard error if the changes pass. */
+  readonly warning?: string | undefined;
 }
 
 /** Reports the changes and the results of the checks, and fails if what they find is a failure. */
 export async function review(
   invocation: Invocation,
   report: Report,
-  changes: readonly KeyChange[],
+  { changes, skipped, bypass = 'skip the checks with --check=false', warning }: Proposal,
   strictness: Strictness,
-  { skipped, bypass = 'skip the checks with --check=false' }: ReviewOptions = {},
 ): Promise<void> {
   const client = await invocation.client();
   const hosts = await readHostResources(client);
@@ -62,6 +64,7 @@ export async function review(
     const advice = finding === 'unchecked' || finding === 'warned' ? 'see why above' : 'correct the keys';
     return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
   });
+  if (warning !== undefined) await invocation.deps.stderr(warning);
 }
 
 function findingsOf(outcome: CheckOutcome): readonly Finding[] {

@@ -1,15 +1,13 @@
 // The steps that apply one list of keys, whether it is a file or comes from a source that is followed.
 
 import { plural } from '../../../../lib/text/index.js';
-import type { Strictness } from '../../../../success/index.js';
 import { progressBar } from '../../../progress.js';
 import type { RequestedChange } from '../../change.js';
 import type { Invocation } from '../../command.js';
-import type { Report } from '../../report.js';
 import { explainPrefixDenial, rangesUnder } from '../bulk.js';
 import type { ApplyFlags } from './flags.js';
 import { type KeyOwner, type Plan, planChanges } from './plan.js';
-import { DISABLED, review, tooLargeToCheck } from './review.js';
+import { DISABLED, type Proposal, tooLargeToCheck } from './review.js';
 import {
   explainLimit,
   type Transactions,
@@ -37,20 +35,16 @@ export async function planList(
   });
 }
 
-/** Fails if the changes are too large, or don't pass the checks. */
-export async function checkPlan(
-  invocation: Invocation,
-  flags: ApplyFlags,
-  plan: Plan,
-  { report, strictness }: { report: Report; strictness: Strictness },
-): Promise<Transactions> {
+/** Returns what to review, and the transactions that write it. Fails if the changes are too large. */
+export function proposePlan(invocation: Invocation, flags: ApplyFlags, plan: Plan): Proposal & Transactions {
   const limits = limitsOf(invocation, flags);
   const transactions = toTransactions(plan, limits, flags.batches);
-  await review(invocation, report, plan.changes, strictness, {
+  return {
+    ...transactions,
+    changes: plan.changes,
     skipped: flags.check ? tooLargeToCheck(plan.changes, limits.maxBytes) : DISABLED,
-  });
-  if (transactions.writes.length > 1) await invocation.deps.stderr(notAtomicWarning(transactions));
-  return transactions;
+    warning: transactions.writes.length > 1 ? notAtomicWarning(transactions) : undefined,
+  };
 }
 
 export function notAtomicWarning({ writes }: Transactions): string {

@@ -5,7 +5,7 @@ import { abbreviateList } from '../../../../progress.js';
 import type { RequestedChange } from '../../../change.js';
 import type { Invocation } from '../../../command.js';
 import { compareAddresses } from '../../../drain/addresses.js';
-import { chooseWait } from '../../wait-flags.js';
+import { prepareWait } from '../../submit.js';
 import type { Plan } from '../plan.js';
 import type { List } from './list.js';
 import type { FollowLog } from './log.js';
@@ -84,7 +84,7 @@ export class Waits {
     const task = this.#invocation.redirected((text) => this.#warn(change, text));
     const waitFlags = { ...flags, check: false, wait: true, drain: addresses.join() };
     try {
-      const wait = await chooseWait(task, waitFlags, origins, async () => []);
+      const wait = await prepareWait(task, waitFlags, origins, async () => []);
       await wait(async (text) => this.#log.info(labeled(change, text.toString())), {
         ...change,
         strict: flags.strict,
