@@ -1,4 +1,4 @@
-// The change that a command waits for, and the error with which its findings end the command.
+// The change that a command waits for, and which of its keys nothing reads.
 
 import { byteText, goQuote, printableLine } from '../../lib/text/index.js';
 import type { KeyValue } from '../../proto/generated/etcd_kv.js';
@@ -6,8 +6,6 @@ import type { PutRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderWaitRequest } from '../../proto/generated/render.js';
 import { MAX_WAIT_KEYS } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
-import { FINDINGS, type Finding, isFailure, type Strictness } from '../../success/index.js';
-import { failure } from '../exit-error.js';
 import { abbreviateList } from '../progress.js';
 import { shortenPath } from './files/paths.js';
 import type { Report } from './report.js';
@@ -99,31 +97,4 @@ export function describeUnread(
   }
   const names = unreadKeys.filter((name) => written.has(name));
   return names.length === 0 ? undefined : unreadText(names, where, failed);
-}
-
-export const CLAUSES: Readonly<Record<Finding, string>> = {
-  failed: 'there are errors',
-  skipped: 'a value is skipped',
-  stale: 'a list is stale',
-  undone: 'a list sync would undo the change',
-  unchecked: 'a check could not run',
-  edited: 'an edit by hand would be overwritten',
-  unconfirmed: 'a service is stopped, is unverified, or doesn’t include its file',
-  unhealthy: 'a server that it puts into service isn’t up',
-  warned: 'a file has a warning, or its service has a new warning',
-  unread: 'a key is read by no file or hook',
-  unmatched: 'a deletion has found no key',
-  warning: 'there are warnings',
-};
-
-/** Fails if one of the findings is a failure. `message` gets a clause that describes the most severe one. */
-export function enforceContract(
-  findings: readonly Finding[],
-  strictness: Strictness,
-  message: (clause: string, finding: Finding) => string,
-): void {
-  const finding = FINDINGS.find((one) => findings.includes(one) && isFailure(one, strictness));
-  if (finding === undefined) return;
-  const flag = isFailure(finding, {}) ? '' : ` (--${strictness.strict === true ? 'strict' : 'check'})`;
-  throw failure(message(CLAUSES[finding] + flag, finding));
 }

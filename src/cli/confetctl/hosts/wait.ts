@@ -10,9 +10,7 @@ import { byteText } from '../../../lib/text/index.js';
 import type { Strictness } from '../../../success/index.js';
 import { type RequestedChange, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
-import type { Report } from '../report.js';
-import { judgeWait } from '../wait/judge.js';
-import { describeAnswer, type HostResult } from '../wait/report.js';
+import { describeAnswer, type HostResult, type WaitResult } from '../wait/report.js';
 import { reader, readHosts } from './reports.js';
 import {
   hostLines,
@@ -48,10 +46,10 @@ export function requestForChange(change: RequestedChange, hosts: string): FleetR
   };
 }
 
-/** Has every host wait for its files and hooks, prints the result of each, and fails unless that is a success. */
-export async function awaitHosts(invocation: Invocation, report: Report, wait: FleetWait): Promise<void> {
+/** Has every host wait for its files and hooks, and returns the result of each. */
+export async function awaitHosts(invocation: Invocation, wait: FleetWait): Promise<WaitResult> {
   const replies = await sendRequest(invocation, wait.fleet, 'wait', wait.request, wait.timeoutMs);
-  await judgeReplies(invocation, report, wait, withPendingAnswers(replies));
+  return await describeReplies(invocation, wait, withPendingAnswers(replies));
 }
 
 /** A host with a pending answer has applied the change, and its findings say that a server isn't up. */
@@ -66,12 +64,11 @@ function withPendingAnswers(replies: Replies<'wait'>): Replies<'wait'> {
   return { ...replies, answered: [...replies.answered, ...late], silent };
 }
 
-async function judgeReplies(
+async function describeReplies(
   invocation: Invocation,
-  report: Report,
   { request, change, confdir, timeoutMs, strictness }: FleetWait,
   replies: Replies<'wait'>,
-): Promise<void> {
+): Promise<WaitResult> {
   const client = await invocation.client();
   const { answered, silent, uncounted } = replies;
   const revision = request.revision ?? replies.revision - 1;
@@ -83,7 +80,7 @@ async function judgeReplies(
   ].sort((a, b) => compare(a.name, b.name));
   const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;
   const task = change?.since === undefined ? `applied revision ${revision}` : 'applied it';
-  const result = {
+  return {
     revision,
     hosts,
     text: hostLines(hosts),
@@ -97,7 +94,6 @@ async function judgeReplies(
         ...absentHostsAdvice(invocation, { ...request, ...strictness, confdir }, replies),
       ].join('\n'),
   };
-  await judgeWait(invocation, report, result, strictness);
 }
 
 interface LastReport {

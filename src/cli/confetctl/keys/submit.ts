@@ -12,6 +12,7 @@ import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from
 import type { Invocation } from '../command.js';
 import { endpointHost, hostAt } from '../hosts/endpoint.js';
 import { withReport } from '../report.js';
+import type { WaitResult } from '../wait/report.js';
 import type { Proposal } from './apply/review.js';
 import { warnOfMissingSlash } from './other-spelling.js';
 import {
@@ -118,10 +119,10 @@ async function checkListSyncs(
   planned: PlannedChange,
 ): Promise<void> {
   const { describeUndone, findUndone } = await import('./followed.js');
-  const { enforceContract } = await import('../change.js');
   for (const undone of await findUndone(await invocation.client(), planned)) {
     if (flags.drain !== '') throw failure(describeUndone(undone));
     await invocation.deps.stderr(`warning: ${describeUndone(undone)}\n`);
+    const { enforceContract } = await import('../wait/judge.js');
     enforceContract(['undone'], flags, (clause) => clause);
   }
 }
@@ -134,7 +135,7 @@ async function checkDeletions(
 ): Promise<void> {
   if (unmatched.length === 0) return;
   for (const key of unmatched) await deps.stderr(`warning: there is no key to delete at ${goQuote(key)}\n`);
-  const { enforceContract } = await import('../change.js');
+  const { enforceContract } = await import('../wait/judge.js');
   enforceContract(['unmatched'], strictness, (clause) => `${clause}: check the name of the key`);
 }
 
@@ -161,16 +162,22 @@ async function preparePlainWait(
   strictness: Strictness,
 ): Promise<WaitForChange> {
   const own = local ? await endpointHost(invocation) : await hostAt(await invocation.client());
+  let ask: (change: RequestedChange) => Promise<WaitResult>;
   if (own !== undefined && (local || (own.isOnly && hosts === ''))) {
     const { awaitChange } = await import('../wait/one-daemon.js');
-    const { judgeWait } = await import('../wait/judge.js');
-    return async (report, change) =>
-      judgeWait(invocation, report, await awaitChange(invocation, own.name, change, timeoutMs), strictness);
+    ask = (change) => awaitChange(invocation, own.name, change, timeoutMs);
+  } else {
+    const fleet = await (await import('../hosts/request.js')).prepareWaitRequest(invocation, 'wait', hosts);
+    const { awaitHosts, requestForChange } = await import('../hosts/wait.js');
+    ask = (change) =>
+      awaitHosts(invocation, {
+        fleet,
+        request: requestForChange(change, hosts),
+        change,
+        timeoutMs,
+        strictness,
+      });
   }
-  const fleet = await (await import('../hosts/request.js')).prepareWaitRequest(invocation, 'wait', hosts);
-  const { awaitHosts, requestForChange } = await import('../hosts/wait.js');
-  return (report, change) => {
-    const request = requestForChange(change, hosts);
-    return awaitHosts(invocation, report, { fleet, request, change, timeoutMs, strictness });
-  };
+  const { judgeWait } = await import('../wait/judge.js');
+  return async (report, change) => judgeWait(invocation, report, await ask(change), strictness);
 }

@@ -60,7 +60,7 @@ export const waitForHosts = command({
       const fleet = await prepareWaitRequest(asked, addresses ? 'drain' : 'wait', pattern, daemon);
       const request = { ...target, hosts: pattern, ...(strict && { strict }) };
       const wait = { fleet, request, confdir, timeoutMs, strictness };
-      if (addresses === undefined) await awaitHosts(asked, report, wait);
+      if (addresses === undefined) await judgeWait(asked, report, await awaitHosts(asked, wait), strictness);
       else await awaitDrain(asked, report, { ...wait, request: { ...request, addresses } });
     });
   },

@@ -3,10 +3,10 @@
 import { unreadByAll } from '../../../fleet/index.js';
 import { byteText, printable } from '../../../lib/text/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
-import { type Finding, isFailure, type Strictness } from '../../../success/index.js';
+import { FINDINGS, type Finding, isFailure, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
-import { describeUnread, enforceContract, waitRequestOf } from '../change.js';
+import { describeUnread, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
 import { suggest } from '../suggestions.js';
@@ -57,4 +57,31 @@ function findUnread({ change, hosts, daemon, uncounted = [] }: WaitResult): stri
     daemon === undefined ? everywhere : 'on this host',
     answers.flatMap(({ warnings = [] }) => warnings),
   );
+}
+
+export const CLAUSES: Readonly<Record<Finding, string>> = {
+  failed: 'there are errors',
+  skipped: 'a value is skipped',
+  stale: 'a list is stale',
+  undone: 'a list sync would undo the change',
+  unchecked: 'a check could not run',
+  edited: 'an edit by hand would be overwritten',
+  unconfirmed: 'a service is stopped, is unverified, or doesn’t include its file',
+  unhealthy: 'a server that it puts into service isn’t up',
+  warned: 'a file has a warning, or its service has a new warning',
+  unread: 'a key is read by no file or hook',
+  unmatched: 'a deletion has found no key',
+  warning: 'there are warnings',
+};
+
+/** Fails if one of the findings is a failure. `message` gets a clause that describes the most severe one. */
+export function enforceContract(
+  findings: readonly Finding[],
+  strictness: Strictness,
+  message: (clause: string, finding: Finding) => string,
+): void {
+  const finding = FINDINGS.find((one) => findings.includes(one) && isFailure(one, strictness));
+  if (finding === undefined) return;
+  const flag = isFailure(finding, {}) ? '' : ` (--${strictness.strict === true ? 'strict' : 'check'})`;
+  throw failure(message(CLAUSES[finding] + flag, finding));
 }

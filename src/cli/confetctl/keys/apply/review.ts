@@ -6,9 +6,9 @@ import { humanBytes } from '../../../../lib/text/index.js';
 import { type Finding, findingOfProposal, type Strictness } from '../../../../success/index.js';
 import { failure } from '../../../exit-error.js';
 import { formatElapsed } from '../../../progress.js';
-import { enforceContract } from '../../change.js';
 import type { Invocation } from '../../command.js';
 import type { Report } from '../../report.js';
+import { enforceContract } from '../../wait/judge.js';
 import { maskedSubtrees, masking, readHostResources } from '../masking.js';
 import type { KeyChange } from './plan.js';
 import {
