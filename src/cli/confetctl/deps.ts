@@ -12,6 +12,12 @@ export type CommandExit =
   | { readonly signal: string }
   | { readonly failure: string };
 
+/** Describes a failed command as Go's os/exec does. */
+export function describeExit(exit: CommandExit): string {
+  if ('failure' in exit) return exit.failure;
+  return 'signal' in exit ? `signal: ${exit.signal}` : `exit status ${exit.exitCode}`;
+}
+
 /** The data that `snapshot status` prints. */
 export interface SnapshotStatus {
   readonly hash: number;

@@ -28,9 +28,9 @@ import { labeled } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { badArguments, type Invocation } from '../command.js';
-import type { HostFlags } from '../keys/wait-flags.js';
 import { storeConnection, suggest } from '../suggestions.js';
 import { endpointHost, hostAt } from './endpoint.js';
+import type { HostFlags } from './flags.js';
 import { askAbsentMembers } from './members.js';
 import { NO_HOSTS, printIgnored, reader, readStoredHosts } from './reports.js';
 

@@ -9,9 +9,8 @@ import { goQuote } from '../../output/text.js';
 import { keyRange, utf8 } from '../arguments.js';
 import { warnOfOutage } from '../cluster/majority.js';
 import { badArguments, command } from '../command.js';
-import type { CliDeps } from '../deps.js';
+import { type CliDeps, describeExit } from '../deps.js';
 import { withLeadingSlash } from './other-spelling.js';
-import { describeExit } from './watch.js';
 import { type ActiveWatch, startWatch, type WatchHandlers } from './watch-loop.js';
 
 export const execWatch = command({

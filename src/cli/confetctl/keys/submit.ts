@@ -11,17 +11,12 @@ import type { RangeSelector } from '../arguments.js';
 import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../change.js';
 import type { Invocation } from '../command.js';
 import { endpointHost, hostAt } from '../hosts/endpoint.js';
+import type { HostFlags } from '../hosts/flags.js';
 import { withReport } from '../report.js';
 import type { WaitResult } from '../wait/report.js';
 import type { Proposal } from './apply/review.js';
 import { warnOfMissingSlash } from './other-spelling.js';
-import {
-  DRAIN_TIMEOUT_MS,
-  type HostFlags,
-  PREVIOUS,
-  type WaitFlags,
-  type WaitOrigins,
-} from './wait-flags.js';
+import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './wait-flags.js';
 
 /** A change of keys, as a command describes it. */
 export interface Change<Reviewed extends Proposal> extends PlannedChange {

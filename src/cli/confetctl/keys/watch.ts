@@ -8,7 +8,7 @@ import { goQuote } from '../../output/text.js';
 import { keyRange, utf8 } from '../arguments.js';
 import { warnOfOutage } from '../cluster/majority.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import type { CliDeps, CommandExit } from '../deps.js';
+import { type CliDeps, describeExit } from '../deps.js';
 import { readLines } from '../lines.js';
 import { parseTokens, tokenize } from '../tokenize.js';
 import { otherKeyWarning, withLeadingSlash } from './other-spelling.js';
@@ -129,12 +129,6 @@ function eventVariables({ type, kv }: Event, revision: number): Record<string, s
     ETCD_WATCH_KEY: goQuote(kv?.key ?? ''),
     ETCD_WATCH_VALUE: goQuote(kv?.value ?? ''),
   };
-}
-
-/** Describes a failed command as Go's os/exec does. */
-export function describeExit(exit: CommandExit): string {
-  if ('failure' in exit) return exit.failure;
-  return 'signal' in exit ? `signal: ${exit.signal}` : `exit status ${exit.exitCode}`;
 }
 
 async function printEnd(end: WatchEnd, printer: Printer, deps: CliDeps): Promise<void> {

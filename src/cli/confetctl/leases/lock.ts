@@ -1,7 +1,7 @@
 import { flag } from '../../../lib/flags/index.js';
 import { failure } from '../../exit-error.js';
 import { badArguments, command } from '../command.js';
-import { describeExit } from '../keys/watch.js';
+import { describeExit } from '../deps.js';
 import { withLock } from './session.js';
 
 export const lock = command({

@@ -22,7 +22,7 @@ import { badArguments, command } from '../command.js';
 import type { CliDeps, RegisterDeps } from '../deps.js';
 import { parseAddressList } from '../drain/addresses.js';
 import { drainRemoved, earlyDrainWarning } from '../drain/registration.js';
-import { HOST_FLAGS, validateHostFlags } from '../keys/wait-flags.js';
+import { HOST_FLAGS, validateHostFlags } from '../hosts/flags.js';
 
 const FLAGS = {
   ttl: flag.seconds('time after which the key disappears if this host fails', 10),
