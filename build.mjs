@@ -131,7 +131,12 @@ const programs = await build({
           test: new RegExp(BASE_MODULES.map(({ source }) => `src/(${source})`).join('|')),
           priority: 3,
         },
-        { name: 'commands', test: /src\/cli\/confetctl\/(run|command|arguments)\.ts$/, priority: 2 },
+        {
+          name: 'commands',
+          test: /src\/cli\/confetctl\/(run|invocation\/(command|arguments))\.ts$/,
+          priority: 2,
+        },
+        { name: 'host-flags', test: /src\/cli\/confetctl\/hosts\/(endpoint|flags)\.ts$/, priority: 1 },
         // The renderer needs this too, and must not load the client for it.
         { name: 'pem', test: /src\/lib\/net\/pem\.ts$/, priority: 2 },
         // Daemons need these without the client.

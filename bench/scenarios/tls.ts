@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { addHosts } from '../../src/cli/confetctl/certificates/directory.js';
+import { addHosts } from '../../src/cli/confetctl/commands/certificates/directory.js';
 import { claimPort } from '../../test/support/ports.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
 import { describeClients } from '../go-load.js';

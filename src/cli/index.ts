@@ -6,13 +6,20 @@
  * - Control characters in messages are replaced before they reach a terminal; keys and values are printed as they are.
  * - A command's module is loaded only when the command runs.
  *
- * Start with `runConfetctl` in confetctl/run.ts; confetctl/registry.ts lists the commands. etcdctl-v2/ has those of API 2,
- * and output/ the formats of --write-out. The daemon uses only the status line (progress.ts), shell completion and
- * the versions.
+ * Start with `runConfetctl` in confetctl/run.ts. confetctl/registry.ts lists the commands, which are in confetctl/commands/;
+ * the other directories there have what they share. `submitChange` in confetctl/change/submit.ts has the steps of all that
+ * change keys. etcdctl-v2/ has the commands of API 2, and output/ the formats of --write-out. The daemon uses only the
+ * status line (progress.ts), shell completion and the versions.
  */
 
 export { complete, completionInstructions, completionScript, SHELLS } from './completion.js';
-export type { CliDeps, CommandExit, MemberIdentity, RegisterDeps, SnapshotFiles } from './confetctl/deps.js';
+export type {
+  CliDeps,
+  CommandExit,
+  MemberIdentity,
+  RegisterDeps,
+  SnapshotFiles,
+} from './confetctl/invocation/deps.js';
 export { isConfetctlCommand } from './confetctl/registry.js';
 export { runConfetctl } from './confetctl/run.js';
 export type { Output } from './output/printer.js';

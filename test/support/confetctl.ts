@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
-import type { CliDeps, CommandExit } from '../../src/cli/confetctl/deps.js';
+import type { CliDeps, CommandExit } from '../../src/cli/confetctl/invocation/deps.js';
 import { runConfetctl } from '../../src/cli/confetctl/run.js';
 import type { Timer } from '../../src/lib/io/clock.js';
 import { findLocalSockets } from '../../src/lib/local-socket/index.js';

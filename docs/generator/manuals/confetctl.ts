@@ -1,7 +1,7 @@
 // The manual of confetctl. Commands and flags are described by the definitions that --help uses.
 import { isDeepStrictEqual } from 'node:util';
-import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/globals.js';
 import { EXAMPLES } from '../../../src/cli/confetctl/help.js';
+import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/invocation/globals.js';
 import { COMMANDS, COMMANDS_BY_HEADING } from '../../../src/cli/confetctl/registry.js';
 import { API_2 } from '../../../src/cli/etcdctl-v2/registry.js';
 import { ExitError } from '../../../src/cli/exit-error.js';

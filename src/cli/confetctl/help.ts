@@ -13,7 +13,7 @@ import { commandUsage, hasCommandOrGroup, summaryLines, summaryRows, withAdvice 
 import { API_2 } from '../etcdctl-v2/registry.js';
 import { EXIT, ExitError, onlyInEtcdctl } from '../exit-error.js';
 import { API_VERSION, versionText } from '../version.js';
-import { GLOBAL_FLAGS } from './globals.js';
+import { GLOBAL_FLAGS } from './invocation/globals.js';
 import { API_3, COMMANDS, COMMANDS_BY_HEADING } from './registry.js';
 
 const INTRODUCTION = `confetctl reads and changes the keys of confetd or etcd, and shows what was rendered from them.

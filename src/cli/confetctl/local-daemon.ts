@@ -6,9 +6,9 @@ import { sleep } from '../../lib/io/index.js';
 import type { LocalSocket } from '../../lib/local-socket/index.js';
 import { shellQuote } from '../../lib/text/index.js';
 import { failure } from '../exit-error.js';
-import { Invocation } from './command.js';
-import type { CliDeps } from './deps.js';
-import { DEFAULT_ADDRESS, type Globals } from './globals.js';
+import { Invocation } from './invocation/command.js';
+import type { CliDeps } from './invocation/deps.js';
+import { DEFAULT_ADDRESS, type Globals } from './invocation/globals.js';
 
 const POLL_INTERVAL_MS = 100;
 

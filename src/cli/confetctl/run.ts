@@ -5,9 +5,9 @@ import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../c
 import { API_2 } from '../etcdctl-v2/registry.js';
 import { EXIT, exitCodeOf, failure, NoRendererError, onlyInEtcdctl } from '../exit-error.js';
 import { srvConflicts } from '../srv-discovery.js';
-import { Invocation } from './command.js';
-import type { CliDeps } from './deps.js';
-import { GLOBAL_FLAGS, resolveEndpoints } from './globals.js';
+import { Invocation } from './invocation/command.js';
+import type { CliDeps } from './invocation/deps.js';
+import { GLOBAL_FLAGS, resolveEndpoints } from './invocation/globals.js';
 import { API_3, COMMANDS, DAEMON_COMMANDS } from './registry.js';
 
 /** Environment variables that etcdctl or a command reads and that don't correspond to a global flag. */
@@ -103,7 +103,7 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
     if (local !== undefined && error instanceof NoRendererError)
       throw failure(`${error.message}\n${local.localAdvice(await deps.localSockets(), text)}`);
     if (!invocation.hasClients) throw error;
-    throw await (await import('./cluster/majority.js')).explainFailure(invocation, error);
+    throw await (await import('./invocation/majority.js')).explainFailure(invocation, error);
   } finally {
     invocation.close();
   }

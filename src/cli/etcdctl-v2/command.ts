@@ -1,10 +1,10 @@
 import { messageOf } from '../../lib/index.js';
 import { retryFor } from '../../lib/io/index.js';
 import { type Command as CommandFor, commandsFor } from '../command-set.js';
-import { promptPassword } from '../confetctl/access/password.js';
-import type { CliDeps } from '../confetctl/deps.js';
-import { loadTlsOptions } from '../confetctl/globals.js';
-import { lineReader } from '../confetctl/lines.js';
+import type { CliDeps } from '../confetctl/invocation/deps.js';
+import { loadTlsOptions } from '../confetctl/invocation/globals.js';
+import { lineReader } from '../confetctl/invocation/lines.js';
+import { promptPassword } from '../confetctl/invocation/password.js';
 import { failure } from '../exit-error.js';
 import { srvEndpoints } from '../srv-discovery.js';
 import { V2Client } from './client.js';

@@ -1,6 +1,6 @@
 import { parseFlags, resolveSettings } from '../../lib/flags/index.js';
-import { findLostMajority, MAJORITY_ADVICE } from '../confetctl/cluster/majority.js';
-import { GLOBAL_FLAGS } from '../confetctl/globals.js';
+import { GLOBAL_FLAGS } from '../confetctl/invocation/globals.js';
+import { findLostMajority, MAJORITY_ADVICE } from '../confetctl/invocation/majority.js';
 import type { Invocation } from './command.js';
 
 /** Says on standard error if the cluster has no majority. The command's own error keeps etcdctl's form and exit code. */

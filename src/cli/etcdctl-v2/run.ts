@@ -1,6 +1,6 @@
 import { flag, flagLines, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { commandUsage, findCommand, hasCommandOrGroup, parseCommand, summaryLines } from '../command-set.js';
-import type { CliDeps } from '../confetctl/deps.js';
+import type { CliDeps } from '../confetctl/invocation/deps.js';
 import { ExitError, failure } from '../exit-error.js';
 import { srvConflicts } from '../srv-discovery.js';
 import { versionText } from '../version.js';

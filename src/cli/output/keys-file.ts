@@ -1,5 +1,5 @@
 import { formatKeysFile, MAX_STRICT_BYTES } from '../../render/backends/index.js';
-import type { CliDeps } from '../confetctl/deps.js';
+import type { CliDeps } from '../confetctl/invocation/deps.js';
 
 /** Prints the result of `export`, and on standard error what its reader should know. */
 export async function printKeysFile(

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/globals.js';
+import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/invocation/globals.js';
 import { COMMANDS } from '../../../src/cli/confetctl/registry.js';
 import { readConfig } from '../../../src/config/config.js';
 import { DAEMON_FLAGS } from '../../../src/config/flags.js';

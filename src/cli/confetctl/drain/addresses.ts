@@ -4,7 +4,7 @@ import { MAX_DRAIN_ADDRESSES } from '../../../fleet/index.js';
 import { formatServerAddress } from '../../../lib/index.js';
 import { addressesInValue, byteText, parseAddressOrUrl } from '../../../lib/text/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { badArguments } from '../command.js';
+import { badArguments } from '../invocation/command.js';
 
 /** Parses the value of a flag that names servers, such as `10.0.0.5:80,[::1]:80`. */
 export function parseAddressList(flag: string, list: string): readonly string[] {

@@ -1,7 +1,7 @@
 import type { FleetRequest, Replies } from '../../../fleet/index.js';
 import { printableLine } from '../../../lib/text/index.js';
-import type { Invocation } from '../command.js';
-import { storeConnection, suggest } from '../suggestions.js';
+import type { Invocation } from '../invocation/command.js';
+import { storeConnection, suggest } from '../invocation/suggestions.js';
 
 /** With more keys than this, the rollback names their directories. */
 const MAX_NAMED_KEYS = 20;

@@ -4,8 +4,8 @@ import type { FleetAnswer, FleetRequest, Host, Replies } from '../../../fleet/in
 import type { Timer } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
-import type { Invocation } from '../command.js';
 import { ask, type KnownFleet, NO_ANSWER_TEXT } from '../hosts/request.js';
+import type { Invocation } from '../invocation/command.js';
 import { describeAnswer, type HostResult } from '../wait/report.js';
 import { downBackendWarner } from './down-backends.js';
 

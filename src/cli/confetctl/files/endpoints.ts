@@ -9,8 +9,8 @@ import { failure, NoRendererError } from '../../exit-error.js';
 import { fieldLine } from '../../output/fields.js';
 import { jsonLine } from '../../output/json-line.js';
 import { goQuote } from '../../output/text.js';
-import type { Invocation } from '../command.js';
-import { type Connection, daemonConnection } from '../suggestions.js';
+import type { Invocation } from '../invocation/command.js';
+import { type Connection, daemonConnection } from '../invocation/suggestions.js';
 import { callRenderer } from './renderer.js';
 
 /** Works with one host, whose status has just been read. */

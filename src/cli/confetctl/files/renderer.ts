@@ -8,7 +8,7 @@ import { NoRendererError } from '../../exit-error.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
-import type { Invocation } from '../command.js';
+import type { Invocation } from '../invocation/command.js';
 import { shortenPath } from './paths.js';
 
 /** Longest wait that a single call may request from the daemon, in milliseconds. */

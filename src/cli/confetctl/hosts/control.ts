@@ -13,9 +13,9 @@ import { RenderService } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
-import { commandAuthor } from '../author.js';
-import { badArguments, type Invocation } from '../command.js';
 import { askEndpoints } from '../files/endpoints.js';
+import { commandAuthor } from '../invocation/author.js';
+import { badArguments, type Invocation } from '../invocation/command.js';
 import { printIgnored, reader } from './reports.js';
 import { NO_ANSWER_TEXT, prepareRequest, sendRequest } from './request.js';
 

@@ -3,8 +3,8 @@
 import type { Client } from '../../../client/index.js';
 import { codeOf } from '../../../lib/index.js';
 import type { RenderHostResponse } from '../../../proto/generated/render.js';
-import { badArguments, type Invocation } from '../command.js';
-import { ifImplemented } from '../request.js';
+import { badArguments, type Invocation } from '../invocation/command.js';
+import { ifImplemented } from '../invocation/request.js';
 
 /** Undefined if the server renders no files, or hides its renderer from this caller. */
 export function hostAt(client: Client): Promise<RenderHostResponse | undefined> {

@@ -3,7 +3,7 @@
 import { type Host, isHostOf } from '../../../fleet/index.js';
 import type { Member } from '../../../proto/generated/etcd_rpc.js';
 import type { RenderHostResponse } from '../../../proto/generated/render.js';
-import type { Invocation } from '../command.js';
+import type { Invocation } from '../invocation/command.js';
 import { hostAt } from './endpoint.js';
 
 const TIMEOUT_MS = 1_000;

@@ -11,8 +11,8 @@ import { codeOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { type GoJson, plural, printableLine } from '../../../lib/text/index.js';
 import { KVService } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
-import type { Invocation } from '../command.js';
 import { stepsJson } from '../files/json.js';
+import type { Invocation } from '../invocation/command.js';
 import { hostAt } from './endpoint.js';
 
 const MAX_IGNORED = 5;

@@ -13,7 +13,7 @@ import {
 } from '../../../lib/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { failure } from '../../exit-error.js';
-import type { RangeSelector } from '../arguments.js';
+import type { RangeSelector } from '../invocation/arguments.js';
 
 const PAGE = { minKeys: 1_000, maxKeys: 50_000, bytes: 4 << 20 };
 const MAX_KEYS = 1_000_000;

@@ -2,8 +2,8 @@ import type { Client } from '../../../client/index.js';
 import { mayReadElsewhere } from '../../../fleet/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
-import { prefixRange } from '../arguments.js';
 import { hostAt } from '../hosts/endpoint.js';
+import { prefixRange } from '../invocation/arguments.js';
 import { readHostResources } from './masking.js';
 
 /** The command may have no --wait, so a slow reload must not hold it up. */

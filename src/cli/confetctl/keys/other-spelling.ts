@@ -3,7 +3,7 @@
 
 import type { Client } from '../../../client/index.js';
 import { goQuote } from '../../output/text.js';
-import type { CliDeps } from '../deps.js';
+import type { CliDeps } from '../invocation/deps.js';
 
 const SLASH = Buffer.from('/');
 

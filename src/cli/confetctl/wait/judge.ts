@@ -6,10 +6,10 @@ import { cleanKey } from '../../../render/backends/index.js';
 import { FINDINGS, type Finding, isFailure, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
-import { describeUnread, waitRequestOf } from '../change.js';
-import type { Invocation } from '../command.js';
-import type { Report } from '../report.js';
-import { suggest } from '../suggestions.js';
+import type { Invocation } from '../invocation/command.js';
+import type { Report } from '../invocation/report.js';
+import { suggest } from '../invocation/suggestions.js';
+import { describeUnread, waitRequestOf } from './change.js';
 import { type HostResult, printWait, type WaitResult } from './report.js';
 
 /** Prints the result, and fails unless every host is done, and nothing that was found is a failure. */

@@ -13,13 +13,13 @@ import { verdictOf } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList } from '../../progress.js';
-import { type RequestedChange, waitRequestOf } from '../change.js';
-import type { Invocation } from '../command.js';
 import { deliveredLines } from '../files/hooks.js';
 import { shortenPath } from '../files/paths.js';
 import { occurrenceOf } from '../files/problems.js';
 import { awaitRender, callRenderer, fileLines } from '../files/renderer.js';
-import { type Connection, daemonConnection, storeConnection, suggest } from '../suggestions.js';
+import type { Invocation } from '../invocation/command.js';
+import { type Connection, daemonConnection, storeConnection, suggest } from '../invocation/suggestions.js';
+import { type RequestedChange, waitRequestOf } from './change.js';
 import { CLAUSES } from './judge.js';
 import { type Answer, describeAnswer, type WaitResult } from './report.js';
 

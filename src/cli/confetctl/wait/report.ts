@@ -1,4 +1,4 @@
-// The report of every wait and drain. `one-daemon.ts` gets the result from one daemon's API, and `hosts/wait.ts` from any
+// The report of every wait and drain. `one-daemon.ts` gets the result from one daemon's API, and `all-hosts.ts` from any
 // number of hosts through the store. A plain `put --wait` loads this file, so it imports nothing that sends requests.
 
 import {
@@ -14,12 +14,18 @@ import { type PreviousFile, warningLabel } from '../../../proto/index.js';
 import { omitEmpty } from '../../output/json-line.js';
 import { INDENT, wrap } from '../../output/layout.js';
 import { abbreviateList } from '../../progress.js';
-import type { RequestedChange } from '../change.js';
-import type { Invocation } from '../command.js';
 import { stepsJson } from '../files/json.js';
 import { shortenPathsIn } from '../files/paths.js';
-import type { Report } from '../report.js';
-import { type Connection, causeLines, stepLines, storeConnection, suggest } from '../suggestions.js';
+import type { Invocation } from '../invocation/command.js';
+import type { Report } from '../invocation/report.js';
+import {
+  type Connection,
+  causeLines,
+  stepLines,
+  storeConnection,
+  suggest,
+} from '../invocation/suggestions.js';
+import type { RequestedChange } from './change.js';
 
 /** Bounds the causes that are printed for all hosts together. */
 const MAX_CAUSES = 10;

@@ -1,5 +1,5 @@
 import { flag } from '../../../lib/flags/index.js';
-import type { CommandExit } from '../../confetctl/deps.js';
+import type { CommandExit } from '../../confetctl/invocation/deps.js';
 import { failure } from '../../exit-error.js';
 import { command, keyArgument } from '../command.js';
 import { badArguments } from '../errors.js';

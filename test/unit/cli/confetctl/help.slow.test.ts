@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { commandUsage, findCommand } from '../../../../src/cli/command-set.js';
-import { GLOBAL_FLAGS } from '../../../../src/cli/confetctl/globals.js';
+import { GLOBAL_FLAGS } from '../../../../src/cli/confetctl/invocation/globals.js';
 import { API_3, COMMANDS, isConfetctlCommand } from '../../../../src/cli/confetctl/registry.js';
 import { API_2 } from '../../../../src/cli/etcdctl-v2/registry.js';
 import { findFlag, parseFlags } from '../../../../src/lib/flags/parse.js';

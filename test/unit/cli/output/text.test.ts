@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { goUnquote } from '../../../../src/cli/confetctl/tokenize.js';
+import { goUnquote } from '../../../../src/cli/confetctl/invocation/tokenize.js';
 import { goQuote, hexBytes } from '../../../../src/cli/output/text.js';
 
 test('any bytes survive quoting and unquoting', () => {

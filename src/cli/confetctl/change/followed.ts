@@ -1,0 +1,62 @@
+// Finds the writes by hand that a list sync would undo.
+
+import {
+  type FleetApi,
+  isListSyncLease,
+  type ListSync,
+  listFollowed,
+  readListSyncKeys,
+} from '../../../fleet/index.js';
+import { codeOf } from '../../../lib/index.js';
+import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
+import { abbreviateList } from '../../progress.js';
+import { isUnder } from '../keys/bulk.js';
+import type { PlannedChange, PlannedPut } from '../wait/change.js';
+
+export interface UndoneWrites {
+  readonly listSync: ListSync;
+  readonly keys: readonly string[];
+}
+
+/** Empty if the user may not read the list syncs' records. */
+export async function findUndone(
+  api: Pick<FleetApi, 'range'>,
+  { puts, readPrevious }: PlannedChange,
+): Promise<readonly UndoneWrites[]> {
+  const working = listFollowed(await readListSyncKeys(api).catch(noneIfDenied)).filter(
+    ({ isClaimed, isStale }) => isClaimed && !isStale,
+  );
+  if (working.length === 0) return [];
+  const before = new Map(
+    (await readPrevious(0).catch(noneIfDenied)).map((pair) => [byteText(pair.key), pair]),
+  );
+  const after = new Map(puts.map((put) => [byteText(put.key), put]));
+  const changed = [...new Set([...before.keys(), ...after.keys()])];
+  return working.flatMap(({ listSync }) => {
+    const owns = isListSyncLease(listSync.prefix);
+    const isUndone = (pair: KeyValue | undefined, put: PlannedPut | undefined): boolean => {
+      const mayBeListed = pair !== undefined && owns(pair.lease);
+      if (put === undefined) return mayBeListed;
+      if (put.hasNewLease || !owns((put.ignoreLease ? pair?.lease : put.lease) ?? 0n)) return false;
+      return mayBeListed ? !put.ignoreValue && !put.value.equals(pair.value) : listSync.prunes;
+    };
+    const keys = changed.filter(
+      (key) => isUnder(listSync.prefix, key) && isUndone(before.get(key), after.get(key)),
+    );
+    return keys.length === 0 ? [] : { listSync, keys };
+  });
+}
+
+export function describeUndone({ listSync: { prefix, by, prunes }, keys }: UndoneWrites): string {
+  const names = abbreviateList(keys.map((key) => goQuote(key)));
+  const condition = prunes ? '' : ', if the source lists the key';
+  return printableLine(
+    `${prefix} follows a source, and its list sync, ${by}, undoes a change of ${names} within seconds${condition}: change the source instead, or stop the list sync first`,
+  );
+}
+
+function noneIfDenied(error: unknown): readonly never[] {
+  if (codeOf(error) === 'permission_denied') return [];
+  throw error;
+}

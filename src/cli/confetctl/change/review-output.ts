@@ -1,0 +1,172 @@
+import { type GoJson, plural, printableLine } from '../../../lib/text/index.js';
+import {
+  PreviewedFile_Effect as Effect,
+  type PreviewedFile,
+  type RenderPreviewResponse,
+  FileCheck_Result as Result,
+} from '../../../proto/generated/render.js';
+import { asLines, goQuote } from '../../output/text.js';
+import { excerpts, quotedIfNeeded } from '../../output/value-change.js';
+import { enumJson, reasonJson } from '../files/json.js';
+import { shortenPath } from '../files/paths.js';
+import { type IsMasked, MASK } from '../keys/masking.js';
+import type { KeyChange } from '../keys/plan.js';
+import { unreadText } from '../wait/change.js';
+
+export type CheckOutcome =
+  | { readonly type: 'checked'; readonly response: RenderPreviewResponse }
+  | SkippedCheck;
+
+/** `disabled`: the user doesn't want one. */
+export interface SkippedCheck {
+  readonly type: 'disabled' | 'unavailable';
+  readonly reason: string;
+}
+
+const OVERWRITES_EDIT = 'warning: the file was edited by hand, and the edit would be overwritten';
+
+/** Formats one line for each key, such as `~ /app/port  "80" → "8080"`. */
+export function changesText(changes: readonly KeyChange[], isMasked: IsMasked): string {
+  const line = ({ key, before, value }: KeyChange): string => {
+    const values = isMasked(key) ? [MASK] : Object.values(excerpts(before?.value, value, goQuote));
+    return `${signOf({ key, before, value })} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}`;
+  };
+  return asLines(changes.map(line));
+}
+
+export function signOf({ before, value }: KeyChange): string {
+  return value === undefined ? '-' : before === undefined ? '+' : '~';
+}
+
+/** Keys and values are in base64, as in the output of `history`. */
+export function changesJson(changes: readonly KeyChange[], isMasked: IsMasked): GoJson {
+  return changes.map(({ key, before, value }) => ({
+    type: value === undefined ? 'delete' : 'put',
+    key,
+    ...(isMasked(key) ? { sensitive: true } : { value, prev_value: before?.value }),
+  }));
+}
+
+export function checkText(outcome: CheckOutcome): string {
+  if (outcome.type !== 'checked') return `\nnothing was checked: ${outcome.reason}\n`;
+  const { files, errors, unreadKeys, host } = outcome.response;
+  const failed = files.flatMap(({ dest, effect, problem }) =>
+    problem && effect === Effect.UNCHANGED ? dest : [],
+  );
+  const unread = unreadKeys.length === 0 ? [] : [unreadText(unreadKeys, `on ${host}`, failed)];
+  const sections = [...files.map(fileLines), errors, unread, summaryLines(outcome.response)];
+  return sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
+}
+
+const EFFECTS: Readonly<Record<number, string>> = {
+  [Effect.UNCHANGED]: 'would not change',
+  [Effect.NEW]: 'would be created',
+  [Effect.REMOVED]: 'would be removed',
+  [Effect.BLOCKED]: 'would be blocked',
+  [Effect.FAILED]: "can't be rendered",
+};
+
+const RESULTS: Readonly<Record<number, string>> = {
+  [Result.PASSED]: 'check passed',
+  [Result.FAILED]: 'check FAILED',
+};
+
+function fileLines({
+  dest,
+  effect,
+  problem,
+  skipped,
+  warnings,
+  check,
+  diff,
+  diffIsPrivate,
+  diffIsForeign,
+  overwritesEdit,
+  sensitive,
+}: PreviewedFile): string[] {
+  const result = RESULTS[check?.result ?? Result.UNCHECKED] ?? 'not checked';
+  const verdict = check?.detail ? `${result}: ${check.detail}` : result;
+  const details = [
+    sensitive
+      ? '(no diff is shown: the file is sensitive, by its setting, its mode, its directory or its backend)'
+      : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
+        ? `(no diff is shown: that requires a user${diffIsForeign ? ' who may read all keys' : ''}, or root on the host of the file)`
+        : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, ''),
+    problem?.message ?? '',
+    effect === Effect.FAILED || effect === Effect.UNCHANGED ? '' : verdict,
+    skipped?.message ?? '',
+    ...warnings.map((warning) => `warning: ${warning}`),
+    overwritesEdit ? OVERWRITES_EDIT : '',
+  ];
+  return [
+    `${printableLine(shortenPath(dest))} ${EFFECTS[effect] ?? 'would change'}`,
+    ...details
+      .flatMap((text) => (text === '' ? [] : text.replace(/\n$/, '').split('\n')))
+      .map((line) => `    ${line}`),
+  ];
+}
+
+/** The two lines of a unified diff that name the file. */
+const DIFF_HEADER = /^--- .*\n\+\+\+ .*\n/;
+
+function summaryLines({ files, host, more, moreUnchecked, hidden, errors }: RenderPreviewResponse): string[] {
+  if (files.length + more + hidden + errors.length === 0)
+    return [`nothing was checked: no file on ${host} would change`];
+  const count = (result: Result): number => files.filter(({ check }) => check?.result === result).length;
+  const unchecked = count(Result.UNCHECKED) + moreUnchecked + hidden;
+  const [passed, failed] = [count(Result.PASSED), count(Result.FAILED)];
+  const counts = [
+    passed > 0 && `${passed} passed`,
+    failed > 0 && `${failed} failed`,
+    more > moreUnchecked && `${more - moreUnchecked} more checked`,
+    unchecked > 0 && `${unchecked} not checked`,
+  ].filter((text) => text !== false);
+  const isAnyChecked = passed + failed + more - moreUnchecked > 0;
+  return [
+    more > 0 && `${plural(more, 'more file')} would change`,
+    hidden > 0 && `${plural(hidden, 'file')} may change whose other keys this user may not read`,
+    isAnyChecked
+      ? `checked on ${host}: ${counts.join(', ')}; other hosts were not asked`
+      : !files.some(({ skipped, effect }) => skipped || effect === Effect.FAILED) &&
+        `nothing was checked: ${host} has run no check on these files`,
+  ].filter((text) => text !== false);
+}
+
+export function checkJson(outcome: CheckOutcome): GoJson {
+  if (outcome.type !== 'checked') return { host: null, skipped: outcome.reason, files: [] };
+  const { host, files, errors, more, moreUnchecked, hidden, unreadKeys } = outcome.response;
+  return {
+    host,
+    files: files.map(fileJson),
+    errors,
+    more,
+    more_unchecked: moreUnchecked,
+    hidden,
+    unread_keys: unreadKeys,
+  };
+}
+
+function fileJson({
+  dest,
+  effect,
+  diff,
+  sensitive,
+  overwritesEdit,
+  problem,
+  skipped,
+  warnings,
+  check,
+}: PreviewedFile): GoJson {
+  return {
+    dest,
+    effect: enumJson(Effect, effect),
+    diff: diff || null,
+    sensitive,
+    overwrites_edit: overwritesEdit,
+    reason: reasonJson(problem),
+    skipped: reasonJson(skipped),
+    warnings,
+    result: enumJson(Result, check?.result ?? Result.UNCHECKED),
+    detail: check?.detail ?? '',
+  };
+}

@@ -1,0 +1,120 @@
+// The review of a change before it is written: shows the keys, and has a host check its files with them.
+
+import { type HostWithResources, mayReadElsewhere } from '../../../fleet/index.js';
+import { codeOf, messageOf } from '../../../lib/index.js';
+import { humanBytes } from '../../../lib/text/index.js';
+import { type Finding, findingOfProposal, type Strictness } from '../../../success/index.js';
+import { failure } from '../../exit-error.js';
+import { formatElapsed } from '../../progress.js';
+import type { Invocation } from '../invocation/command.js';
+import type { Report } from '../invocation/report.js';
+import { maskedSubtrees, masking, readHostResources } from '../keys/masking.js';
+import type { KeyChange } from '../keys/plan.js';
+import { enforceContract } from '../wait/judge.js';
+import {
+  type CheckOutcome,
+  changesJson,
+  changesText,
+  checkJson,
+  checkText,
+  type SkippedCheck,
+} from './review-output.js';
+
+/** An upper bound for what a request needs for each proposed key, besides the key and its value. */
+const KEY_OVERHEAD_BYTES = 12;
+
+export const DISABLED: SkippedCheck = { type: 'disabled', reason: '--check is false' };
+
+export interface Proposal {
+  readonly changes: readonly KeyChange[];
+  /** Why no check is run, if none is. */
+  readonly skipped?: SkippedCheck | undefined;
+  /** How to write the keys in spite of a failure; follows "or" in the error. */
+  readonly bypass?: string;
+  /** Printed on standard error if the changes pass. */
+  readonly warning?: string | undefined;
+}
+
+/** Reports the changes and the results of the checks, and fails if what they find is a failure. */
+export async function review(
+  invocation: Invocation,
+  report: Report,
+  { changes, skipped, bypass = 'skip the checks with --check=false', warning }: Proposal,
+  strictness: Strictness,
+): Promise<void> {
+  const client = await invocation.client();
+  const hosts = await readHostResources(client);
+  const outcome = skipped ?? (await check(invocation, changes, hosts ?? []));
+  const files = outcome.type === 'checked' ? outcome.response.files : [];
+  // A file that the changes would create isn't in the status of its host yet.
+  const sensitive = [
+    ...(await maskedSubtrees(client, hosts)),
+    ...files.flatMap((file) => (file.sensitive ? file.subtrees : [])),
+  ];
+  const isMasked = masking(sensitive);
+  await report(changesText(changes, isMasked) + checkText(outcome), {
+    keys: changesJson(changes, isMasked),
+    check: checkJson(outcome),
+  });
+  const where = outcome.type === 'checked' ? ` on ${outcome.response.host}` : '';
+  enforceContract(findingsOf(outcome), strictness, (clause, finding) => {
+    if (finding === 'skipped') return `nothing was written, because ${clause}${where}: correct the value`;
+    if (finding === 'edited')
+      return `nothing was written, because ${clause}${where}: move the edit into the template, or omit --strict to overwrite it`;
+    const advice = finding === 'unchecked' || finding === 'warned' ? 'see why above' : 'correct the keys';
+    return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
+  });
+  if (warning !== undefined) await invocation.deps.stderr(warning);
+}
+
+function findingsOf(outcome: CheckOutcome): readonly Finding[] {
+  if (outcome.type !== 'checked') return outcome.type === 'unavailable' ? ['unchecked'] : [];
+  const { files, errors, hidden, unreadKeys } = outcome.response;
+  const findings: (Finding | undefined)[] = [
+    ...files.map(findingOfProposal),
+    errors.length > 0 ? 'failed' : undefined,
+    hidden > 0 ? 'unchecked' : undefined,
+    unreadKeys.length > 0 ? 'unread' : undefined,
+  ];
+  return findings.filter((finding) => finding !== undefined);
+}
+
+/**
+ * Says why the changes are too large for a check, if they are. A part of them would give files that no host is meant
+ * to keep.
+ */
+export function tooLargeToCheck(changes: readonly KeyChange[], maxBytes: number): SkippedCheck | undefined {
+  const bytes = changes.reduce(
+    (sum, { key, value }) => sum + key.length + (value?.length ?? 0) + KEY_OVERHEAD_BYTES,
+    0,
+  );
+  if (bytes <= maxBytes) return undefined;
+  return {
+    type: 'unavailable',
+    reason: `the changes have ${humanBytes(bytes)}, and a check is one request of at most ${humanBytes(maxBytes)} (--max-request-bytes)`,
+  };
+}
+
+async function check(
+  invocation: Invocation,
+  changes: readonly KeyChange[],
+  hosts: readonly HostWithResources[],
+): Promise<CheckOutcome> {
+  const client = await invocation.client();
+  const keys = changes.map(({ key, value }) => ({ key, value }));
+  const progress = invocation.progress();
+  progress.show((elapsedMs) => `checking the files for ${formatElapsed(elapsedMs)}`);
+  try {
+    const response = await client.renderCheck(keys);
+    const unreadKeys = response.unreadKeys.filter((name) => !mayReadElsewhere(hosts, response.host, name));
+    return { type: 'checked', response: { ...response, unreadKeys } };
+  } catch (error) {
+    if (codeOf(error) === 'unimplemented') return { type: 'unavailable', reason: NO_FILES };
+    throw failure(`nothing was written, because the files could not be checked: ${messageOf(error)}`);
+  } finally {
+    progress.done();
+  }
+}
+
+const NO_FILES =
+  'this server renders no files; to check them, use the endpoint of a host that does: a member, or a host with --proxy on';

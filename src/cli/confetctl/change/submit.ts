@@ -1,0 +1,178 @@
+// The steps of `put`, `del`, `txn`, `apply` and `rollback`. Only those that the flags ask for load their modules.
+
+import type { Client } from '../../../client/index.js';
+import { messageOf } from '../../../lib/index.js';
+import type { GoJsonObject } from '../../../lib/text/index.js';
+import type { Strictness } from '../../../success/index.js';
+import { ExitError, exitCodeOf, failure } from '../../exit-error.js';
+import type { Output } from '../../output/printer.js';
+import { goQuote } from '../../output/text.js';
+import { endpointHost, hostAt } from '../hosts/endpoint.js';
+import type { HostFlags } from '../hosts/flags.js';
+import type { RangeSelector } from '../invocation/arguments.js';
+import type { Invocation } from '../invocation/command.js';
+import { withReport } from '../invocation/report.js';
+import { warnOfMissingSlash } from '../keys/other-spelling.js';
+import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.js';
+import type { WaitResult } from '../wait/report.js';
+import type { Proposal } from './review.js';
+import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './wait-flags.js';
+
+/** A change of keys, as a command describes it. */
+export interface Change<Reviewed extends Proposal> extends PlannedChange {
+  /** Set if the user is told even without a wait that a list sync would undo the change. */
+  readonly isMeantToLast?: boolean;
+  /** Set if the keys were typed one by one, so that a leading slash may have been forgotten. */
+  readonly hasTypedKeys?: boolean;
+  /** Fields that the JSON document has even if the review or the write fails. */
+  readonly defaultJson?: GoJsonObject;
+  /** Says what to show and check before the write; undefined for nothing. */
+  readonly propose?: () => Promise<Reviewed | undefined>;
+  /** If set, this is reported, and nothing is stored. */
+  readonly dryRun?: Summary | undefined;
+  /** Sends the requests that write. `reviewed` is the result of `propose`. */
+  readonly store: (client: Client, reviewed: Reviewed | undefined) => Promise<Stored>;
+}
+
+export interface Summary {
+  readonly text: Output;
+  readonly json: GoJsonObject;
+}
+
+export interface Stored extends Summary {
+  readonly change: RequestedChange;
+  /** Explains how to undo the change, at the end of the error of its wait. */
+  readonly undo?: () => string;
+}
+
+/**
+ * Examines a change, stores it, waits for it, drains its servers, and reports each step. Whatever can refuse the change
+ * comes before the write. Every error of a wait says whether the change is stored.
+ */
+export async function submitChange<Reviewed extends Proposal>(
+  invocation: Invocation,
+  flags: WaitFlags,
+  origins: WaitOrigins,
+  change: Change<Reviewed>,
+): Promise<void> {
+  const client = await invocation.client();
+
+  // Examine: can the hosts be asked afterwards, would the change last, and do the files pass their checks?
+  let wait: WaitForChange | undefined;
+  if ((flags.wait || flags.drain !== '') && change.dryRun === undefined) {
+    try {
+      wait = await prepareWait(invocation, flags, origins, change.readPrevious);
+      await checkListSyncs(invocation, flags, change);
+    } catch (error) {
+      throw new ExitError(exitCodeOf(error), `nothing was stored: ${messageOf(error)}`);
+    }
+  } else if (change.isMeantToLast) await checkListSyncs(invocation, flags, change);
+
+  await withReport(invocation, async (report) => {
+    if (change.defaultJson !== undefined) await report('', change.defaultJson);
+    const proposal = await change.propose?.();
+    if (proposal !== undefined) {
+      const { review } = await import('./review.js');
+      await review(invocation, report, proposal, flags);
+    }
+    if (change.dryRun !== undefined) return await report(change.dryRun.text, change.dryRun.json);
+
+    // Store.
+    const { change: stored, text, json, undo } = await change.store(client, proposal);
+    await report(text, json);
+    if (change.hasTypedKeys)
+      await warnOfMissingSlash(client, stored.written, stored.revision, invocation.deps);
+    if (wait === undefined) return;
+
+    // Wait, and drain.
+    try {
+      await checkDeletions(invocation, flags, stored);
+      await wait(report, { ...stored, strict: flags.strict });
+    } catch (error) {
+      const outcome =
+        stored.since === undefined
+          ? 'there was nothing to store, and'
+          : `revision ${stored.revision} is stored, but`;
+      const message = `${outcome} ${messageOf(error)}`;
+      throw undo === undefined ? new ExitError(exitCodeOf(error), message) : failure(`${message}\n${undo()}`);
+    }
+  });
+}
+
+/** The `readPrevious` of a change that hasn't read its keys itself. */
+export function previousIn(invocation: Invocation, ranges: readonly RangeSelector[]): ReadPrevious {
+  return async (revision) => {
+    const { readRanges } = await import('../keys/bulk.js');
+    return (await readRanges(await invocation.client(), ranges, revision)).pairs;
+  };
+}
+
+/** Warns of a change that a list sync would undo. Refuses it with --strict, and with --drain, which wouldn't last. */
+async function checkListSyncs(
+  invocation: Invocation,
+  flags: WaitFlags,
+  planned: PlannedChange,
+): Promise<void> {
+  const { describeUndone, findUndone } = await import('./followed.js');
+  for (const undone of await findUndone(await invocation.client(), planned)) {
+    if (flags.drain !== '') throw failure(describeUndone(undone));
+    await invocation.deps.stderr(`warning: ${describeUndone(undone)}\n`);
+    const { enforceContract } = await import('../wait/judge.js');
+    enforceContract(['undone'], flags, (clause) => clause);
+  }
+}
+
+/** Warns of each deletion that has found no key. With --strict, that is a failure. */
+async function checkDeletions(
+  { deps }: Invocation,
+  strictness: Strictness,
+  { unmatched = [] }: RequestedChange,
+): Promise<void> {
+  if (unmatched.length === 0) return;
+  for (const key of unmatched) await deps.stderr(`warning: there is no key to delete at ${goQuote(key)}\n`);
+  const { enforceContract } = await import('../wait/judge.js');
+  enforceContract(['unmatched'], strictness, (clause) => `${clause}: check the name of the key`);
+}
+
+/** Chooses between a drain, a wait for one daemon and a wait for all hosts. Fails if the hosts can't be asked. */
+export async function prepareWait(
+  invocation: Invocation,
+  { drain, hosts, local, timeout: givenMs, list, ...strictness }: WaitFlags,
+  origins: WaitOrigins,
+  readPrevious: ReadPrevious,
+): Promise<WaitForChange> {
+  const timeoutMs = drain !== '' && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : givenMs;
+  const plainWait = () => preparePlainWait(invocation, { hosts, local }, timeoutMs, strictness);
+  if (drain === '') return await plainWait();
+  const { prepareDrain } = await import('../drain/change.js');
+  const named = drain === PREVIOUS ? undefined : drain;
+  const settings = { named, list, hosts, local, timeoutMs, strictness };
+  return await prepareDrain(invocation, settings, readPrevious, plainWait);
+}
+
+async function preparePlainWait(
+  invocation: Invocation,
+  { hosts, local }: HostFlags,
+  timeoutMs: number,
+  strictness: Strictness,
+): Promise<WaitForChange> {
+  const own = local ? await endpointHost(invocation) : await hostAt(await invocation.client());
+  let ask: (change: RequestedChange) => Promise<WaitResult>;
+  if (own !== undefined && (local || (own.isOnly && hosts === ''))) {
+    const { awaitChange } = await import('../wait/one-daemon.js');
+    ask = (change) => awaitChange(invocation, own.name, change, timeoutMs);
+  } else {
+    const fleet = await (await import('../hosts/request.js')).prepareWaitRequest(invocation, 'wait', hosts);
+    const { awaitHosts, requestForChange } = await import('../wait/all-hosts.js');
+    ask = (change) =>
+      awaitHosts(invocation, {
+        fleet,
+        request: requestForChange(change, hosts),
+        change,
+        timeoutMs,
+        strictness,
+      });
+  }
+  const { judgeWait } = await import('../wait/judge.js');
+  return async (report, change) => judgeWait(invocation, report, await ask(change), strictness);
+}

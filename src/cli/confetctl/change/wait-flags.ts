@@ -1,0 +1,42 @@
+import { type FlagSet, type FlagValues, flag, type Origin } from '../../../lib/flags/index.js';
+import type { Strictness } from '../../../success/index.js';
+import { HOST_FLAGS, validateHostFlags } from '../hosts/flags.js';
+import { badArguments } from '../invocation/command.js';
+
+/** The value of a `--drain` that names no address. */
+export const PREVIOUS = 'previous';
+export const DRAIN_TIMEOUT_MS = 300_000;
+
+/** Flags of all commands that change keys. */
+export const WAIT_FLAGS = {
+  wait: flag.boolean('wait until all hosts have applied the change'),
+  drain: flag.string(
+    'like --wait without waiting for hooks, and then wait until no nginx or HAProxy uses the servers that the keys held before; to name the servers, write --drain=HOST:PORT,…',
+    { bare: PREVIOUS },
+  ),
+  ...HOST_FLAGS,
+  timeout: flag.seconds('maximum time to wait with --wait; with --drain, the default is 5m', 30),
+  strict: flag.boolean(
+    'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, if a list sync would undo the change, if del finds no key, or if HAProxy has a new server or a drained backend down',
+  ),
+} satisfies FlagSet;
+
+export type WaitFlags = FlagValues<typeof WAIT_FLAGS> &
+  Strictness & { readonly list?: ReadonlyMap<string, string> };
+
+export type WaitOrigins = Readonly<Record<'drain' | 'timeout', Origin>>;
+
+export function validateWaitFlags(flags: WaitFlags, origins: WaitOrigins): void {
+  const { hosts, drain, strict, check, timeout: timeoutMs } = flags;
+  // A variable of the shell that is unset must not turn the drain off.
+  if (drain === '' && origins.drain !== 'default')
+    throw badArguments('--drain= names no address: expected HOST:PORT');
+  const wait = flags.wait || drain !== '';
+  if (strict && !wait && check !== true)
+    throw badArguments(`--strict needs --wait${check === undefined ? '' : ' or --check'}`);
+  validateHostFlags(flags);
+  if (flags.local && !wait) throw badArguments('--local needs --wait or --drain');
+  if (hosts !== '' && !wait) throw badArguments('--hosts needs --wait or --drain');
+  if (timeoutMs !== WAIT_FLAGS.timeout.default && !wait)
+    throw badArguments('--timeout needs --wait; to limit a request, use --command-timeout');
+}

@@ -1,0 +1,158 @@
+import type { Method } from '../../../../client/index.js';
+import { flag } from '../../../../lib/flags/index.js';
+import { isLoopback } from '../../../../lib/index.js';
+import {
+  ClusterService,
+  type MemberAddResponse,
+  type MemberListResponse,
+} from '../../../../proto/generated/etcd_rpc.js';
+import { failure } from '../../../exit-error.js';
+import { hexId } from '../../../output/columns.js';
+import { parsePeerUrls } from '../../../peer-urls.js';
+import { CONSISTENCY_FLAG, isLinearizable } from '../../invocation/arguments.js';
+import { badArguments, command, type Invocation } from '../../invocation/command.js';
+import { resolveMemberId } from './member-id.js';
+
+const PEER_URLS_FLAG = {
+  'peer-urls': flag.string('peer URLs that the member advertises, comma-separated'),
+};
+
+export const memberList = command({
+  description: '-w table shows the names of the values.',
+  flags: CONSISTENCY_FLAG,
+  async run(invocation, flags) {
+    const linearizable = isLinearizable(flags.consistency);
+    const client = await invocation.client();
+    const response = await client.memberList(linearizable);
+    await invocation.print((await invocation.printer()).memberList(response));
+  },
+});
+
+export const memberAdd = command({
+  synopsis: 'NAME --peer-urls=URL[,URL] [--auto-promote | --learner]',
+  description:
+    'Prints, in the simple format, the variables with which to start the new member, in an empty data directory. Without --auto-promote or --learner, the member counts for the quorum before it runs, so a wrong address can stop the store.',
+  flags: {
+    ...PEER_URLS_FLAG,
+    'auto-promote': flag.boolean(
+      'add a non-voting member that gets its vote once it has caught up (recommended)',
+    ),
+    learner: flag.boolean('add a non-voting member, which can’t affect the quorum until `member promote`'),
+  },
+  async run(invocation, flags) {
+    const [name, ...more] = invocation.args;
+    if (name === undefined) throw badArguments('member name not provided');
+    if (more.length > 0) throw badArguments('too many arguments');
+    const peerURLs = requirePeerUrls(flags['peer-urls']);
+    await rejectUnreachableMembers(invocation, name, peerURLs);
+    const autoPromote = flags['auto-promote'];
+    const request = {
+      peerURLs,
+      isLearner: flags.learner || autoPromote,
+      ...(autoPromote && { autoPromote }),
+    };
+    const response = await invocation.call(ClusterService.memberAdd, request, 'write');
+    await invocation.print((await invocation.printer()).memberAdd(response, name));
+    if (!autoPromote) return;
+    if (!response.autoPromote) {
+      throw failure(
+        `${name} was added as a learner, but this store doesn't support --auto-promote: when ${name} has caught up, run \`confetctl member promote ${name}\``,
+      );
+    }
+    if (invocation.globals['write-out'] === 'simple') await invocation.print(nextSteps(response, name));
+  },
+});
+
+/** Refuses a member on another host if an existing member can be reached only from its own host. */
+async function rejectUnreachableMembers(
+  invocation: Invocation,
+  name: string,
+  peerUrls: readonly string[],
+): Promise<void> {
+  if (peerUrls.some(isLocalUrl)) return;
+  const { members } = await (await invocation.client()).memberList(false);
+  const local = members.find((member) => member.name !== '' && member.peerURLs.every(isLocalUrl));
+  if (local === undefined) return;
+  throw failure(
+    `nothing was added, because ${name} could not reach the member ${local.name} at ${local.peerURLs.join()}. Give that member a network address first.\n` +
+      'With the Debian package, run `confetctl certs init NAME=ADDRESS` for its host, and `confetd-setup certs/NAME` there.\n' +
+      `Otherwise, restart it with that address in --listen-peer-urls and --initial-advertise-peer-urls, and run \`confetctl member update ${hexId(local.ID)} --peer-urls=URL\`.`,
+  );
+}
+
+function isLocalUrl(url: string): boolean {
+  if (url.startsWith('unix')) return true;
+  const host = URL.canParse(url) ? new URL(url).hostname : '';
+  return host === 'localhost' || host === '[::1]' || isLoopback(host);
+}
+
+/** Says how to start the added learner, and lists earlier additions that may have been mistakes. */
+function nextSteps({ member, members }: MemberAddResponse, name: string): string {
+  const unstarted = members.filter((other) => other.name === '' && other.ID !== member?.ID);
+  return [
+    `\n${name} gets its vote once it has caught up. Start it with these settings, or with the Debian package and its certificates:\n`,
+    `  confetd-setup --join ./${name}\n`,
+    `If ${name} has been set up for a cluster before, first stop it and move /var/lib/confetd/member away.\n`,
+    ...unstarted.map(
+      ({ ID, peerURLs }) =>
+        `\nThe member at ${peerURLs.join()} hasn't started yet. If that address is wrong:\n  confetctl member remove ${hexId(ID)}\n`,
+    ),
+  ].join('');
+}
+
+export const memberRemove = command({
+  synopsis: 'NAME|ID',
+  description:
+    'The member stops, and its data directory can’t be used to rejoin the cluster. --wait no longer waits for its host. --drain does, because its load balancer may still run, until `forget` removes the host.',
+  run: async (invocation) =>
+    changeMember(
+      invocation,
+      ClusterService.memberRemove,
+      { ID: await memberIdArgument(invocation) },
+      'removed from',
+    ),
+});
+
+export const memberUpdate = command({
+  synopsis: 'NAME|ID --peer-urls=URL[,URL]',
+  flags: PEER_URLS_FLAG,
+  async run(invocation, flags) {
+    const request = { ID: await memberIdArgument(invocation), peerURLs: requirePeerUrls(flags['peer-urls']) };
+    return changeMember(invocation, ClusterService.memberUpdate, request, 'updated in');
+  },
+});
+
+export const memberPromote = command({
+  synopsis: 'NAME|ID',
+  run: async (invocation) =>
+    changeMember(
+      invocation,
+      ClusterService.memberPromote,
+      { ID: await memberIdArgument(invocation) },
+      'promoted in',
+    ),
+});
+
+/** Changes one member, and prints the response. */
+async function changeMember<Request extends { readonly ID: bigint }>(
+  invocation: Invocation,
+  method: Method<Request, MemberListResponse>,
+  request: Request,
+  change: string,
+): Promise<void> {
+  const response = await invocation.call(method, request, 'write');
+  await invocation.print((await invocation.printer()).memberChange(response, request.ID, change));
+}
+
+function memberIdArgument(invocation: Invocation): Promise<bigint> {
+  const [text, ...more] = invocation.args;
+  if (text === undefined || more.length > 0) throw badArguments('member ID is not provided');
+  return resolveMemberId(invocation, text, (reason) =>
+    badArguments(`bad member ID arg (${reason}), expecting ID in Hex`),
+  );
+}
+
+function requirePeerUrls(text: string): string[] {
+  if (text === '') throw badArguments('member peer urls not provided');
+  return parsePeerUrls(text);
+}

@@ -1,0 +1,178 @@
+import type { Client } from '../../../../client/index.js';
+import { type FlagSet, type FlagValues, flag } from '../../../../lib/flags/index.js';
+import { codeOf, messageOf, predecessorKey } from '../../../../lib/index.js';
+import { humanBytes } from '../../../../lib/text/index.js';
+import { AlarmRequest_AlarmAction as Action } from '../../../../proto/generated/etcd_rpc.js';
+import { FROZEN_ALARM } from '../../../../proto/index.js';
+import { EXIT, ExitError } from '../../../exit-error.js';
+import { jsonLine } from '../../../output/json-line.js';
+import { table } from '../../../output/table.js';
+import { badArguments, command, type Invocation } from '../../invocation/command.js';
+import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../../invocation/deps.js';
+
+export const snapshotSave = command({
+  synopsis: 'FILE [--final]',
+  description:
+    'The file has the format of etcd’s snapshots. It gets its name only when it is complete and synced to disk.',
+  flags: {
+    final: flag.boolean(
+      'for a move to etcd: first freeze the store, so that it refuses all changes until `alarm disarm`',
+    ),
+  },
+  async run(invocation, { final }) {
+    const path = fileArgument(invocation);
+    const [endpoint, ...others] = invocation.globals.endpoints;
+    if (endpoint === undefined || others.length > 0) {
+      throw badArguments(
+        'snapshot must be requested to one selected node, not multiple: give one endpoint in --endpoints',
+      );
+    }
+    const client = await invocation.client();
+    const files = await invocation.deps.snapshots();
+    const lastRevision = final ? await freeze(client) : undefined;
+    if (lastRevision !== undefined) {
+      await invocation.print(
+        `The store is frozen at revision ${lastRevision}. To let it accept changes again, run: confetctl alarm disarm\n`,
+      );
+    }
+    let version = '';
+    const responses = client.snapshot(endpoint, invocation.deps.interruptSignal());
+    const blobs = async function* (): AsyncGenerator<Buffer, void> {
+      for await (const response of responses) {
+        version ||= response.version;
+        yield response.blob;
+      }
+    };
+    await files.save(path, blobs()).catch((error: unknown) => {
+      throw new ExitError(EXIT.interrupted, messageOf(error));
+    });
+    // A final snapshot has one more revision. Behind a proxy, it may come from a member that isn't frozen yet.
+    if (lastRevision !== undefined && (await files.status(path)).revision !== lastRevision + 1)
+      throw new ExitError(EXIT.error, `${path} is not the final snapshot: run this command again`);
+    await invocation.print(`Snapshot saved at ${path}\n`);
+    // etcd has sent its version only since 3.6.
+    if (version !== '') await invocation.print(`Server version ${version}\n`);
+  },
+});
+
+/** Raises the alarm FROZEN, and returns the store's last revision once it has refused a change. */
+async function freeze(client: Client): Promise<number> {
+  const alarm = { memberID: 0n, alarm: FROZEN_ALARM };
+  const { header } = await client.alarm({ ...alarm, action: Action.Activate });
+  try {
+    // etcd stores any alarm, without heeding it. No store has this key.
+    await client.deleteRange({ key: Buffer.from(predecessorKey('')) });
+  } catch (error) {
+    if (codeOf(error) === 'failed_precondition') return header?.revision ?? 0;
+    const advice = 'the store may be frozen: run this command again, or confetctl alarm disarm';
+    throw new ExitError(EXIT.error, `${messageOf(error)}; ${advice}`);
+  }
+  await client.alarm({ ...alarm, action: Action.Deactivate });
+  throw new ExitError(
+    EXIT.error,
+    "only confetd's own store can be frozen: stop all writers, and omit --final",
+  );
+}
+
+export const snapshotStatus = command({
+  synopsis: 'FILE',
+  description: '-w table shows the names of the values.',
+  async run(invocation) {
+    const files = await invocation.deps.snapshots();
+    const status = await files.status(fileArgument(invocation));
+    await invocation.print(formatStatus(status, invocation.globals['write-out']));
+  },
+});
+
+const IDENTITY_FLAGS = {
+  name: flag.string('name of this member', { default: 'default' }),
+  'initial-cluster': flag.string('NAME=PEER-URL of all members; this member alone if empty'),
+  'initial-cluster-token': flag.string('distinguishes this cluster from others with the same URLs', {
+    default: 'etcd-cluster',
+  }),
+  'initial-advertise-peer-urls': flag.list('peer URLs that this member advertises', {
+    separator: ',',
+    default: ['http://localhost:2380'],
+  }),
+} satisfies FlagSet;
+
+export const snapshotRestore = command({
+  synopsis: 'FILE --data-dir DIRECTORY [flags]',
+  description:
+    'Restore each member from the same file, with the same --initial-cluster, and its own --name and --initial-advertise-peer-urls. Start it with the same flags.',
+  flags: {
+    settings: flag.string(
+      'file with the daemon’s settings, such as /etc/default/confetd or confetd.yml, instead of the next four flags',
+    ),
+    ...IDENTITY_FLAGS,
+    'data-dir': flag.string('data directory to create; NAME.etcd if empty'),
+    'skip-hash-check': flag.boolean(
+      'accept a file with no SHA-256, such as member/snap/db of a stopped etcd, or with a wrong one',
+    ),
+    'bump-revision': flag.integer('add this number to the revision, so that clients never see it decrease'),
+    'mark-compacted': flag.boolean(
+      'mark earlier revisions as compacted, which ends their watches; required by --bump-revision',
+    ),
+    'drop-auth': flag.boolean('restore a snapshot that contains users, but not the users'),
+  },
+  async run(invocation, flags) {
+    const path = fileArgument(invocation);
+    const bumpRevision = flags['bump-revision'];
+    if (bumpRevision < 0) throw badArguments('--bump-revision must not be negative');
+    if (bumpRevision > 0 !== flags['mark-compacted']) {
+      throw badArguments('--bump-revision and --mark-compacted must be given together');
+    }
+    const files = await invocation.deps.snapshots();
+    const identity = resolveIdentity(flags, files);
+    const { directory, revision } = await files.restore(path, {
+      ...identity,
+      dataDir: flags['data-dir'] || `${identity.name}.etcd`,
+      skipHashCheck: flags['skip-hash-check'],
+      bumpRevision,
+      dropAuth: flags['drop-auth'],
+    });
+    await invocation.print(`Restored revision ${revision} to ${directory}\n`);
+  },
+});
+
+function resolveIdentity(
+  flags: FlagValues<typeof IDENTITY_FLAGS> & { readonly settings: string },
+  files: SnapshotFiles,
+): MemberIdentity {
+  if (flags.settings === '') {
+    return {
+      name: flags.name,
+      initialCluster: flags['initial-cluster'],
+      clusterToken: flags['initial-cluster-token'],
+      advertisePeerUrls: flags['initial-advertise-peer-urls'],
+    };
+  }
+  for (const [name, { default: defaultValue }] of Object.entries(IDENTITY_FLAGS)) {
+    if (String(flags[name as keyof typeof IDENTITY_FLAGS]) !== String(defaultValue))
+      throw badArguments(`--settings and --${name} can't be given together: --settings sets it`);
+  }
+  return files.identity(flags.settings);
+}
+
+function fileArgument({ args: [path, ...more] }: Invocation): string {
+  if (path === undefined || path === '' || more.length > 0) throw badArguments('expected one snapshot file');
+  return path;
+}
+
+/** Formats the status as etcdutl does. */
+function formatStatus(status: SnapshotStatus, format: string): string {
+  const { hash, revision, totalKey, totalSize, version } = status;
+  const cells = [hash.toString(16), String(revision), String(totalKey), humanBytes(totalSize), version];
+  switch (format) {
+    case 'simple':
+      return `${cells.join(', ')}\n`;
+    case 'table':
+      return table(['hash', 'revision', 'total keys', 'total size', 'version'], [cells]);
+    case 'json':
+      return jsonLine({ hash, revision, totalKey, totalSize, version });
+    case 'fields':
+      return `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKey}\n"Size" : ${totalSize}\n"Version" : ${version}\n`;
+    default:
+      throw new ExitError(EXIT.badFeature, `${format} not supported as output format`);
+  }
+}

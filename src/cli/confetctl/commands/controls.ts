@@ -1,0 +1,73 @@
+import { resolve } from 'node:path';
+import type { Control } from '../../../fleet/index.js';
+import { flag } from '../../../lib/flags/index.js';
+import { FILE_HELP } from '../files/selection.js';
+import { sendControl } from '../hosts/control.js';
+import { badArguments, command, type Invocation } from '../invocation/command.js';
+
+const REACH_FLAGS = {
+  local: flag.boolean('only the daemon that is asked, which is the default; doesn’t list the other hosts'),
+  hosts: flag.string(
+    "instead of the endpoints, reach these hosts through the store, such as '*' or 'web-*,!web-3'",
+  ),
+};
+
+export const accept = command({
+  synopsis: 'FILE | HOOK | --all [--local | --hosts GLOBS]',
+  description:
+    'confetd blocks a file when replacing it looks unsafe: its keys are missing, are older than the file or come from another cluster, or the file was edited by hand and has on_drift = "report". Read the reason in `status` first. If the keys are right, accept writes the file from them.\n\n' +
+    'If the file is blocked by an invalid certificate, accept installs that certificate, but no later invalid one. If the file still has keys whose leases all expired together, accept drops those keys.\n\n' +
+    'For a HOOK, such as notify#1, the effect depends on what holds the hook up. If a run has failed or was refused, or a file has rejected the changes, accept skips those changes, and later ones are delivered. If keys are missing, the hook resumes, and is told that it may have missed changes. If the hook waits for the files of all hosts, it runs without waiting for them.\n\n' +
+    `${FILE_HELP}`,
+  examples: [['confetctl accept /etc/app.conf', 'write the blocked file from the current keys']],
+  flags: {
+    all: flag.boolean('release every file and hook that is blocked because its keys seem lost or outdated'),
+    ...REACH_FLAGS,
+  },
+  async run(invocation, { all, ...reach }) {
+    if (all === invocation.args.length > 0) throw badArguments('accept needs the path of a file, or --all');
+    await sendControl(invocation, controlOf(invocation, 'accept'), reach);
+  },
+});
+
+export const retry = command({
+  synopsis: '[FILE | HOOK] [--local | --hosts GLOBS]',
+  description:
+    'Use retry after you have fixed a cause outside of the keys and the template, such as a missing certificate or a port in use. The file is tried even if the service has rejected the same content before. Without an argument, all failed files and hooks are retried.\n\n' +
+    'Before the retry, confetd refreshes its polled inputs, such as DNS or the output of a command backend.\n\n' +
+    `${FILE_HELP}`,
+  examples: [['confetctl retry /etc/app.conf', 'try one file again']],
+  flags: REACH_FLAGS,
+  run: (invocation, reach) => sendControl(invocation, controlOf(invocation, 'retry'), reach),
+});
+
+export const pause = command({
+  synopsis: '[FILE | HOOK] [--for 1h] [--local | --hosts GLOBS]',
+  description:
+    'confetd neither writes a paused file nor reloads its service for it, so you can edit the file by hand. A paused hook doesn’t run, and gets the changes when it is resumed. Without an argument, all files and hooks are paused. A pause survives a restart of the daemon.\n\n' +
+    `${FILE_HELP}`,
+  examples: [['confetctl pause --for 1h', 'change nothing on this host for an hour']],
+  flags: {
+    for: flag.seconds('resume automatically after this time; 0 means only with `resume`'),
+    ...REACH_FLAGS,
+  },
+  async run(invocation, flags) {
+    if (flags.for < 0) throw badArguments('--for must not be negative');
+    await sendControl(invocation, { ...controlOf(invocation, 'pause'), forMs: Math.ceil(flags.for) }, flags);
+  },
+});
+
+export const resume = command({
+  synopsis: '[FILE | HOOK] [--local | --hosts GLOBS]',
+  description:
+    'The files and hooks then get the changes that were made during the pause. Without an argument, all pauses end.\n\n' +
+    `${FILE_HELP}`,
+  flags: REACH_FLAGS,
+  run: (invocation, reach) => sendControl(invocation, controlOf(invocation, 'resume'), reach),
+});
+
+function controlOf({ args: [argument, ...more] }: Invocation, action: Control['action']): Control {
+  if (more.length > 0) throw badArguments(`${action} takes one file or hook`);
+  if (argument === '') throw badArguments(`${action}: the file's path is empty`);
+  return argument === undefined ? { action } : { action, target: { argument, path: resolve(argument) } };
+}

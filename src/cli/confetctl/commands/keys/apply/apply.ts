@@ -1,0 +1,76 @@
+import { plural } from '../../../../../lib/text/index.js';
+import { EXIT, ExitError } from '../../../../exit-error.js';
+import { textOrJson } from '../../../../output/printer.js';
+import { submitChange } from '../../../change/submit.js';
+import { validateWaitFlags } from '../../../change/wait-flags.js';
+import { badArguments, command } from '../../../invocation/command.js';
+import { revisionsText } from '../../../keys/bulk.js';
+import { rejectLeased } from '../../../keys/plan.js';
+import { APPLY_FLAGS } from './flags.js';
+import { readInput } from './input.js';
+import { changeOf, countsText, planList, proposePlan, writeWithProgress } from './steps.js';
+import { undoAdvice } from './undo.js';
+
+export const apply = command({
+  synopsis: 'PATH… [--prefix P [--prune]] [--dry-run [--exit-code]] [--wait] [--strict]',
+  description:
+    'PATH is a YAML or JSON file of keys, a directory of such files, or - for standard input. apply shows how the keys and the rendered files would change, and runs the services’ checks on the endpoint’s host. Nothing is stored if a check fails, or if somebody changes one of the keys meanwhile.\n\n' +
+    'With --interval or --follow, write `-- COMMAND` instead of PATH. apply then stores each list of keys that COMMAND prints, without checking it first. If COMMAND fails, the keys stay as they are, and COMMAND is run again.',
+  examples: [['confetctl apply keys.yaml --wait', 'check and store the keys, and wait for the files']],
+  flags: APPLY_FLAGS,
+  async run(invocation, flags, origins) {
+    const { deps, globals, args: paths } = invocation;
+    if (flags['exit-code'] && !flags['dry-run']) throw badArguments('--exit-code needs --dry-run');
+    if (flags.prune && flags.prefix === '')
+      throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
+    validateWaitFlags(flags, origins);
+    if (flags.follow || origins.interval !== 'default') {
+      const { followSource } = await import('./follow/follow.js');
+      return await followSource(invocation, { flags, origins });
+    }
+    if (origins.ttl !== 'default')
+      throw badArguments('--ttl needs --interval or --follow, which keep the keys alive');
+    if (paths.length === 0) throw badArguments('apply needs a file, a directory, or - for standard input');
+    // Fails for other formats before anything is written.
+    textOrJson(globals['write-out'], 'text', 'json');
+    const desired = await readInput(deps, paths, flags.prefix);
+    const plan = await planList(invocation, flags, desired);
+    rejectLeased(plan.changes, 'remove it from the file, or delete it first');
+    const { changes, unchanged } = plan;
+    const isEmpty = changes.length === 0;
+    const nothingToDo = { text: `nothing to do: ${plural(unchanged.length, 'key')} unchanged\n`, json: {} };
+    const dryRun = isEmpty
+      ? nothingToDo
+      : { text: `dry run, nothing was written: ${countsText(plan)}\n`, json: {} };
+    // The checks run by default, but only an explicit --check insists on them.
+    const check = flags.check && origins.check === 'flag';
+
+    await submitChange(invocation, { ...flags, check, list: desired }, origins, {
+      puts: changes.flatMap(({ key, value }) => (value === undefined ? [] : { key, value })),
+      readPrevious: async () => changes.flatMap(({ before }) => before ?? []),
+      defaultJson: { keys: [], unchanged: unchanged.length, check: null, revisions: [] },
+      propose: async () => (isEmpty ? undefined : proposePlan(invocation, flags, plan)),
+      dryRun: flags['dry-run'] ? dryRun : undefined,
+      async store(_client, transactions) {
+        if (transactions === undefined) {
+          // An earlier run may have stored keys that weren't applied.
+          const written = unchanged.map(({ key }) => key);
+          return {
+            ...nothingToDo,
+            change: { revision: plan.revision, since: undefined, written, deleted: [] },
+          };
+        }
+        const keys = changes.map(({ key }) => key);
+        const undo = (firstRevision: number) => undoAdvice(keys, firstRevision - 1, globals);
+        const revisions = await writeWithProgress(invocation, transactions, keys.length, undo);
+        return {
+          change: changeOf(plan, revisions),
+          text: `${revisionsText(revisions)}: ${countsText(plan)}\n`,
+          json: { revisions },
+          undo: () => undo(revisions[0] ?? 0),
+        };
+      },
+    });
+    if (flags['exit-code'] && !isEmpty) throw new ExitError(EXIT.wouldChange, '');
+  },
+});

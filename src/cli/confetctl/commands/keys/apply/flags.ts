@@ -1,0 +1,22 @@
+import { type FlagValues, flag } from '../../../../../lib/flags/index.js';
+import { EXIT } from '../../../../exit-error.js';
+import { WAIT_FLAGS } from '../../../change/wait-flags.js';
+import { MAX_TXN_OPS_FLAG } from '../../../keys/bulk.js';
+
+export const APPLY_FLAGS = {
+  prefix: flag.string('refuse a file that has keys outside of this path'),
+  prune: flag.boolean('delete the other keys under --prefix, except those that others have leased'),
+  check: flag.boolean('--check also fails if a check can’t run; --check=false skips the checks', {
+    default: true,
+  }),
+  'dry-run': flag.boolean('show and check the changes without writing them'),
+  'exit-code': flag.boolean(`with --dry-run: exit ${EXIT.wouldChange} if a key would change`),
+  ...WAIT_FLAGS,
+  batches: flag.boolean("split a change that is too large for one transaction; this isn't atomic"),
+  ...MAX_TXN_OPS_FLAG,
+  interval: flag.seconds('keep running: apply the output of COMMAND, and run it again after this time'),
+  follow: flag.boolean('keep running: apply each line from COMMAND, a JSON object with all keys'),
+  ttl: flag.seconds('with --interval or --follow: the keys expire this long after this host fails'),
+};
+
+export type ApplyFlags = FlagValues<typeof APPLY_FLAGS>;

@@ -1,0 +1,38 @@
+import { byteText, shellOperand, shellQuote } from '../../../../../lib/text/index.js';
+import { asLines } from '../../../../output/text.js';
+import { type ConnectionSettings, connectionFlags } from '../../../invocation/suggestions.js';
+
+const MAX_COMMANDS = 10;
+
+/**
+ * Explains how to restore keys to a revision. A rollback restores a whole prefix, so there is one for each top-level
+ * directory, with the longest prefix of its keys: `/` would include the reports of the hosts.
+ */
+export function undoAdvice(
+  keys: readonly Buffer[],
+  revision: number,
+  connection: ConnectionSettings,
+): string {
+  // The advice is often read in the log of a CI job, so it also repeats what that job's environment has set.
+  const program = ['confetctl', ...connectionFlags(connection).map(shellQuote)].join(' ');
+  const prefixes = new Map<string, string>();
+  for (const key of keys.map(byteText)) {
+    const directory = /^\/?[^/]*\/?/.exec(key)?.[0] ?? '';
+    prefixes.set(directory, commonDirectory(prefixes.get(directory) ?? key, key));
+  }
+  const commands = [...prefixes.values()].map(
+    (prefix) => `${program} rollback --revision ${revision} ${shellOperand(prefix)}`,
+  );
+  const rest =
+    commands.length > MAX_COMMANDS ? [`and so on for ${commands.length - MAX_COMMANDS} more prefixes`] : [];
+  const lines = [...commands.slice(0, MAX_COMMANDS), ...rest].map((line) => `    ${line}`);
+  return asLines(['To undo the change, and any later one under the same prefix:', ...lines]).trimEnd();
+}
+
+/** Returns the key itself if both are the same. */
+function commonDirectory(a: string, b: string): string {
+  if (a === b) return a;
+  let length = 0;
+  while (a[length] === b[length]) length++;
+  return a.slice(0, a.slice(0, length).lastIndexOf('/') + 1);
+}

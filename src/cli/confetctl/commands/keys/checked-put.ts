@@ -1,0 +1,33 @@
+import type { Client } from '../../../../client/index.js';
+import type { PutRequest } from '../../../../proto/generated/etcd_rpc.js';
+import { modifiedAt, putOp } from '../../../../proto/index.js';
+import { failure } from '../../../exit-error.js';
+import type { Proposal } from '../../change/review.js';
+import { rejectLeased } from '../../keys/plan.js';
+import { CHANGED_MEANWHILE } from '../../keys/write.js';
+
+/**
+ * `put --check`: returns what to review, and a `put` that fails if the key has changed since. `choosesLease` means that the
+ * user has said which lease the key gets.
+ */
+export async function proposePut(
+  client: Client,
+  { key, value }: PutRequest,
+  choosesLease: boolean,
+): Promise<Proposal & Pick<Client, 'put'>> {
+  const [before] = (await client.range({ key })).kvs;
+  const changes = [{ key, before, value }];
+  if (!choosesLease) rejectLeased(changes, 'keep its lease with --ignore-lease, or delete it first');
+  return {
+    changes,
+    async put(request) {
+      const { header, responses } = await client.txn({
+        compare: [modifiedAt(key, before?.modRevision ?? 0)],
+        success: [putOp(request)],
+      });
+      const response = responses[0]?.response;
+      if (response?.$case !== 'responsePut') throw failure(CHANGED_MEANWHILE);
+      return { ...response.value, header };
+    },
+  };
+}

@@ -1,0 +1,105 @@
+import { flag } from '../../../../lib/flags/index.js';
+import { Mutex } from '../../../../lib/index.js';
+import { unlessAborted } from '../../../../lib/io/index.js';
+import { bytesOf, byteText } from '../../../../lib/text/index.js';
+import { type Event, Event_EventType } from '../../../../proto/generated/etcd_kv.js';
+import { changeOfPut, type HookEvent, hookEnvironment } from '../../../../render/hooks/index.js';
+import { EXIT, ExitError, failure } from '../../../exit-error.js';
+import { goQuote } from '../../../output/text.js';
+import { keyRange, utf8 } from '../../invocation/arguments.js';
+import { badArguments, command } from '../../invocation/command.js';
+import { type CliDeps, describeExit } from '../../invocation/deps.js';
+import { warnOfOutage } from '../../invocation/majority.js';
+import { withLeadingSlash } from '../../keys/other-spelling.js';
+import { type ActiveWatch, startWatch, type WatchHandlers } from './watch-loop.js';
+
+export const execWatch = command({
+  synopsis: '[flags] <key> -- cmd args…',
+  description:
+    'exec-watch exists for scripts that were written for etcdctl. For anything new, prefer a [[hook]] in conf.d, which also retries a failed command, and continues after a restart.\n\n' +
+    'The command runs once for each change, in order, and finds the change in these variables, without quotes: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX. The variables of a hook are set too. If the command fails, exec-watch says so and continues with the next change. As in etcdctl, a command that can’t be started ends the watch.\n\n' +
+    'Unlike etcdctl, exec-watch waits for each run before it starts the next, and needs no v2 API. The action is always `set` or `delete`, never `create`, `update` or `expire`. Hidden keys count too, and deleting a directory runs the command for each of its keys. For etcdctl’s behavior and its connection flags, such as --peers, set ETCDCTL_API=2.\n\n' +
+    'A key or value that has a NUL, isn’t UTF-8 or is longer than 64 KiB leaves its variable unset, with a warning. Watching `foo` also watches `/foo`, because `confetctl set foo` stores the key with a slash; the order holds within each spelling.\n\n' +
+    'After a lost connection, exec-watch continues where it was. If the store has compacted that revision, changes may be missing, and it exits with 5. For an idle key, that revision can be 20 minutes old, so let the store keep a longer history. Unlike a hook, exec-watch may not notice that etcd was restored from a backup while the connection was lost, and it reads the records of --discovery-srv only at its start.',
+  examples: [
+    ['confetctl exec-watch /web/ --prefix -- ./sync.sh', 'run a script when a key below /web/ changes'],
+  ],
+  flags: {
+    prefix: flag.boolean('all keys that begin with <key>'),
+    recursive: flag.boolean('the key and all keys under <key>/', { short: 'r' }),
+    rev: flag.integer('replay the changes since this revision; 0 means only new ones'),
+    'after-index': flag.integer('like --rev, but begin after this revision', { min: 0 }),
+  },
+  async run(invocation, { prefix, recursive, rev, 'after-index': afterIndex }) {
+    const { args, argsBeforeDashes = 1, deps } = invocation;
+    const [key, ...others] = args.slice(0, argsBeforeDashes);
+    const exec = args.slice(argsBeforeDashes);
+    if (key === undefined || others.length > 0 || exec.length === 0) {
+      throw badArguments('exec-watch needs one key and a command: exec-watch [--prefix] KEY -- cmd args…');
+    }
+    if (rev !== 0 && afterIndex !== 0) throw badArguments('give either --rev or --after-index');
+    const startRevision = afterIndex === 0 ? rev : afterIndex + 1;
+    const interrupted = deps.interruptSignal();
+    const client = await invocation.client();
+    const mutex = new Mutex();
+    const follow = (name: Buffer, handlers?: Pick<WatchHandlers, 'warn'>): ActiveWatch => {
+      const range = keyRange(name, undefined, { prefix: prefix || recursive });
+      const event = async (received: Event): Promise<void> => {
+        const change = toHookEvent(received);
+        if (change !== undefined && (!recursive || isInDirectory(change.key, byteText(name))))
+          await runCommand(exec, change, deps);
+      };
+      // Without progress notifications, the watch of an idle key would resume at a revision that is long compacted.
+      const options = { ...range, startRevision, prevKv: true, progressNotify: true };
+      return startWatch(client, options, { ...handlers, event }, mutex);
+    };
+    const given = follow(utf8(key), { warn: (line) => warnOfOutage(invocation, line) });
+    const otherKey = withLeadingSlash(utf8(key));
+    const other = otherKey && follow(otherKey);
+    const otherEnded = other?.ended.then(async (end) => {
+      if (end.kind !== 'cancelled') return end;
+      // The user may have a permission only for the key as it was given.
+      await deps.stderr(`warning: /${key} is not watched (${end.reason})\n`);
+      return await given.ended;
+    });
+    try {
+      const end = await unlessAborted(Promise.race([given.ended, otherEnded ?? given.ended]), interrupted);
+      if (end !== undefined)
+        throw new ExitError(EXIT.interrupted, `watch is canceled by the server (${end.reason})`);
+    } finally {
+      given.close();
+      other?.close();
+    }
+  },
+});
+
+/** Rejects only if the command can't be started. */
+async function runCommand(exec: readonly string[], event: HookEvent, deps: CliDeps): Promise<void> {
+  const env = hookEnvironment({ revision: event.modRevision, count: 1, events: [event] });
+  const change = `${goQuote(bytesOf(event.key))} at revision ${event.modRevision}`;
+  for (const name of ['ETCD_WATCH_KEY', 'ETCD_WATCH_VALUE'])
+    if (env[name] === undefined)
+      await deps.stderr(
+        `warning: ${name} is not set for ${change}: the text has a NUL, isn't UTF-8 or is longer than 64 KiB\n`,
+      );
+  const exit = await deps.execute(exec, env, 'ignore');
+  if ('failure' in exit) throw failure(exit.failure);
+  if ('signal' in exit || exit.exitCode !== 0)
+    await deps.stderr(`${exec[0]} failed for ${change}: ${describeExit(exit)}\n`);
+}
+
+/** As in the v2 API, the directory `/foo` covers `/foo` and `/foo/bar`, but not `/foobar`. */
+function isInDirectory(key: string, directory: string): boolean {
+  return key === directory || key.startsWith(directory.endsWith('/') ? directory : `${directory}/`);
+}
+
+function toHookEvent({ type, kv, prevKv }: Event): HookEvent | undefined {
+  if (kv === undefined) return undefined;
+  const { modRevision, createRevision } = kv;
+  const [key, value, previous] = [byteText(kv.key), byteText(kv.value), prevKv && byteText(prevKv.value)];
+  if (type === Event_EventType.DELETE) return { type: 'delete', key, value, previous, modRevision };
+  // The previous value is missing if its revision has been compacted.
+  const isUnknown = previous === undefined && createRevision !== modRevision;
+  const change = isUnknown ? undefined : changeOfPut(value, previous);
+  return { type: 'put', change, key, value, previous, modRevision };
+}

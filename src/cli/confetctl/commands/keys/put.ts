@@ -1,0 +1,98 @@
+import { buffer } from 'node:stream/consumers';
+import { type FlagValues, flag } from '../../../../lib/flags/index.js';
+import type { PutRequest } from '../../../../proto/generated/etcd_rpc.js';
+import { putJson } from '../../../output/json.js';
+import { previousIn, submitChange } from '../../change/submit.js';
+import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
+import { parseLeaseId, utf8 } from '../../invocation/arguments.js';
+import { badArguments, command } from '../../invocation/command.js';
+
+/** Flags that are also valid for a put inside a transaction. */
+export const PUT_FLAGS = {
+  lease: flag.string('lease to attach the key to, in hex', { default: '0' }),
+  'prev-kv': flag.boolean('also show the key with the value that was overwritten'),
+  'ignore-value': flag.boolean("keep the key's value"),
+  'ignore-lease': flag.boolean("keep the key's lease"),
+};
+
+/** Builds the request for `put <key> [value]`; calls `readValue` if the value isn't an argument. */
+export async function putRequest(
+  args: readonly Buffer[],
+  flags: FlagValues<typeof PUT_FLAGS>,
+  readValue: () => Promise<Buffer>,
+): Promise<PutRequest> {
+  const [key, value] = args;
+  const ignoreValue = flags['ignore-value'];
+  if (key === undefined) throw badArguments(MISSING_VALUE);
+  if (ignoreValue && value !== undefined) {
+    throw badArguments("put command needs only 1 argument when 'ignore-value' is set");
+  }
+  const lease = parseLeaseId(flags.lease, 'bad lease ID');
+  let bytes = value ?? Buffer.alloc(0);
+  if (value === undefined && !ignoreValue) {
+    bytes = await readValue();
+    if (bytes.length === 0) throw badArguments(MISSING_VALUE);
+  }
+  return {
+    key,
+    value: bytes,
+    lease,
+    prevKv: flags['prev-kv'],
+    ignoreValue,
+    ignoreLease: flags['ignore-lease'],
+  };
+}
+
+const MISSING_VALUE = 'put command needs 1 argument and input from stdin or 2 arguments';
+
+export const put = command({
+  synopsis: '[flags] <key> <value>   (reads standard input if <value> is omitted)',
+  description:
+    'Without --wait, put returns as soon as the key is stored, which may be before any file has changed. With --wait, the exit code also says whether the files and hooks have applied the change. If they haven’t, the key is still stored: use --check to test a value before storing it.\n\n' +
+    'A value that begins with "-" goes after "--": put <key> -- <value>.',
+  examples: [
+    ['confetctl put /web/a 10.0.0.1:80 --wait', 'add a server, and wait until the services have it'],
+    ['confetctl put /app/port 80 --check', 'store the key only if the new files pass their checks'],
+    ['confetctl put /tls/cert < cert.pem', 'store the content of a file'],
+  ],
+  flags: {
+    ...PUT_FLAGS,
+    ttl: flag.seconds('delete the key after this time, by attaching it to a new lease; 0: never'),
+    check: flag.boolean(
+      'first show how files would change, and store the key only if their checks run and pass',
+    ),
+    ...WAIT_FLAGS,
+  },
+  async run(invocation, flags, origins) {
+    validateWaitFlags(flags, origins);
+    if (flags.check && flags['ignore-value'])
+      throw badArguments('--check needs a value: remove --ignore-value');
+    const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.deps.stdin));
+    if (flags.ttl < 0) throw badArguments('--ttl must not be negative');
+    if (flags.ttl > 0 && (request.lease !== 0n || request.ignoreLease))
+      throw badArguments('--ttl creates a lease, so it can’t be used with --lease or --ignore-lease');
+    const printer = await invocation.printer();
+    const choosesLease = flags.ttl > 0 || request.lease !== 0n || request.ignoreLease;
+    await submitChange(invocation, flags, origins, {
+      puts: [{ ...request, hasNewLease: flags.ttl > 0 }],
+      readPrevious: previousIn(invocation, [{ key: request.key, rangeEnd: Buffer.alloc(0) }]),
+      hasTypedKeys: true,
+      async propose() {
+        if (!flags.check) return undefined;
+        const { proposePut } = await import('./checked-put.js');
+        return await proposePut(await invocation.client(), request, choosesLease);
+      },
+      async store(client, reviewed) {
+        const lease =
+          flags.ttl > 0 ? (await client.leaseGrant({ TTL: Math.ceil(flags.ttl / 1_000) })).ID : request.lease;
+        const response = await (reviewed ?? client).put({ ...request, lease });
+        const revision = response.header?.revision ?? 0;
+        return {
+          change: { revision, since: revision, written: [request.key], deleted: [] },
+          text: printer.put(response),
+          json: putJson(response),
+        };
+      },
+    });
+  },
+});

@@ -1,0 +1,165 @@
+import type { Client } from '../../../../client/index.js';
+import { flag } from '../../../../lib/flags/index.js';
+import type { KeyValue } from '../../../../proto/generated/etcd_kv.js';
+import { deleteOp, modifiedAt, putOp } from '../../../../proto/index.js';
+import { failure } from '../../../exit-error.js';
+import { type Proposal, tooLargeToCheck } from '../../change/review.js';
+import { type Summary, submitChange } from '../../change/submit.js';
+import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
+import { badArguments, command } from '../../invocation/command.js';
+import {
+  isUnder,
+  MAX_TXN_OPS_FLAG,
+  revisionsText,
+  splitIntoTransactions,
+  type TransactionLimits,
+} from '../../keys/bulk.js';
+import { nestedTransaction } from '../../keys/nested-transaction.js';
+import { STEP_OVERHEAD_BYTES, transactionLimits } from '../../keys/write.js';
+import { explainRevision, showLastChange } from './last-change.js';
+import { planRollback, type Restoration, readPrefixes } from './rollback-plan.js';
+
+export const rollback = command({
+  synopsis: 'PREFIX… [--revision N]',
+  description:
+    'A PREFIX stands for a key and all keys below it: /app includes /app/port, but not /apple. Without --revision, nothing is written: the command shows the last change of those keys, and prints the command that undoes it.\n\n' +
+    'The old values are stored as a new revision, which all hosts apply like any other change. A rollback of more than 4,096 keys or 1.5 MiB takes several revisions. The rollback stops if somebody changes one of the keys meanwhile. It neither creates nor deletes keys that have a lease.',
+  examples: [
+    ['confetctl rollback /web', 'show the last change, and how to undo it'],
+    ['confetctl rollback /web --revision 41 --dry-run', 'show what would change'],
+    ['confetctl rollback /web --revision 41 --wait', 'restore the keys, and wait for the files'],
+  ],
+  flags: {
+    revision: flag.integer('the revision to restore'),
+    ...MAX_TXN_OPS_FLAG,
+    'dry-run': flag.boolean('show and check the changes without writing them'),
+    ...WAIT_FLAGS,
+  },
+  async run(invocation, flags, origins) {
+    const prefixes = invocation.args;
+    if (prefixes.length === 0)
+      throw badArguments('rollback needs a key or a prefix: confetctl history lists the latest changes');
+    if (origins.revision === 'default') {
+      await showLastChange(invocation, prefixes);
+      // With these flags, exit code 0 would mean that the hosts have applied a rollback, or that it has passed its checks.
+      if (flags.wait || flags.drain !== '' || flags['dry-run'])
+        throw badArguments('--wait, --drain and --dry-run need --revision');
+      return;
+    }
+    if (flags.revision <= 0) throw badArguments('--revision must be at least 1');
+    validateWaitFlags({ ...flags, ...(flags['dry-run'] && { check: true }) }, origins);
+    const client = await invocation.client();
+    const latest = await readPrefixes(client, prefixes);
+    const earlier = await readPrefixes(client, prefixes, flags.revision);
+    // A misspelt prefix must not pass for a rollback that was needless.
+    const names = [...latest.pairs, ...earlier.pairs].map(({ key }) => key.toString('utf8'));
+    for (const prefix of prefixes.filter((one) => !names.some((name) => isUnder(one, name))))
+      await invocation.deps.stderr(
+        `warning: there is no key at or below ${prefix}, now or at revision ${flags.revision}\n`,
+      );
+    const { changes, leased, kept } = planRollback(earlier.pairs, latest.pairs);
+    for (const key of leased)
+      await invocation.deps.stderr(
+        `${key.toString('utf8')} was attached to a lease that is gone: it is not restored\n`,
+      );
+    for (const key of kept)
+      await invocation.deps.stderr(`${key.toString('utf8')} is attached to a lease: it is not deleted\n`);
+    if (changes.length + leased.length + kept.length === 0)
+      await explainRevision(invocation, prefixes, flags.revision);
+    const changed = new Set(changes.map(({ key }) => key.toString('latin1')));
+    const limits = transactionLimits(flags['max-txn-ops'], invocation.globals['max-request-bytes']);
+    const isPreview = flags['dry-run'] && changes.length > 0;
+    const dryRun = isPreview
+      ? { text: 'dry run, nothing was written\n', json: { revisions: [] } }
+      : summaryOf([], []);
+
+    await submitChange(invocation, flags, origins, {
+      puts: changes.flatMap(({ key, put }) => (put === undefined ? [] : { ...put, key })),
+      readPrevious: async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1'))),
+      isMeantToLast: true,
+      propose: async () => (isPreview ? proposalOf(changes, latest.pairs, limits) : undefined),
+      dryRun: flags['dry-run'] ? dryRun : undefined,
+      async store() {
+        const revisions = await applyChanges(client, changes, latest.revision, limits);
+        // Keys that are already restored may not have been applied.
+        const unchanged = changes.length === 0 ? latest.pairs.map(({ key }) => key) : [];
+        const change = {
+          revision: revisions.at(-1) ?? latest.revision,
+          since: revisions[0],
+          written: [...unchanged, ...changes.filter(({ put }) => put !== undefined).map(({ key }) => key)],
+          deleted: changes.filter(({ put }) => put === undefined).map(({ key }) => key),
+        };
+        return { change, ...summaryOf(changes, revisions) };
+      },
+    });
+  },
+});
+
+function proposalOf(
+  restorations: readonly Restoration[],
+  latest: readonly KeyValue[],
+  { maxBytes }: TransactionLimits,
+): Proposal {
+  const current = new Map(latest.map((pair) => [pair.key.toString('latin1'), pair]));
+  const changes = restorations.map(({ key, put }) => ({
+    key,
+    before: current.get(key.toString('latin1')),
+    value: put?.value,
+  }));
+  return {
+    changes,
+    skipped: tooLargeToCheck(changes, maxBytes),
+    bypass: 'restore them without checks by omitting --dry-run',
+  };
+}
+
+/** Applies the changes and returns the revisions that it created. */
+async function applyChanges(
+  client: Client,
+  changes: readonly Restoration[],
+  readRevision: number,
+  limits: TransactionLimits,
+): Promise<number[]> {
+  const revisions: number[] = [];
+  let restoredCount = 0;
+  const batches = [...splitIntoTransactions(changes, limits, restorationBytes)];
+  const writes = changes.map((change) => ({ key: change.key, op: restorationOp(change) }));
+  const nested = batches.length > 1 ? nestedTransaction(writes, readRevision, limits) : undefined;
+  for (const batch of nested === undefined ? batches : [changes]) {
+    const { succeeded, header } = await client.txn(
+      nested ?? {
+        compare: batch.map(({ key, modRevision }) => modifiedAt(key, modRevision)),
+        success: batch.map(restorationOp),
+      },
+    );
+    if (!succeeded) {
+      throw failure(
+        `a key changed meanwhile: ${restoredCount} of ${changes.length} keys are restored; run the command again`,
+      );
+    }
+    restoredCount += batch.length;
+    revisions.push(header?.revision ?? 0);
+  }
+  return revisions;
+}
+
+/** The key counts twice, because the comparison contains it as well. */
+function restorationBytes({ key, put }: Restoration): number {
+  return 2 * key.length + (put?.value.length ?? 0) + STEP_OVERHEAD_BYTES;
+}
+
+function restorationOp({ key, put }: Restoration) {
+  return put === undefined
+    ? deleteOp({ key })
+    : putOp({ key, value: put.value, ignoreLease: put.keepsLease });
+}
+
+function summaryOf(changes: readonly Restoration[], revisions: readonly number[]): Summary {
+  const put = changes.filter(({ put: restored }) => restored !== undefined).length;
+  const deleted = changes.length - put;
+  const text =
+    revisions.length === 0
+      ? 'nothing to do: the keys already match that revision'
+      : `${revisionsText(revisions)}: ${put} put, ${deleted} deleted`;
+  return { text: `${text}\n`, json: { put, deleted, revisions } };
+}

@@ -1,0 +1,180 @@
+import { flag, parseInteger } from '../../../../lib/flags/index.js';
+import {
+  Compare,
+  Compare_CompareTarget as CompareTarget,
+  type RequestOp,
+  Compare_CompareResult as Result,
+  type TxnResponse,
+} from '../../../../proto/generated/etcd_rpc.js';
+import { EXIT, ExitError } from '../../../exit-error.js';
+import { txnJson } from '../../../output/json.js';
+import { previousIn, submitChange } from '../../change/submit.js';
+import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
+import type { RangeSelector } from '../../invocation/arguments.js';
+import { badArguments, command } from '../../invocation/command.js';
+import { readLines } from '../../invocation/lines.js';
+import { goUnquote, parseTokens, tokenize } from '../../invocation/tokenize.js';
+import type { RequestedChange } from '../../wait/change.js';
+import { DEL_FLAGS, delRequest } from './del.js';
+import { GET_FLAGS, getRequest } from './get.js';
+import { PUT_FLAGS, putRequest } from './put.js';
+
+export const txn = command({
+  synopsis: '[-i]',
+  description:
+    'Reads three parts from standard input, each ended by an empty line: comparisons, requests to run if all are true, ' +
+    'and requests to run otherwise. For example:\n' +
+    '  val("/web/active") = "blue"\n\n  put /web/active green\n\n  get /web/active\n\n' +
+    'Comparisons: ver, create, mod, val, lease; with =, !=, <, >. Requests: get, put, del, with their flags.',
+  flags: {
+    interactive: flag.boolean('prompt for each part', { short: 'i' }),
+    ...WAIT_FLAGS,
+  },
+  async run(invocation, flags, origins) {
+    if (invocation.args.length !== 0) throw badArguments('txn command does not accept argument');
+    validateWaitFlags(flags, origins);
+    const printer = await invocation.printer();
+    const lines = readLines(invocation.deps.stdin);
+    const prompt = (text: string): Promise<void> =>
+      flags.interactive ? invocation.print(`${text}\n`) : Promise.resolve();
+    await prompt('compares:');
+    const compare = (await readSection(lines)).map(parseCompare);
+    await prompt('success requests (get, put, del):');
+    const success = await parseRequests(await readSection(lines));
+    await prompt('failure requests (get, put, del):');
+    const failure = await parseRequests(await readSection(lines));
+    const ops = [...success, ...failure];
+    await submitChange(invocation, flags, origins, {
+      puts: ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? request.value : [])),
+      readPrevious: previousIn(invocation, rangesOf(ops)),
+      hasTypedKeys: true,
+      async store(client) {
+        const response = await client.txn({ compare, success, failure });
+        const change = changeOf(response.succeeded ? success : failure, response);
+        return { change, text: printer.txn(response), json: txnJson(response) };
+      },
+    });
+  },
+});
+
+/** The keys that requests write or delete. */
+function rangesOf(ops: readonly RequestOp[]): readonly RangeSelector[] {
+  return ops.flatMap(({ request }) => {
+    if (request?.$case === 'requestPut') return { key: request.value.key, rangeEnd: Buffer.alloc(0) };
+    return request?.$case === 'requestDeleteRange' ? request.value : [];
+  });
+}
+
+/** `ops` are the requests that have run. */
+function changeOf(ops: readonly RequestOp[], { header, responses }: TxnResponse): RequestedChange {
+  const written = ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? [request.value.key] : []));
+  const deletions = ops.flatMap(({ request }) =>
+    request?.$case === 'requestDeleteRange' ? request.value : [],
+  );
+  const counts = responses.flatMap(({ response }) =>
+    response?.$case === 'responseDeleteRange' ? response.value.deleted : [],
+  );
+  const hasDeleted = counts.some((count) => count > 0);
+  const revision = header?.revision ?? 0;
+  return {
+    revision,
+    since: written.length > 0 || hasDeleted ? revision : undefined,
+    written,
+    unmatched: deletions.filter((_, index) => counts[index] === 0).map(({ key }) => key),
+    deleted: deletions.some(({ rangeEnd }) => rangeEnd.length > 0)
+      ? undefined
+      : deletions.map(({ key }) => key),
+  };
+}
+
+/** Reads lines up to the next empty line. */
+async function readSection(lines: AsyncGenerator<string, void>): Promise<string[]> {
+  const section: string[] = [];
+  for (;;) {
+    const next = await lines.next();
+    if (next.done === true) throw new ExitError(EXIT.invalidInput, 'EOF');
+    const line = next.value.trim();
+    if (line === '') return section;
+    section.push(line);
+  }
+}
+
+function parseRequests(lines: readonly string[]): Promise<RequestOp[]> {
+  return Promise.all(lines.map(parseRequest));
+}
+
+async function parseRequest(line: string): Promise<RequestOp> {
+  const [verb = Buffer.alloc(0), ...words] = tokenize(line);
+  if (words.length === 0) throw new ExitError(EXIT.invalidInput, `invalid txn compare request: ${line}`);
+  switch (verb.toString('utf8')) {
+    case 'put': {
+      const { args, flags } = parseTokens(PUT_FLAGS, words);
+      return { request: { $case: 'requestPut', value: await putRequest(args, flags, NO_INPUT) } };
+    }
+    case 'get': {
+      const { args, flags } = parseTokens(GET_FLAGS, words);
+      return { request: { $case: 'requestRange', value: getRequest(args, flags) } };
+    }
+    case 'del': {
+      const { args, flags } = parseTokens(DEL_FLAGS, words);
+      return { request: { $case: 'requestDeleteRange', value: delRequest(args, flags) } };
+    }
+    default:
+      throw new ExitError(EXIT.invalidInput, `invalid txn request: ${line} (expected get, put or del)`);
+  }
+}
+
+/** A put can't read its value from standard input, because that holds the transaction itself. */
+const NO_INPUT = (): Promise<Buffer> => Promise.resolve(Buffer.alloc(0));
+
+const OPERATORS: Readonly<Record<string, Result>> = {
+  '=': Result.Equal,
+  '!=': Result.NotEqual,
+  '<': Result.Less,
+  '>': Result.Greater,
+};
+
+/** Parses a comparison such as `mod("key") > "0"`. Throws an error that quotes the line if it is malformed. */
+export function parseCompare(line: string): Compare {
+  const malformed = (reason = ''): ExitError =>
+    new ExitError(EXIT.invalidInput, `malformed comparison: ${line}${reason === '' ? '' : ` (${reason})`}`);
+  const [match, target, quotedKey = '', operator = '', quotedValue = ''] = COMPARISON.exec(line) ?? [];
+  if (match === undefined) throw malformed('expected target("key") operator "value"');
+  const key = goUnquote(quotedKey);
+  const value = goUnquote(quotedValue);
+  if (key === undefined || value === undefined) throw malformed('invalid escape sequence in a quoted string');
+  const result = Object.hasOwn(OPERATORS, operator) ? OPERATORS[operator] : undefined;
+  if (result === undefined) throw malformed(`unknown operator ${operator}: expected =, !=, < or >`);
+  const number = (): number => {
+    const parsed = parseInteger(value.toString('utf8'));
+    if (parsed === undefined) throw new ExitError(EXIT.invalidInput, `invalid txn compare request: ${line}`);
+    return parsed;
+  };
+  const build = (kind: CompareTarget, targetUnion: Compare['targetUnion']): Compare =>
+    Compare.fromPartial({ result, target: kind, key, targetUnion });
+  switch (target) {
+    case 'ver':
+    case 'version':
+      return build(CompareTarget.Version, { $case: 'version', value: number() });
+    case 'c':
+    case 'create':
+      return build(CompareTarget.Create, { $case: 'createRevision', value: number() });
+    case 'm':
+    case 'mod':
+      return build(CompareTarget.Mod, { $case: 'modRevision', value: number() });
+    case 'val':
+    case 'value':
+      return build(CompareTarget.Value, { $case: 'value', value });
+    case 'lease': {
+      const hex = value.toString('utf8');
+      if (!/^[0-9a-f]{1,16}$/i.test(hex)) throw malformed('expected a lease ID in hex');
+      return build(CompareTarget.Lease, { $case: 'lease', value: BigInt.asIntN(64, BigInt(`0x${hex}`)) });
+    }
+    default:
+      throw malformed(`unknown target ${target}`);
+  }
+}
+
+/** A Go string literal. */
+const QUOTED = '("(?:[^"\\\\]|\\\\.)*"|`[^`]*`)';
+const COMPARISON = new RegExp(`^([^(]*)\\(\\s*${QUOTED}\\)\\s+(\\S+)\\s+${QUOTED}`);

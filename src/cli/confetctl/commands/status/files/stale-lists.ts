@@ -1,0 +1,23 @@
+// How a daemon's status shows the prefixes that no list sync keeps current.
+
+import type { GoJson } from '../../../../../lib/text/index.js';
+import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
+import { wrap } from '../../../../output/layout.js';
+import { reasonJson } from '../../../files/json.js';
+import { type Connection, stepLines } from '../../../invocation/suggestions.js';
+
+export function staleListLines({ staleLists }: RenderStatusResponse, connection: Connection): string[] {
+  return staleLists.flatMap(({ reason }) =>
+    reason ? [...wrap(`error: ${reason.message}`, ''), ...stepLines(reason.steps, connection)] : [],
+  );
+}
+
+/** Undefined if there are none. */
+export function staleListsJson({ staleLists }: RenderStatusResponse): GoJson | undefined {
+  if (staleLists.length === 0) return undefined;
+  return staleLists.map(({ prefix, ageSeconds, reason }) => ({
+    prefix,
+    age_seconds: ageSeconds,
+    reason: reasonJson(reason),
+  }));
+}

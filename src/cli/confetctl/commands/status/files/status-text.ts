@@ -1,0 +1,229 @@
+import { groupByCause } from '../../../../../fleet/index.js';
+import { authorText, oneLine, plural, printableLine } from '../../../../../lib/text/index.js';
+import {
+  type ChangedKey,
+  type HookStatus,
+  type LineCounts,
+  type RenderCause,
+  type RenderStatusResponse,
+  type ResourceStatus,
+  RunningCommand_Kind,
+  ServiceStatus_Result,
+  type Status,
+} from '../../../../../proto/generated/render.js';
+import { isProblem, type Step, stateName, warningLabel } from '../../../../../proto/index.js';
+import { caveatOf } from '../../../../../success/index.js';
+import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.js';
+import { formatAge, formatTimestamp } from '../../../../output/time.js';
+import { maxDisplayWidth, padToWidth } from '../../../../width.js';
+import { shortenPath, shortenPathsIn } from '../../../files/paths.js';
+import { occurrenceOf } from '../../../files/problems.js';
+import { type Connection, stepLines } from '../../../invocation/suggestions.js';
+import { staleListLines } from './stale-lists.js';
+
+/** Maximum number of changed keys that are named for a file. */
+const MAX_KEYS = 3;
+
+/** A file or a hook in the list. */
+interface Row {
+  /** The path of the file, or the name of the hook. */
+  readonly dest: string;
+  readonly status: Status | undefined;
+  /** The state and the name of the file or hook, and how far it has come. */
+  readonly heading: readonly string[];
+  /** The change of keys with which its problem began; '' if there is none. */
+  readonly change: string;
+}
+
+/**
+ * Formats the state of each file and hook in 80 columns. Problems come first: the files that have the same one, its
+ * explanation with the next steps, and then what it holds back.
+ */
+export function statusText(
+  response: RenderStatusResponse,
+  nowMs: number,
+  indicators: Indicators,
+  connection: Connection,
+): string {
+  const { resources, hooks, configErrors, warnings, source, sourceState } = response;
+  const width = maxDisplayWidth(resources.map(({ dest }) => shortenPath(dest)));
+  const rows = [
+    ...resources.map((resource) => fileRow(resource, width, indicators, nowMs)),
+    ...hooks.map((hook) => hookRow(hook, indicators, nowMs)),
+  ];
+  const hasProblem = ({ status }: Row): boolean => isProblem(stateName(status));
+  const causes = groupByCause(
+    rows.filter(hasProblem).map((row) => ({ ...row, ...occurrenceOf(row.dest, row.status) })),
+  );
+  const isHealthyLocalStore = source === 'embedded' && (sourceState === '' || sourceState === 'connected');
+  const lines = [
+    // The source (where the keys come from) is omitted if it is the member's own store, except when the member is cut
+    // off from its cluster.
+    ...(isHealthyLocalStore ? [] : wrap(sourceLine(response, nowMs), '')),
+    ...configErrors.flatMap((error) => wrap(`config error: ${error}`, '')),
+    ...staleListLines(response, connection),
+    ...causes
+      .flatMap((cause) => [cause, ...cause.consequences])
+      .flatMap(({ occurrences, steps }) => rowLines(occurrences, steps, connection)),
+    ...rows
+      .filter((row) => !hasProblem(row))
+      .flatMap((row) => rowLines([row], row.status?.reason?.steps ?? [], connection)),
+    ...wrap(unlistedFilesNote(response), ''),
+    ...wrap(hiddenHooksNote(response), ''),
+    ...warnings.flatMap((warning) => wrap(`warning: ${warning}`, '')),
+  ];
+  return lines.map((line) => `${printableLine(line)}\n`).join('');
+}
+
+function fileRow(resource: ResourceStatus, width: number, indicators: Indicators, nowMs: number): Row {
+  const { dest, status, cause, lines } = resource;
+  const label = `${indicators[stateName(status)]} ${padToWidth(shortenPath(dest), width)}`;
+  const change = cause === undefined ? '' : describeCause(cause, lines, nowMs);
+  return { dest, status, heading: labeled(label, describeProgress(resource, nowMs)), change };
+}
+
+/** Rows that have the same reason. The first one has the explanation, so that it isn't hidden below hundreds of files. */
+function rowLines(
+  [first, ...others]: readonly [Row, ...Row[]],
+  steps: readonly Step[],
+  connection: Connection,
+): string[] {
+  const warningLines = ({ status }: Row): string[] =>
+    (status?.warnings ?? []).flatMap((warning) => [
+      ...wrap(`${warningLabel(warning)}: ${warning.message}`, INDENT),
+      ...stepLines(warning.steps, connection),
+    ]);
+  return [
+    ...first.heading,
+    ...wrap(shortenPathsIn(first.status?.reason?.message ?? ''), INDENT),
+    ...wrap(first.change, INDENT),
+    ...stepLines(steps, connection),
+    ...warningLines(first),
+    ...others.flatMap((row) => [...row.heading, `${INDENT}for the same reason`, ...warningLines(row)]),
+  ];
+}
+
+function hookRow({ name, status, backlog }: HookStatus, indicators: Indicators, nowMs: number): Row {
+  const retryInSeconds = Math.max(1, Math.ceil(((status?.retryAt ?? 0) - nowMs) / 1000));
+  const progress = [
+    `rev ${status?.appliedRevision ?? 0}`,
+    backlog > 0 ? `, ${plural(backlog, 'change')} to deliver` : '',
+    status?.retryAt ? `; retry in ${retryInSeconds} s` : '',
+  ];
+  const heading = labeled(`${indicators[stateName(status)]} hook ${name}`, progress.join(''));
+  return { dest: name, status, heading, change: '' };
+}
+
+function hiddenHooksNote({ hiddenHooks }: RenderStatusResponse): string {
+  return hiddenHooks === 0
+    ? ''
+    : `${plural(hiddenHooks, 'hook')} not shown: this user may not read all of their keys`;
+}
+
+/** Describes how far a file has come, such as `rev 3, wanted 4; retry in 1 s`. */
+function describeProgress(resource: ResourceStatus, nowMs: number): string {
+  const { status, wantedRevision, reloadDue, service } = resource;
+  const appliedRevision = status?.appliedRevision ?? 0;
+  const isBehind = stateName(status) !== 'up_to_date' && appliedRevision < wantedRevision;
+  const parts = [
+    appliedRevision === 0 ? 'not written' : `rev ${appliedRevision}`,
+    ...(isBehind ? [`wanted ${wantedRevision}`] : []),
+    ...(reloadDue ? ['not reloaded'] : []),
+    ...(isLoaded(resource) ? [`loaded by ${service?.name}`] : []),
+  ].join(', ');
+  const next = describeNextStep(resource, nowMs);
+  return next === '' ? parts : `${parts}; ${next}`;
+}
+
+/** A command that has been running for this long may hang. */
+const LONG_COMMAND_MS = 2_000;
+
+const COMMAND_NAMES: Readonly<Partial<Record<RunningCommand_Kind, string>>> = {
+  [RunningCommand_Kind.CHECK]: 'check_cmd',
+  [RunningCommand_Kind.VERIFY]: 'verify_cmd',
+  [RunningCommand_Kind.RELOAD]: 'reload_cmd',
+  [RunningCommand_Kind.SERVICE]: 'reload',
+};
+
+/** Describes a command that runs for long, or else the next attempt, such as `retry in 4 s`. Empty if there is neither. */
+export function describeNextStep(
+  { status, running, reloadDue }: Pick<ResourceStatus, 'status' | 'running' | 'reloadDue'>,
+  nowMs: number,
+): string {
+  const seconds = (ms: number): string => `${Math.max(1, Math.ceil(ms / 1000))} s`;
+  if (running !== undefined && running.durationMs >= LONG_COMMAND_MS)
+    return `${COMMAND_NAMES[running.kind] ?? 'a command'} running for ${seconds(running.durationMs)}`;
+  if (status === undefined || status.retryAt === 0) return '';
+  const step = stateName(status) !== 'pending' ? 'retry' : reloadDue ? 'reload' : 'write';
+  return `${step} in ${seconds(status.retryAt - nowMs)}`;
+}
+
+/** Explains why no file is listed, or how many are hidden from this user. Empty if all files are listed. */
+export function unlistedFilesNote(response: RenderStatusResponse): string {
+  const { resources, hidden, hooks, configErrors, configErrorCount } = response;
+  if (hidden === 0) {
+    if (resources.length + hooks.length + configErrors.length > 0) return '';
+    return configErrorCount === 0
+      ? 'no file to render: conf.d has no resource, or no key matches a for_each'
+      : 'conf.d or a template has an error, which this user may not see';
+  }
+  const files = hidden === 1 ? '1 file is' : `${hidden} files are`;
+  return `${files} not shown: this user may not read all keys that the templates may see`;
+}
+
+/** Whether the service has proved that it runs with the file, and no warning casts doubt on that. */
+function isLoaded({ status, service }: ResourceStatus): boolean {
+  return (
+    stateName(status) === 'up_to_date' &&
+    (service?.restored ?? service)?.result === ServiceStatus_Result.ACTIVE &&
+    !status?.warnings.some((warning) => caveatOf(warning) === 'unconfirmed')
+  );
+}
+
+/** Names who changed a key, such as `alice through m1`; empty if the source doesn't say. */
+export function describeAuthor({ changedBy, deleted }: ChangedKey): string {
+  if (changedBy === undefined) return '';
+  return `${authorText(changedBy)}${changedBy.isInternal && deleted ? ' (lease ended)' : ''}`;
+}
+
+/** Describes who changed what, such as `changed 12s ago: /a by alice, /b and 3 more (+2 -1 lines)`. */
+function describeCause(
+  { at, count, keys, revision }: RenderCause,
+  lines: LineCounts | undefined,
+  nowMs: number,
+): string {
+  const shown = keys.slice(0, MAX_KEYS).map((change) => {
+    const author = describeAuthor(change);
+    return `${change.deleted ? 'delete ' : ''}${change.key}${author === '' ? '' : ` by ${author}`}`;
+  });
+  const more = count - shown.length;
+  // If the change couldn't be rendered, the lines are those of an earlier one.
+  const size =
+    lines === undefined || lines.revision < revision ? '' : ` (+${lines.added} -${lines.removed} lines)`;
+  const when = at === 0 ? '' : ` ${formatAge(at, nowMs)} ago`;
+  return `changed${when}: ${shown.join(', ')}${more > 0 ? ` and ${more} more` : ''}${size}`;
+}
+
+/**
+ * Describes the backend that the keys come from, such as `source etcdv3 at revision 57, seen 12s ago: lost since
+ * 2026-11-21T12:00:00Z (3m2s): h:2379: connection refused`.
+ */
+export function sourceLine(response: RenderStatusResponse, nowMs: number): string {
+  const { source, sourceRevision, sourceRevisionAt, sourceState, sourceSince, sourceWhere, sourceError } =
+    response;
+  const seen = sourceRevisionAt === 0 ? '' : `, seen ${formatAge(sourceRevisionAt, nowMs)} ago`;
+  const at = `source ${source} at revision ${sourceRevision}${seen}`;
+  const since = `since ${formatTimestamp(sourceSince)} (${formatAge(sourceSince, nowMs)})`;
+  switch (sourceState) {
+    case '':
+      return at;
+    case 'idle':
+      return `source ${source}: ${response.hooks.length === 0 ? 'no keys are needed' : 'used by hooks'}`;
+    case 'connected':
+      return `${at}: connected to ${sourceWhere}`;
+    case 'lost':
+      return `${at}: lost ${since}: ${oneLine(sourceError)}`;
+    default:
+      return `${at}: ${sourceState} ${since}`;
+  }
+}

@@ -1,0 +1,169 @@
+// The troubles of the store's members: a lost majority, members that are down, and certificates that expire.
+
+import type { Client } from '../../../../../client/index.js';
+import {
+  describeDownMembers,
+  describeLostMajority,
+  downMembers,
+  type Host,
+  isHostOf,
+} from '../../../../../fleet/index.js';
+import { codeOf } from '../../../../../lib/index.js';
+import { DAY_MS, EXPIRES_SOON_MS } from '../../../../../lib/net/index.js';
+import { plural } from '../../../../../lib/text/index.js';
+import { type ClusterViewResponse, ClusterViewService } from '../../../../../proto/generated/cluster_view.js';
+import type { Member } from '../../../../../proto/generated/etcd_rpc.js';
+import type { Invocation } from '../../../invocation/command.js';
+import { readClusterView } from '../../../invocation/majority.js';
+import { type Connection, suggest } from '../../../invocation/suggestions.js';
+import type { Trouble } from './troubles.js';
+
+const TIMEOUT_MS = 1_000;
+const START = 'systemctl start confetd';
+/** The status can't know how another host was set up. */
+const OTHER_UNIT = { text: 'After `confetd-setup --unprivileged`, the unit is confetd-store' };
+
+export interface Members {
+  readonly view: ClusterViewResponse;
+  /** The views of those other members that can be asked for their certificates. */
+  readonly others: readonly ClusterViewResponse[];
+  /** The members that were added, but have never started. */
+  readonly unstarted: readonly Member[];
+}
+
+/** Needs no majority, and never rejects. Undefined if the store doesn't respond, or is etcd. */
+export async function readMembers(
+  store: Invocation,
+  endpoints = store.globals.endpoints,
+): Promise<Members | undefined> {
+  const view = await readClusterView(store, endpoints);
+  if (view === undefined) return undefined;
+  return await store
+    .createClient(endpoints, TIMEOUT_MS)
+    .then((client) => completeView(store, client, view))
+    .catch(() => ({ view, others: [], unstarted: [] }));
+}
+
+/** For a store that responds. Undefined only if it is etcd, so that a failed request can't hide a member that is down. */
+export async function requireMembers(store: Invocation, client: Client): Promise<Members | undefined> {
+  const view = await client.call(ClusterViewService.get, {}, 'read').catch((error: unknown) => {
+    if (codeOf(error) === 'unimplemented') return undefined;
+    throw error;
+  });
+  return view && (await completeView(store, client, view));
+}
+
+async function completeView(store: Invocation, client: Client, view: ClusterViewResponse): Promise<Members> {
+  const { members } = await client.memberList(false).catch(() => ({ members: [] }));
+  const isAsked = ({ ID, name }: Member): boolean =>
+    view.certificateExpiry > 0 &&
+    name !== view.name &&
+    view.members.some((one) => one.ID === ID && one.isConnected);
+  const others = await Promise.all(
+    members.filter(isAsked).map(({ clientURLs }) => readClusterView(store, clientURLs)),
+  );
+  return {
+    view,
+    others: others.flatMap((other) => other ?? []),
+    unstarted: members.filter(({ name }) => name === ''),
+  };
+}
+
+interface Context {
+  readonly hosts: readonly Host[];
+  readonly store: Connection;
+  /** Undefined if the endpoint renders no files. */
+  readonly daemon: Connection | undefined;
+  readonly nowMs: number;
+}
+
+/** The most severe first. */
+export function memberTroubles({ view, others, unstarted }: Members, context: Context): readonly Trouble[] {
+  const lost = describeLostMajority(view);
+  // Without a majority, no member can be removed.
+  const absent =
+    lost === undefined
+      ? [...membersDown(view, context), ...unstarted.map((member) => notStarted(member, context))]
+      : [noMajority(lost, context)];
+  return [...absent, ...expiringCertificates([view, ...others], context.nowMs)];
+}
+
+function noMajority(cause: string, { daemon }: Context): Trouble {
+  const pause = daemon && {
+    text: 'To edit the files of this host by hand meanwhile',
+    command: suggest(daemon, 'pause'),
+  };
+  return {
+    level: 'error',
+    code: 'NoMajority',
+    message: `${cause}, so no key can be changed`,
+    steps: [
+      { text: 'On each missing member, check the network, and start confetd', command: START },
+      OTHER_UNIT,
+      ...(pause ? [pause] : []),
+      { text: 'If they are lost for good, follow docs/how-to/recover.md' },
+    ],
+  };
+}
+
+function membersDown(view: ClusterViewResponse, { hosts, store }: Context): readonly Trouble[] {
+  const message = describeDownMembers(view, hosts);
+  if (message === undefined) return [];
+  const removals = downMembers(view).map((member) => {
+    const host = hosts.find((one) => isHostOf(member, one));
+    const forget = host && suggest(store, 'forget', ...(host.name.startsWith('-') ? ['--'] : []), host.name);
+    return {
+      text: `If ${member.name} is gone for good${host ? ', and gets no more requests' : ''}`,
+      command: [removeCommand(member, store), ...(forget ? [forget] : [])].join(' && '),
+    };
+  });
+  const start = { text: 'Check the network and the log there, and start confetd', command: START };
+  return [{ level: 'error', code: 'MemberDown', message, steps: [start, OTHER_UNIT, ...removals] }];
+}
+
+function notStarted(member: Member, { store }: Context): Trouble {
+  return {
+    level: 'error',
+    code: 'MemberNotStarted',
+    message: `the ${member.isLearner ? 'learner' : 'member'} at ${member.peerURLs.join(', ')} was added, but has never started`,
+    steps: [
+      { text: 'Start confetd there, as `member add` has said, and check that the members reach each other' },
+      {
+        text: 'If the address is wrong, remove the member, and add it again',
+        command: removeCommand(member, store),
+      },
+    ],
+  };
+}
+
+function removeCommand({ ID }: Pick<Member, 'ID'>, store: Connection): string {
+  return suggest(store, 'member', 'remove', ID.toString(16));
+}
+
+function expiringCertificates(views: readonly ClusterViewResponse[], nowMs: number): readonly Trouble[] {
+  const remainingMs = ({ certificateExpiry }: ClusterViewResponse) => certificateExpiry * 1_000 - nowMs;
+  const expiring = views.filter((view) => view.certificateExpiry > 0 && remainingMs(view) < EXPIRES_SOON_MS);
+  if (expiring.length === 0) return [];
+  const firstMs = Math.min(...expiring.map(remainingMs));
+  const names = [...new Set(expiring.map(({ name }) => name))].sort().join(', ');
+  const when =
+    firstMs < 0
+      ? 'has expired, so new connections fail'
+      : `expires in ${plural(Math.ceil(firstMs / DAY_MS), 'day')}`;
+  return [
+    {
+      level: firstMs < 0 ? 'error' : 'warning',
+      code: 'MemberCertificateExpires',
+      message: `certificates of ${names} need renewal: the first ${when}`,
+      steps: [
+        {
+          text: 'Where you ran `certs init`, renew them, and copy them to the hosts',
+          command: 'confetctl certs renew',
+        },
+        {
+          text: 'Each member’s log names the file. For the CA, or for your own certificates, see docs/how-to/tls.md',
+        },
+      ],
+    },
+  ];
+}

@@ -1,0 +1,202 @@
+// The problems that hosts report, grouped by their causes.
+
+import {
+  bySeverity,
+  type Cause,
+  type DifferentTemplate,
+  differentTemplates,
+  groupByCause,
+  headingOf,
+  isStaleList,
+  type Occurrence,
+  occurrencesOf,
+} from '../../../../../fleet/index.js';
+import { type GoJson, type GoJsonObject, printableLine } from '../../../../../lib/text/index.js';
+import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
+import { INDENT, wrap } from '../../../../output/layout.js';
+import { abbreviateList } from '../../../../progress.js';
+import { reportedReasonJson } from '../../../hosts/reports.js';
+import { type Connection, causeLines, stepLines, suggest } from '../../../invocation/suggestions.js';
+import { type HostStatus, hidesSomething, type Overview } from './overview.js';
+import type { Selection } from './selection.js';
+
+export interface Problems {
+  readonly causes: readonly Cause[];
+  readonly offline: readonly string[];
+  /** Hosts that have a problem, but whose details weren't read. */
+  readonly unread: readonly string[];
+  /** Other hosts that have more problems than their reports list. */
+  readonly truncated: readonly string[];
+  readonly templates: readonly DifferentTemplate[];
+}
+
+/** Whether the output has explained a problem already. */
+export type IsShown = (occurrence: Occurrence) => boolean;
+
+/** Of files whose templates differ, and of the variants of each. */
+const MAX_TEMPLATES = 5;
+
+export function findProblems({ hosts, daemon }: Overview, selection: Selection): Problems {
+  const namesOf = (test: (status: HostStatus) => boolean): string[] =>
+    bySeverity(
+      selection.hosts.filter((one) => one.state !== 'stopped' && test(one)).map(({ host }) => host),
+    ).map(({ name }) => name);
+  // The cause of one host's problem may be on another host, so the selection applies after the grouping.
+  const causes = groupByCause(
+    hosts.flatMap(({ host, state, details }) =>
+      state === 'stopped' ? [] : occurrencesOf(host.name, details),
+    ),
+  );
+  const reason = { code: '', message: '' };
+  return {
+    causes: causes.filter((cause) => flatten(cause).some(selection.includes)),
+    offline: namesOf(({ state }) => state === 'offline'),
+    unread: namesOf(({ host, details }) => host.summary !== undefined && details === undefined),
+    truncated: namesOf((one) => one.host.name !== daemon?.status.host && omitsFailures(one)),
+    templates: differentTemplates(hosts).filter(({ dest, name, variants }) =>
+      variants.flat().some((host) => selection.includes({ host, dest, name, state: 'warning', reason })),
+    ),
+  };
+}
+
+/** Whether something that is selected has failed or is blocked on a running host, or may be among its unlisted failures. */
+export function hasFailure({ hosts, includes }: Selection, { unread, truncated }: Problems): boolean {
+  const incomplete = new Set([...unread, ...truncated]);
+  return hosts.some((status) => {
+    const { name, presence } = status.host;
+    if (presence !== 'running') return false;
+    if (incomplete.has(name) && isFailure(status)) return true;
+    return occurrencesOf(name, status.details).filter(isFailure).some(includes);
+  });
+}
+
+function isFailure({ state }: { readonly state: string }): boolean {
+  return state === 'failed' || state === 'blocked';
+}
+
+function omitsFailures({ details }: HostStatus): boolean {
+  if (details === undefined) return false;
+  const { counts, files, hooks, hookCount } = details;
+  return (
+    counts.failed + counts.blocked > files.length || (hookCount > hooks.length && hooks.every(isFailure))
+  );
+}
+
+function flatten({ occurrences, consequences }: Cause): readonly Occurrence[] {
+  return [...occurrences, ...consequences.flatMap(flatten)];
+}
+
+/** What is explained once a daemon's status has been printed. */
+export function shownBy(status: RenderStatusResponse | undefined): IsShown {
+  if (status === undefined) return () => false;
+  const dests = new Set([
+    ...status.resources.map(({ dest }) => dest),
+    ...status.hooks.map(({ name }) => name),
+  ]);
+  return ({ host, dest }) =>
+    host === status.host && (dest === '' ? !hidesSomething(status) : dests.has(dest));
+}
+
+export function textOf(lines: readonly string[]): string {
+  return lines.map((line) => `${printableLine(line)}\n`).join('');
+}
+
+export function joinParagraphs(paragraphs: readonly string[]): string {
+  return paragraphs.filter((text) => text !== '').join('\n');
+}
+
+/** Empty if there is nothing to add to what is shown. */
+export function problemsText(
+  { causes, offline, unread, truncated, templates }: Problems,
+  isShown: IsShown,
+  connection: Connection,
+): string {
+  const paragraphs = [
+    ...causes.map((cause) => remainingLines(cause, isShown, connection)),
+    offline.length === 0 ? [] : describeOffline(offline, connection),
+    unread[0] === undefined
+      ? []
+      : [
+          `the problems of ${abbreviateList(unread)} aren't shown: see \`${suggest(connection, 'why', unread[0])}\``,
+        ],
+    truncated.length === 0
+      ? []
+      : wrap(`not all failures of ${abbreviateList(truncated)} are reported: run this command there`, ''),
+    templateLines(templates),
+  ];
+  return joinParagraphs(paragraphs.map(textOf));
+}
+
+/** Of a cause that has been explained, says only what else it affects, and which commands reach the other hosts. */
+function remainingLines(cause: Cause, isShown: IsShown, connection: Connection): readonly string[] {
+  const shown = cause.occurrences.find(isShown);
+  if (shown === undefined) return causeLines(cause, connection);
+  if (isStaleList(shown.reason)) return [];
+  const heading = ({ occurrences }: Cause): string[] => {
+    const [first, ...others] = occurrences.filter((one) => !isShown(one));
+    return first === undefined ? [] : [headingOf({ ...cause, occurrences: [first, ...others] })];
+  };
+  const subject = `${shown.dest || 'the error'} on ${shown.host}`;
+  const steps = cause.steps.filter(({ hosts }) => hosts !== undefined && hosts !== shown.host);
+  return [
+    ...heading(cause).flatMap((line) => [
+      line,
+      `${INDENT}for the same reason as above, on ${shown.host}`,
+      ...stepLines(steps, connection),
+    ]),
+    ...cause.consequences
+      .flatMap(heading)
+      .flatMap((line) => [line, ...wrap(`as a result of ${subject}`, INDENT)]),
+  ];
+}
+
+function templateLines(templates: readonly DifferentTemplate[]): readonly string[] {
+  const more = ({ length }: readonly unknown[], indent: string): string[] =>
+    length > MAX_TEMPLATES ? [`${indent}and ${length - MAX_TEMPLATES} more: see -w json`] : [];
+  return [
+    ...templates
+      .slice(0, MAX_TEMPLATES)
+      .flatMap(({ dest, variants }) => [
+        `the template of ${dest} differs between hosts`,
+        ...variants
+          .slice(0, MAX_TEMPLATES)
+          .map(
+            (hosts, index) =>
+              `${INDENT}${index === 0 ? 'one version' : 'another'} on ${abbreviateList(hosts)}`,
+          ),
+        ...more(variants, INDENT),
+      ]),
+    ...more(templates, ''),
+  ];
+}
+
+function describeOffline(names: readonly string[], connection: Connection): readonly string[] {
+  const operands = names.some((name) => name.startsWith('-')) ? ['--', ...names] : names;
+  return [
+    `${abbreviateList(names)} ${names.length === 1 ? 'is' : 'are'} offline: not running, or cut off from the store`,
+    `${INDENT}Start confetd there. To forget a host that no longer exists:`,
+    `${INDENT}  ${suggest(connection, 'forget', ...operands)}`,
+  ];
+}
+
+export function problemsJson({ causes, offline, unread, truncated, templates }: Problems): GoJsonObject {
+  return {
+    offline,
+    omitted: [...unread, ...truncated],
+    problems: causes.map(causeJson),
+    different_templates: templates.map(({ dest, variants }) => ({ dest, variants })),
+  };
+}
+
+/** `dest` is the first file or hook, to which the reason belongs. */
+function causeJson({ occurrences, steps, consequences }: Cause): GoJson {
+  const [{ dest, state, reason }] = occurrences;
+  return {
+    dest: dest || null,
+    state,
+    reason: reportedReasonJson({ ...reason, steps }),
+    hosts: [...new Set(occurrences.map(({ host }) => host))],
+    dests: [...new Set(occurrences.flatMap(({ dest }) => dest || []))],
+    consequences: consequences.map(causeJson),
+  };
+}

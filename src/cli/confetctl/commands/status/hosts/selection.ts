@@ -1,0 +1,75 @@
+// What the arguments of `status` and `why` name among the hosts, their files and their hooks.
+
+import { resolve } from 'node:path';
+import { isStaleList, type Occurrence, occurrencesOf } from '../../../../../fleet/index.js';
+import { failure } from '../../../../exit-error.js';
+import { matchFiles, requireFiles } from '../../../files/selection.js';
+import type { HostStatus, Overview } from './overview.js';
+
+export interface Selection {
+  /** The hosts that are named, or that may have a named file or hook. */
+  readonly hosts: readonly HostStatus[];
+  /** Whether the arguments concern a problem. */
+  readonly includes: (occurrence: Occurrence) => boolean;
+}
+
+/** Without arguments, selects everything. Fails if an argument names nothing. */
+export function select(overview: Overview, args: readonly string[]): Selection {
+  if (args.length === 0) return { hosts: overview.hosts, includes: () => true };
+  const selections = args.map((argument) => selectOne(overview, argument));
+  return {
+    hosts: [...new Set(selections.flatMap(({ hosts }) => hosts))],
+    includes: (occurrence) => selections.some(({ includes }) => includes(occurrence)),
+  };
+}
+
+/** Whether an argument names a file or a hook of the daemon that was asked. These take precedence over a host's name. */
+export function isOnDaemon({ daemon }: Overview, argument: string): boolean {
+  const { resources = [], hooks = [] } = daemon?.status ?? {};
+  return hooks.some(({ name }) => name === argument) || matchFiles(resources, argument).length > 0;
+}
+
+function selectOne(overview: Overview, argument: string): Selection {
+  const { daemon, hosts, isComplete } = overview;
+  const own = daemon?.status.host;
+  const isHere = isOnDaemon(overview, argument);
+  const named = hosts.filter(({ host }) => host.name === argument);
+  if (!isHere && (named.length > 0 || argument === own))
+    return { hosts: named, includes: ({ host }) => host === argument };
+  const isNamed = ({ dest, name = dest }: Pick<Occurrence, 'dest' | 'name'>): boolean =>
+    dest !== '' && matchFiles([{ dest, name }], argument).length > 0;
+  const mayHave = ({ host, details, resources }: HostStatus): boolean => {
+    if (occurrencesOf(host.name, details).some(isNamed)) return true;
+    if (host.name === own) return isHere;
+    if (resources === undefined) return Boolean(host.summary?.resources);
+    return (
+      resources.truncated ||
+      resources.hooks.some(({ name }) => name === argument) ||
+      resources.files.some(
+        (file) => isNamed(file) || (file.forEach && mayExpandTo(file.dest, resolve(argument))),
+      )
+    );
+  };
+  const found = hosts.filter(mayHave);
+  if (found.length === 0 && !isHere && isComplete) {
+    // With a single host, the error can list the files.
+    if (daemon !== undefined && hosts.length <= 1) requireFiles(daemon.status.resources, argument);
+    throw failure(`${argument} is neither a host, nor a file or hook of a host: see confetctl status`);
+  }
+  // A host that has lost its source reports no revision, and none of its files is known to be current.
+  const cutOff = new Set(
+    found.flatMap(({ host }) => (host.summary?.revision || host.name === own ? [] : host.name)),
+  );
+  return {
+    hosts: found,
+    includes: (one) => isNamed(one) || (one.dest === '' && cutOff.has(one.host) && !isStaleList(one.reason)),
+  };
+}
+
+/** Whether a path has the text before and after the placeholders in the `dest` of a `for_each`. */
+function mayExpandTo(dest: string, path: string): boolean {
+  return (
+    path.startsWith(dest.slice(0, dest.indexOf('{{'))) &&
+    path.endsWith(dest.slice(dest.lastIndexOf('}}') + 2))
+  );
+}

@@ -1,0 +1,121 @@
+import { flag } from '../../../../lib/flags/index.js';
+import type { RenderStatusResponse } from '../../../../proto/generated/render.js';
+import { stateName } from '../../../../proto/index.js';
+import { EXIT, ExitError, failure } from '../../../exit-error.js';
+import { chooseIndicators } from '../../../output/layout.js';
+import { FILE_HELP, matchFiles } from '../../files/selection.js';
+import { LOCAL_FLAG } from '../../hosts/scope.js';
+import { command } from '../../invocation/command.js';
+import { formatFields, formatTable, responseJson } from './files/status.js';
+import { statusText } from './files/status-text.js';
+import { hidesSomething, type Overview, showOverview } from './hosts/overview.js';
+import {
+  findProblems,
+  hasFailure,
+  joinParagraphs,
+  problemsJson,
+  problemsText,
+  shownBy,
+} from './hosts/problems.js';
+import { isOnDaemon, select } from './hosts/selection.js';
+import { hostsJson } from './hosts/status-json.js';
+import { driftText, hostsFields, hostsTable, hostsText } from './hosts/status-text.js';
+
+const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
+
+export const status = command({
+  synopsis: '[flags] [FILE | HOOK | HOST]…',
+  description:
+    'Troubles of the cluster come first. The files and hooks of the host that is asked follow: each is up to date, pending, blocked, paused or failed. If there are other hosts, you then see a line for each host, their problems, and whether their templates or versions differ. Each problem is shown once, with what to do.\n\n' +
+    'The exit code is 1 if a file or hook has failed or is blocked on a running host, if the list of a list sync is stale, if the cluster has an error such as a member that is down or a full store, or if the other hosts can’t be asked. With --local, the command needs no quorum, and shows each daemon in --endpoints.\n\n' +
+    `${FILE_HELP}`,
+  examples: [
+    ['confetctl status -w table', 'show more columns'],
+    ['confetctl status --local', 'check only this host, as in a health check'],
+  ],
+  flags: {
+    local: LOCAL_FLAG,
+    all: flag.boolean('a line for each host, even if there are more than 20'),
+  },
+  async run(invocation, { local, all }) {
+    const { args, deps, globals } = invocation;
+    const format = globals['write-out'];
+    if (!['simple', 'table', 'json', 'fields'].includes(format))
+      throw new ExitError(EXIT.badFeature, 'unsupported output format');
+    const indicators = chooseIndicators(deps);
+    await showOverview(invocation, { local, limit: DETAILS_LIMIT }, (overview) => {
+      const { daemon, troubles, connection } = overview;
+      const selection = select(overview, args);
+      const own = selectOwn(overview, args);
+      const problems = findProblems(overview, selection);
+      const check = (): void => {
+        const hasOwnFailure = own !== undefined && needsAttention(own, own === daemon?.status);
+        if (
+          hasOwnFailure ||
+          hasFailure(selection, problems) ||
+          troubles.some(({ level }) => level === 'error')
+        )
+          throw failure();
+      };
+      const { hosts } = selection;
+      const nowMs = deps.clock.wallMs();
+      if (format === 'json')
+        return {
+          check,
+          output: { ...responseJson(own), ...hostsJson(hosts, overview.space), ...problemsJson(problems) },
+        };
+      // The list of hosts is left out if it would only repeat the daemon's own status.
+      const hasMore = hosts.some(
+        ({ host, state }) => host.name !== own?.host || state !== host.summary?.state || hidesSomething(own),
+      );
+      if (format === 'fields')
+        return {
+          check,
+          output: (own ? formatFields(own, nowMs) : '') + (hasMore ? hostsFields(hosts, problems) : ''),
+        };
+      const isTable = format === 'table';
+      const paragraphs: string[] = [];
+      if (daemon !== undefined && own !== undefined)
+        paragraphs.push(
+          isTable
+            ? formatTable(own, nowMs, daemon.connection)
+            : statusText(own, nowMs, indicators, daemon.connection),
+        );
+      if (hasMore) {
+        // The lines of the hosts already say what is pending, offline or left out.
+        const causes = problems.causes.filter(({ occurrences }) => occurrences[0].state !== 'pending');
+        paragraphs.push(
+          isTable ? hostsTable(hosts) : hostsText(hosts, indicators, all, own?.host),
+          problemsText({ ...problems, causes, offline: [], truncated: [] }, shownBy(own), connection),
+          args.length === 0 ? driftText(hosts) : '',
+        );
+      }
+      return { check, output: joinParagraphs(paragraphs) };
+    });
+  },
+});
+
+/**
+ * Whether something has failed or is blocked. A pause doesn't count, because an operator has asked for it. If the
+ * arguments name files, only what concerns these counts.
+ */
+function needsAttention(response: RenderStatusResponse, isWholeHost: boolean): boolean {
+  const { resources, sourceState, configErrors, staleLists } = response;
+  const states = [...resources, ...response.hooks].map(({ status }) => stateName(status));
+  if (states.includes('failed') || states.includes('blocked') || sourceState === 'lost') return true;
+  return isWholeHost && configErrors.length + staleLists.length > 0;
+}
+
+/** The part of the daemon's status that the arguments name; undefined if they name nothing on its host. */
+function selectOwn(overview: Overview, args: readonly string[]): RenderStatusResponse | undefined {
+  const response = overview.daemon?.status;
+  if (response === undefined || args.length === 0) return response;
+  if (args.includes(response.host) && !isOnDaemon(overview, response.host)) return response;
+  const hooks = response.hooks.filter(({ name }) => args.includes(name));
+  const named = args
+    .filter((argument) => !hooks.some(({ name }) => name === argument))
+    .flatMap((argument) => matchFiles(response.resources, argument));
+  return hooks.length + named.length === 0
+    ? undefined
+    : { ...response, hooks, resources: [...new Set(named)] };
+}

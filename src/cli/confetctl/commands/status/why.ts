@@ -1,0 +1,90 @@
+import { flag } from '../../../../lib/flags/index.js';
+import { chooseIndicators } from '../../../output/layout.js';
+import { textOrJson } from '../../../output/printer.js';
+import { abbreviateList } from '../../../progress.js';
+import { matchFiles } from '../../files/selection.js';
+import { LOCAL_FLAG } from '../../hosts/scope.js';
+import { badArguments, command } from '../../invocation/command.js';
+import { responseJson } from './files/status.js';
+import { statusText } from './files/status-text.js';
+import { explain, mostSevere } from './files/why.js';
+import { type AskedDaemon, type HostStatus, showOverview } from './hosts/overview.js';
+import {
+  findProblems,
+  type IsShown,
+  joinParagraphs,
+  problemsJson,
+  problemsText,
+  shownBy,
+  textOf,
+} from './hosts/problems.js';
+import { isOnDaemon, select } from './hosts/selection.js';
+
+const DETAILS_LIMIT = { records: 100, bytes: 2_000_000 };
+
+export const why = command({
+  synopsis: '[flags] [FILE | HOOK | HOST]',
+  description:
+    'FILE is the path of a file, or the name of its resource. The output shows which keys the file reads, which change caused its last render, and what happened in the latest attempts to update it.\n\n' +
+    'For a HOOK, such as notify#1, the output shows its state, its keys, which changes it has processed, and what its last run printed. Without an argument, the command explains the most severe problem.\n\n' +
+    'These details come from the host that is asked. The remaining problems of all hosts follow, each with the hosts that it affects and what to do. The exit code is 1 if the other hosts can’t be asked.',
+  examples: [
+    ['confetctl why /etc/app.conf', 'find out why the file has changed, or hasn’t'],
+    ['confetctl why web3', 'show what is wrong on the host web3'],
+  ],
+  flags: {
+    local: LOCAL_FLAG,
+    limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
+    reveal: flag.boolean(
+      'show the last diff, and what is redacted because it is sensitive; for root on the host of the file',
+    ),
+  },
+  async run(invocation, { local, limit, reveal }) {
+    const { args, deps } = invocation;
+    const [argument, ...more] = args;
+    if (argument === '') throw badArguments('why needs the path of a file');
+    if (more.length > 0) throw badArguments('why takes one file, hook or host');
+    const isJson = textOrJson(invocation.globals['write-out'], false, true);
+
+    /** Explains a file or a hook, by default the one with the most severe problem. If there is none, shows the status. */
+    const explainOwn = async (daemon: AskedDaemon, name = mostSevere(daemon.status)) => {
+      const { status, connection } = daemon;
+      if (name === undefined) {
+        const text = statusText(status, deps.clock.wallMs(), chooseIndicators(deps), connection);
+        return { output: isJson ? responseJson(status) : text, isShown: shownBy(status) };
+      }
+      const dests = [name, ...matchFiles(status.resources, name).map(({ dest }) => dest)];
+      const isShown: IsShown = ({ host, dest, reason }) =>
+        host === status.host && (dests.includes(dest) || reason.message === status.sourceError);
+      return { output: await explain(daemon, name, { limit, reveal, isJson }, deps.clock), isShown };
+    };
+
+    await showOverview(invocation, { local, limit: DETAILS_LIMIT }, async (overview) => {
+      const { daemon, hosts, isComplete, connection } = overview;
+      const isAlone = isComplete && hosts.every(({ host }) => host.name === daemon?.status.host);
+      const isHere = argument !== undefined && isOnDaemon(overview, argument);
+      const isWholeHost = !isHere && (argument === undefined || argument === daemon?.status.host);
+      // The only host is also asked for a name that it doesn't list, because it can say what is wrong with the name.
+      const own =
+        daemon !== undefined && (isWholeHost || isHere || isAlone)
+          ? await explainOwn(daemon, isWholeHost ? undefined : argument)
+          : undefined;
+      const selection = local ? { hosts: [], includes: () => false } : select(overview, args);
+      const problems = findProblems(overview, selection);
+      const output = own?.output ?? (isJson ? {} : '');
+      if (typeof output !== 'string') return { output: { ...output, ...problemsJson(problems) } };
+      const text = problemsText(problems, own?.isShown ?? shownBy(undefined), connection);
+      const none =
+        describeStopped(selection.hosts) ??
+        `no ${own ? 'other ' : ''}host reports a problem${argument === undefined ? '' : ` with ${argument}`}\n`;
+      return { output: joinParagraphs([output, text || (isAlone || !isComplete ? '' : none)]) };
+    });
+  },
+});
+
+/** Stopped hosts report no problems, whatever their state. Undefined unless all of these hosts are stopped. */
+function describeStopped(hosts: readonly HostStatus[]): string | undefined {
+  if (hosts.length === 0 || hosts.some(({ state }) => state !== 'stopped')) return undefined;
+  const names = abbreviateList(hosts.map(({ host }) => host.name));
+  return textOf([`confetd is stopped on ${names}, so no file is updated there`]);
+}

@@ -1,0 +1,74 @@
+import { flag } from '../../../lib/flags/index.js';
+import { messageOf } from '../../../lib/index.js';
+import { textOrJson } from '../../output/printer.js';
+import { DRAIN_TIMEOUT_MS } from '../change/wait-flags.js';
+import { parseAddressList } from '../drain/addresses.js';
+import { awaitDrain } from '../drain/wait.js';
+import { requireSingleEndpoint } from '../hosts/endpoint.js';
+import { HOST_FLAGS, validateHostFlags } from '../hosts/flags.js';
+import { prepareWaitRequest, selectHosts } from '../hosts/request.js';
+import { findScope, findStore } from '../hosts/scope.js';
+import { revisionArgument } from '../invocation/arguments.js';
+import { badArguments, command, type Invocation } from '../invocation/command.js';
+import { withReport } from '../invocation/report.js';
+import { awaitHosts } from '../wait/all-hosts.js';
+import { judgeWait } from '../wait/judge.js';
+import { awaitRevision } from '../wait/one-daemon.js';
+
+export const waitForHosts = command({
+  synopsis: '[REVISION] [--confdir DIR] [--drain=ADDRESSES] [--hosts GLOBS | --local] [flags]',
+  description:
+    'Use this command after a change that was made without --wait, or after editing a template. REVISION defaults to the newest revision. A host answers when its files and hooks have applied that revision, using the resources and templates that are now on its disk. Each host first refreshes its polled inputs, such as DNS or the output of a command backend.\n\n' +
+    'The output has a line for each host. With --local, or if there is only one host, it lists the files that have changed. Even with --local, the command fails if the store can’t confirm its newest revision.\n\n' +
+    'The exit code is 1 if a file or hook has failed, is blocked or is paused, if a resource or a template has an error, if a host is offline, if there is no host to wait for, or if the timeout passes. With --drain, a hook is only a warning. So is a file that keeps its previous content, unless you give REVISION or --confdir.\n\n' +
+    'The command doesn’t wait for removed members, or for hosts whose confetd was stopped cleanly. With --drain it does, because their load balancers may still be running.',
+  examples: [
+    ['confetctl wait --local --strict', 'succeed only if this host is up to date, without warnings'],
+    ['confetctl wait --confdir .', 'wait until all hosts use the templates in this directory'],
+    ['confetctl wait --drain=10.0.0.1:80', 'wait until no load balancer uses this server'],
+  ],
+  flags: {
+    confdir: flag.string('also wait until the hosts have the conf.d and templates of this local directory'),
+    drain: flag.string(
+      'also wait until no nginx or HAProxy uses these servers: HOST:PORT,…; the default timeout is then 5m',
+    ),
+    ...HOST_FLAGS,
+    timeout: flag.seconds('maximum time to wait', 60),
+    strict: flag.boolean(
+      'also fail if a file has a warning, such as that its service is stopped, or if the list of a list sync is stale',
+    ),
+  },
+  async run(invocation, { confdir, drain, hosts, local, timeout, strict }, origins) {
+    const revision = revisionArgument(invocation, 'wait');
+    if (timeout < 0) throw badArguments('--timeout must not be negative');
+    validateHostFlags({ hosts, local });
+    if (local) requireSingleEndpoint(invocation);
+    // Refuses other formats before the wait begins.
+    textOrJson(invocation.globals['write-out'], false, true);
+    const digest = confdir === '' ? undefined : await digestOf(invocation, confdir);
+    const addresses = origins.drain === 'default' ? undefined : [...parseAddressList('--drain', drain)];
+    const target = { ...(revision !== undefined && { revision }), ...(digest && { digest }) };
+    const timeoutMs = addresses && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : timeout;
+    const strictness = { strict };
+    const { daemon, store } = await findScope(invocation, { local });
+    // Only the store can drain, select hosts by name, or answer for several endpoints.
+    const needsStore = addresses !== undefined || hosts !== '' || daemon?.globals.endpoints.length !== 1;
+    await withReport(invocation, async (report) => {
+      if (daemon !== undefined && store === undefined && !needsStore)
+        return await judgeWait(daemon, report, await awaitRevision(daemon, target, timeoutMs), strictness);
+      const asked = store ?? (await findStore(invocation));
+      const pattern = await selectHosts(daemon ?? asked, { hosts, local });
+      const fleet = await prepareWaitRequest(asked, addresses ? 'drain' : 'wait', pattern, daemon);
+      const request = { ...target, hosts: pattern, ...(strict && { strict }) };
+      const wait = { fleet, request, confdir, timeoutMs, strictness };
+      if (addresses === undefined) await judgeWait(asked, report, await awaitHosts(asked, wait), strictness);
+      else await awaitDrain(asked, report, { ...wait, request: { ...request, addresses } });
+    });
+  },
+});
+
+function digestOf({ deps }: Invocation, confdir: string): Promise<string> {
+  return deps.configDigest(confdir).catch((error: unknown) => {
+    throw badArguments(`--confdir: ${messageOf(error)}`);
+  });
+}

@@ -1,0 +1,37 @@
+import { EXIT, ExitError } from '../../exit-error.js';
+
+/** Maximum length of a line on standard input. */
+const MAX_LINE_BYTES = 64 * 1024 * 1024;
+
+/** Yields the lines of a stream without their newlines. Text after the last newline is ignored. */
+export async function* readLines(chunks: AsyncIterable<Buffer | string>): AsyncGenerator<string, void> {
+  let pending: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of chunks) {
+    let rest = typeof chunk === 'string' ? Buffer.from(chunk, 'utf8') : chunk;
+    for (let newline = rest.indexOf(10); newline >= 0; newline = rest.indexOf(10)) {
+      yield Buffer.concat([...pending, rest.subarray(0, newline)]).toString('utf8');
+      pending = [];
+      size = 0;
+      rest = rest.subarray(newline + 1);
+    }
+    size += rest.length;
+    if (size > MAX_LINE_BYTES)
+      throw new ExitError(EXIT.invalidInput, 'a line of standard input is longer than 64 MiB');
+    pending.push(rest);
+  }
+}
+
+/**
+ * Returns a function that reads the next line of a stream. The last line needs no newline; at the end of the stream, the
+ * function returns empty strings.
+ */
+export function lineReader(chunks: AsyncIterable<Buffer | string>): () => Promise<string> {
+  const lines = readLines(withNewline(chunks));
+  return async () => (await lines.next()).value ?? '';
+}
+
+async function* withNewline(chunks: AsyncIterable<Buffer | string>): AsyncGenerator<Buffer | string, void> {
+  yield* chunks;
+  yield '\n';
+}

@@ -1,0 +1,32 @@
+import type { Method } from '../../../client/index.js';
+import { codeOf } from '../../../lib/index.js';
+import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
+import { failure } from '../../exit-error.js';
+import type { Message } from '../../output/printer.js';
+import type { Invocation } from './command.js';
+
+/** Makes a write whose response has only a header, and prints the response; `text` is for the `simple` format. */
+export async function writeAndPrint<
+  Request,
+  Response extends { readonly header: ResponseHeader | undefined },
+>(invocation: Invocation, method: Method<Request, Response>, request: Request, text: string): Promise<void> {
+  const response = await invocation.call(method, request, 'write');
+  await printMessage(invocation, response, { text, fields: '' });
+}
+
+/** Prints a response in the format of --write-out. */
+export async function printMessage(
+  invocation: Invocation,
+  { header }: { readonly header: ResponseHeader | undefined },
+  formats: Pick<Message, 'text' | 'json' | 'fields'>,
+): Promise<void> {
+  const printer = await invocation.printer();
+  await invocation.print(printer.message({ ...formats, header }));
+}
+
+/** Awaits a call that not every server implements, and replaces an `unimplemented` error with the explanation. */
+export function ifImplemented<Response>(call: Promise<Response>, explanation: string): Promise<Response> {
+  return call.catch((error: unknown) => {
+    throw codeOf(error) === 'unimplemented' ? failure(explanation) : error;
+  });
+}

@@ -1,0 +1,112 @@
+// Prints the daemon's explanations, and completes the commands in them, so that they work as printed for this user.
+
+import { type Cause, headingOf } from '../../../fleet/index.js';
+import { parseUnixUrl } from '../../../lib/index.js';
+import { shellQuote } from '../../../lib/text/index.js';
+import { commandLine, isForOwnHost, type Step } from '../../../proto/index.js';
+import { INDENT, wrap } from '../../output/layout.js';
+import type { Invocation } from './command.js';
+import { GLOBAL_FLAGS, type Globals } from './globals.js';
+
+/** How the user has reached the server whose answer is printed. */
+export interface Connection {
+  /** The flags that another command needs to reach the same server. */
+  readonly flags: readonly string[];
+  /** False if the server only answers for its files, so that a command for the keys has to go elsewhere. */
+  readonly servesKeys: boolean;
+}
+
+/** Many files with the same problem can have a step each. */
+const MAX_STEPS = 5;
+
+export type ConnectionSettings = Pick<
+  Globals,
+  'endpoints' | 'cacert' | 'cert' | 'key' | 'user' | 'insecure-skip-tls-verify'
+>;
+
+/** The flags that repeat these settings, without the password and without what `env` already sets. Not quoted. */
+export function connectionFlags(
+  settings: ConnectionSettings,
+  env: Invocation['deps']['env'] = {},
+  defaultEndpoints = GLOBAL_FLAGS.endpoints.default.join(),
+): readonly string[] {
+  const { cacert, cert, key, user } = settings;
+  const skipsVerify = settings['insecure-skip-tls-verify'] ? 'true' : '';
+  const values = {
+    endpoints: settings.endpoints.join(),
+    cacert,
+    cert,
+    key,
+    user,
+    'insecure-skip-tls-verify': skipsVerify,
+  };
+  return Object.entries(values).flatMap(([name, value]) => {
+    const variable = name.toUpperCase().replaceAll('-', '_');
+    const fallback = name === 'endpoints' ? defaultEndpoints : '';
+    if (value === '' || value === (env[`CONFETCTL_${variable}`] ?? env[`ETCDCTL_${variable}`] ?? fallback))
+      return [];
+    return `--${name}=${name === 'user' ? value.replace(/:.*/s, '') : value}`;
+  });
+}
+
+/** The connection of a command that talks to the store. */
+export function storeConnection({ globals, deps }: Pick<Invocation, 'globals' | 'deps'>): Connection {
+  return { flags: connectionFlags(globals, deps.env), servesKeys: true };
+}
+
+/** The connection to one endpoint that is asked for its own files. A daemon's own socket never serves keys. */
+export function daemonConnection(
+  { globals, deps, endpointsGiven }: Invocation,
+  endpoint: string,
+  { servesKeys }: Pick<Connection, 'servesKeys'>,
+): Connection {
+  return {
+    flags: connectionFlags({ ...globals, endpoints: endpointsGiven ? [endpoint] : [] }, deps.env, ''),
+    servesKeys: servesKeys && parseUnixUrl(endpoint) === undefined,
+  };
+}
+
+/** A command line of confetctl for the same server, such as `confetctl forget lb1 --endpoints=10.0.0.5:2379`. */
+export function suggest({ flags }: Connection, ...words: readonly string[]): string {
+  const all = words.includes('--') ? [...flags, ...words] : [...words, ...flags];
+  return ['confetctl', ...all.map(shellQuote)].join(' ');
+}
+
+/** The command of a step; undefined if it has none. */
+export function commandOf(step: Step, { flags, servesKeys }: Connection): string | undefined {
+  if (servesKeys || isForOwnHost(step)) return commandLine(step, flags);
+  // The daemon knows where its store is. The user's own credentials take precedence over its proposals.
+  const all = [...(step.storeFlags ?? []), ...flags.filter((flag) => !flag.startsWith('--endpoints='))];
+  return commandLine(step, [...new Map(all.map((flag) => [flag.split('=')[0], flag])).values()]);
+}
+
+/** Each command has a line of its own, which isn't wrapped, so that it can be copied. */
+export function stepLines(steps: readonly Step[], connection: Connection, indent = INDENT): string[] {
+  const lines = steps
+    .slice(0, MAX_STEPS)
+    .flatMap((step) => adviceLines(step.text, commandOf(step, connection), indent));
+  return steps.length > MAX_STEPS
+    ? [...lines, `${indent}Further steps of the same kind aren't shown.`]
+    : lines;
+}
+
+/** One cause on any number of hosts: what it affects, what has happened, what to do, and what it holds back. */
+export function causeLines(cause: Cause, connection: Connection): string[] {
+  const [{ reason }] = cause.occurrences;
+  return [
+    headingOf(cause),
+    ...wrap(reason.message, INDENT),
+    ...stepLines(cause.steps, connection),
+    ...cause.consequences.flatMap((held) => {
+      const [{ reason }] = held.occurrences;
+      return wrap(`As a result, ${headingOf(held)}: ${reason.summary || reason.message}`, INDENT);
+    }),
+  ];
+}
+
+/** One step. Its command has a line of its own, which is never wrapped. */
+export function adviceLines(text: string, command: string | undefined, indent = INDENT): readonly string[] {
+  return command === undefined
+    ? wrap(`${text}.`, indent)
+    : [...wrap(`${text}:`, indent), `${indent}  ${command}`];
+}

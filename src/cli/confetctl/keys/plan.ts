@@ -1,0 +1,98 @@
+import type { Client } from '../../../client/index.js';
+import { bytesOf, byteText, goQuote, truncatedList } from '../../../lib/text/index.js';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
+import { rangeOp } from '../../../proto/index.js';
+import { failure } from '../../exit-error.js';
+import type { RangeSelector } from '../invocation/arguments.js';
+import { readRanges, splitIntoTransactions, type TransactionLimits } from './bulk.js';
+
+export interface KeyChange {
+  readonly key: Buffer;
+  /** The key as it was read; undefined if it doesn't exist. */
+  readonly before: KeyValue | undefined;
+  /** Undefined deletes the key. */
+  readonly value: Buffer | undefined;
+}
+
+/** What must be written so that the store has the desired keys, and the state of the store that this is based on. */
+export interface Plan {
+  /** Deletions come last, so that a write in batches that stops halfway has deleted as little as possible. */
+  readonly changes: readonly KeyChange[];
+  /** The keys that already have the desired value. */
+  readonly unchanged: readonly KeyValue[];
+  /** The ranges in which all other keys are deleted, and the revision at which they were read. */
+  readonly pruned: readonly RangeSelector[];
+  readonly revision: number;
+  /** The lease of the keys that are written; 0 for none. */
+  readonly lease: bigint;
+}
+
+export interface KeyOwner {
+  /** The lease that the owner's keys get; 0 for none. */
+  readonly lease: bigint;
+  /** Whether the owner may change and delete the keys that have this lease. */
+  readonly owns: (lease: bigint) => boolean;
+}
+
+const UNLEASED: KeyOwner = { lease: 0n, owns: (lease) => lease === 0n };
+
+/**
+ * Compares the desired keys with the store. If `pruned` has any range, the ranges must contain all desired keys.
+ * Otherwise only the keys in `removed` are deleted. The caller must refuse or skip changes for which {@link isForeign} holds.
+ */
+export async function planChanges(
+  client: Pick<Client, 'range' | 'txn'>,
+  desired: ReadonlyMap<string, string>,
+  pruned: readonly RangeSelector[],
+  limits: TransactionLimits,
+  { lease, owns }: KeyOwner = UNLEASED,
+  removed: readonly string[] = [],
+): Promise<Plan> {
+  const { pairs, revision } =
+    pruned.length > 0
+      ? await readRanges(client, pruned)
+      : await readKeys(client, [...desired.keys(), ...removed], limits);
+  const current = new Map(pairs.map((pair) => [byteText(pair.key), pair]));
+  const changes: KeyChange[] = [];
+  const unchanged: KeyValue[] = [];
+  for (const [key, text] of desired) {
+    const [before, value] = [current.get(key), bytesOf(text)];
+    if (before?.value.equals(value) === true && (before.lease === lease || !owns(before.lease)))
+      unchanged.push(before);
+    else changes.push({ key: bytesOf(key), before, value });
+  }
+  for (const [key, before] of current) {
+    if (!desired.has(key) && owns(before.lease)) changes.push({ key: before.key, before, value: undefined });
+  }
+  return { changes, unchanged, pruned, revision, lease };
+}
+
+/** Reads single keys, which needs no permission for the keys between them. */
+async function readKeys(client: Pick<Client, 'txn'>, keys: Iterable<string>, limits: TransactionLimits) {
+  const pairs: KeyValue[] = [];
+  let revision = 0;
+  for (const batch of splitIntoTransactions([...keys].map(bytesOf), limits, (key) => 2 * key.length)) {
+    const { header, responses } = await client.txn({
+      success: batch.map((key) => rangeOp({ key, revision })),
+    });
+    revision ||= header?.revision ?? 0;
+    for (const { response } of responses) {
+      if (response?.$case === 'responseRange') pairs.push(...response.value.kvs);
+    }
+  }
+  return { pairs, revision };
+}
+
+/** A leased key belongs to the program that keeps it alive. A put would detach it, and it would never expire. */
+export function isForeign({ before }: KeyChange, { owns }: KeyOwner): boolean {
+  return before !== undefined && !owns(before.lease);
+}
+
+export function rejectLeased(changes: readonly KeyChange[], advice: string): void {
+  const leased = changes.filter((change) => isForeign(change, UNLEASED));
+  if (leased.length === 0) return;
+  const names = leased.map(({ key }) => goQuote(byteText(key)));
+  throw failure(
+    `nothing was written, because a leased key would be overwritten (${truncatedList(names, 3)}): ${advice}`,
+  );
+}

@@ -1,8 +1,0 @@
-import { API_VERSION, versionText } from '../version.js';
-import { command } from './command.js';
-
-export const version = command({
-  async run(invocation) {
-    await invocation.print(versionText(invocation.deps.program, API_VERSION));
-  },
-});

@@ -1,0 +1,133 @@
+import type { Client } from '../../../client/index.js';
+import {
+  type FleetRequest,
+  type Host,
+  type HostDetails,
+  type Replies,
+  readDetails,
+} from '../../../fleet/index.js';
+import { byteText } from '../../../lib/text/index.js';
+import type { Strictness } from '../../../success/index.js';
+import { reader, readHosts } from '../hosts/reports.js';
+import {
+  hostLines,
+  type KnownFleet,
+  NO_ANSWER_TEXT,
+  printUncounted,
+  sendRequest,
+  whyIncomplete,
+} from '../hosts/request.js';
+import type { Invocation } from '../invocation/command.js';
+import { absentHostsAdvice } from './again.js';
+import { type RequestedChange, waitRequestOf } from './change.js';
+import { describeAnswer, type HostResult, type WaitResult } from './report.js';
+
+/** How much is read to explain why hosts haven't answered. */
+const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
+
+export interface FleetWait {
+  readonly fleet: KnownFleet;
+  readonly request: FleetRequest<'wait'>;
+  readonly change?: RequestedChange;
+  /** The directory whose digest the request has. */
+  readonly confdir?: string;
+  readonly timeoutMs: number;
+  readonly strictness: Strictness;
+}
+
+export function requestForChange(change: RequestedChange, hosts: string): FleetRequest<'wait'> {
+  const { keys, since } = waitRequestOf(change);
+  const { revision, skipsHooks, strict } = change;
+  return {
+    hosts,
+    revision,
+    ...(strict && { strict }),
+    change: { keys: keys.map((key) => byteText(key)), since, ...(skipsHooks && { skipsHooks }) },
+  };
+}
+
+/** Has every host wait for its files and hooks, and returns the result of each. */
+export async function awaitHosts(invocation: Invocation, wait: FleetWait): Promise<WaitResult> {
+  const replies = await sendRequest(invocation, wait.fleet, 'wait', wait.request, wait.timeoutMs);
+  return await describeReplies(invocation, wait, withPendingAnswers(replies));
+}
+
+/** A host with a pending answer has applied the change, and its findings say that a server isn't up. */
+function withPendingAnswers(replies: Replies<'wait'>): Replies<'wait'> {
+  const late = replies.silent.flatMap(({ name }) => {
+    const answer = replies.pending.get(name);
+    return answer?.findings?.includes('unhealthy')
+      ? { name, answer: { ...answer, state: 'up_to_date' as const } }
+      : [];
+  });
+  const silent = replies.silent.filter((host) => !late.some(({ name }) => name === host.name));
+  return { ...replies, answered: [...replies.answered, ...late], silent };
+}
+
+async function describeReplies(
+  invocation: Invocation,
+  { request, change, confdir, timeoutMs, strictness }: FleetWait,
+  replies: Replies<'wait'>,
+): Promise<WaitResult> {
+  const client = await invocation.client();
+  const { answered, silent, uncounted } = replies;
+  const revision = request.revision ?? replies.revision - 1;
+  const late = await readLateHosts(client, silent).catch(() => undefined);
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  const hosts = [
+    ...answered.map(({ name, answer }) => ({ name, ...describeAnswer(answer) })),
+    ...silent.map((host) => ({ name: host.name, ...describeSilence(host, late?.get(host.name), request) })),
+  ].sort((a, b) => compare(a.name, b.name));
+  const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;
+  const task = change?.since === undefined ? `applied revision ${revision}` : 'applied it';
+  return {
+    revision,
+    hosts,
+    text: hostLines(hosts),
+    uncounted,
+    change,
+    isInconclusive: replies.outage !== undefined,
+    printMore: () => printUncounted(invocation, replies),
+    whyFailed: async () =>
+      [
+        await whyIncomplete(invocation, replies, { failed, task, timeoutMs }),
+        ...absentHostsAdvice(invocation, { ...request, ...strictness, confdir }, replies),
+      ].join('\n'),
+  };
+}
+
+interface LastReport {
+  readonly summary: Host['summary'];
+  readonly details: HostDetails | undefined;
+}
+
+/** By name, the reports of the hosts that run, but haven't answered. */
+async function readLateHosts(
+  client: Client,
+  silent: readonly Host[],
+): Promise<ReadonlyMap<string, LastReport>> {
+  const names = new Set(silent.filter(({ presence }) => presence === 'running').map(({ name }) => name));
+  if (names.size === 0) return new Map();
+  const fleet = await readHosts(client);
+  const hosts = fleet.hosts.filter(({ name }) => names.has(name));
+  const details = await readDetails(reader(client), { ...fleet, hosts }, DETAILS_LIMIT);
+  return new Map(hosts.map((host) => [host.name, { summary: host.summary, details: details.of(host) }]));
+}
+
+function describeSilence(
+  { presence }: Host,
+  report: LastReport | undefined,
+  { digest }: FleetRequest<'wait'>,
+): Omit<HostResult, 'name'> {
+  if (presence === 'stopped')
+    return { state: 'offline', message: 'stopped: its services may still run with the old files' };
+  if (presence === 'offline') return { state: 'offline', message: 'offline: not running, or cut off' };
+  const { summary, details } = report ?? {};
+  if (digest !== undefined && summary !== undefined && summary.digest !== digest)
+    return { state: 'pending', message: `pending: has the configuration ${summary.digest}, not ${digest}` };
+  const hooks = details?.hooks.map(({ name, ...hook }) => ({ dest: name, ...hook })) ?? [];
+  const pending = [...(details?.files ?? []), ...hooks].find(({ state }) => state === 'pending');
+  const reason = pending === undefined ? details?.errors[0] : `${pending.dest}: ${pending.reason.message}`;
+  const message = reason === undefined ? NO_ANSWER_TEXT : `no answer; last report: ${reason.split('\n')[0]}`;
+  return { state: 'pending', message };
+}

@@ -1,0 +1,100 @@
+// The change that a command waits for, and which of its keys nothing reads.
+
+import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
+import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
+import type { RenderWaitRequest } from '../../../proto/generated/render.js';
+import { MAX_WAIT_KEYS } from '../../../proto/index.js';
+import { cleanKey } from '../../../render/backends/index.js';
+import { abbreviateList } from '../../progress.js';
+import { shortenPath } from '../files/paths.js';
+import type { Report } from '../invocation/report.js';
+
+/** What a command has asked the store to do. */
+export interface RequestedChange {
+  /** Its last revision; if nothing was written, that of the store. */
+  readonly revision: number;
+  /** Its first revision; undefined if nothing was written, because the keys already were as requested. */
+  readonly since: number | undefined;
+  readonly written: readonly Buffer[];
+  /** Undefined if it deletes a range, whose keys only the store knows. */
+  readonly deleted: readonly Buffer[] | undefined;
+  /** For each `del` that has found nothing to delete, its key or the start of its range. */
+  readonly unmatched?: readonly Buffer[];
+  /** Set for a change with --drain that has no server to drain. As in a drain, its hooks are only warnings. */
+  readonly skipsHooks?: boolean;
+  /** Set by --strict, with which the hosts also judge the health of servers. */
+  readonly strict?: boolean;
+}
+
+/** With --wait or --drain, waits until a change has been applied, and fails unless that is a success. */
+export type WaitForChange = (report: Report, change: RequestedChange) => Promise<void>;
+
+/** Reads the existing keys that a command may write or delete, as they were at a revision; 0 means the newest. */
+export type ReadPrevious = (revision: number) => Promise<readonly KeyValue[]>;
+
+/** A put that a command is about to send. With `hasNewLease`, its lease is yet to be granted. */
+export type PlannedPut = Pick<PutRequest, 'key' | 'value'> &
+  Partial<PutRequest> & { readonly hasNewLease?: boolean };
+
+/** What a command is about to write. The previous keys that aren't among the puts are deleted. */
+export interface PlannedChange {
+  readonly puts: readonly PlannedPut[];
+  readonly readPrevious: ReadPrevious;
+}
+
+/** A third of the server's default limit for a request. */
+const MAX_KEY_BYTES = 500_000;
+
+/** Describes a change to a renderer. Without keys, it has to remember what the revisions have changed. */
+export function waitRequestOf({
+  revision,
+  since,
+  written,
+  deleted,
+}: RequestedChange): Pick<RenderWaitRequest, 'keys' | 'since'> {
+  const keys = deleted === undefined ? [] : [...written, ...deleted];
+  const fits =
+    keys.length <= MAX_WAIT_KEYS && keys.reduce((sum, { length }) => sum + length, 0) <= MAX_KEY_BYTES;
+  // Keys that already had their values may have got them at any revision.
+  return fits ? { keys, since: since ?? revision + 1 } : { keys: [], since: since ?? 1 };
+}
+
+/** The names under which templates see keys. */
+export function namesOf(keys: readonly Buffer[]): string[] {
+  return keys.map((key) => cleanKey(byteText(key)));
+}
+
+/**
+ * Says that nothing reads these names, or without any, the keys of the change. `where` is such as `on web1`. The `failed`
+ * files may read them once their templates are repaired.
+ */
+export function unreadText(names: readonly string[], where: string, failed: readonly string[]): string {
+  const keys =
+    names.length === 0 ? 'the keys of this change' : abbreviateList(names.map((name) => goQuote(name)));
+  const paths = [...new Set(failed)].map((dest) => printableLine(shortenPath(dest)));
+  const doubt =
+    paths.length === 0 ? '' : `, except perhaps ${abbreviateList(paths)}, which can't be rendered`;
+  return `no file or hook ${where} reads ${keys}${doubt}`;
+}
+
+/**
+ * Says what is unread about a change; undefined if nothing is. Only the keys that it puts count: they may be misspelled,
+ * whereas deleting a key that nothing reads is the usual last step of a migration.
+ */
+export function describeUnread(
+  change: RequestedChange,
+  { unread, unreadKeys }: { readonly unread: boolean; readonly unreadKeys: readonly string[] },
+  where: string,
+  notices: readonly { readonly dest: string; readonly mayRead?: boolean | undefined }[],
+): string | undefined {
+  const failed = notices.flatMap(({ dest, mayRead }) => (mayRead ? dest : []));
+  const written = new Set(namesOf(change.written));
+  // The daemon names no keys if the change has a range, or too many of them.
+  if (unread && unreadKeys.length === 0) {
+    if (change.since === undefined) return 'no key was changed';
+    return written.size === 0 ? undefined : unreadText([], where, failed);
+  }
+  const names = unreadKeys.filter((name) => written.has(name));
+  return names.length === 0 ? undefined : unreadText(names, where, failed);
+}

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { memberTroubles } from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-troubles.js';
+import { DAY_MS } from '../../../../../../../src/lib/net/index.js';
+import { ClusterViewResponse } from '../../../../../../../src/proto/generated/cluster_view.js';
+
+const NOW_MS = 1_000 * DAY_MS;
+const CONTEXT = { hosts: [], store: { flags: [], servesKeys: true }, daemon: undefined, nowMs: NOW_MS };
+
+// Each letter is a member. Capitals are connected, and `l` is a learner.
+test.each([
+  ['ABC', []],
+  ['ABc', ['member c is down, or cut off from A: one more failure stops the store']],
+  ['ABCDe', ['member e is down, or cut off from A']],
+  ['Al', ['member l is down, or cut off from A']],
+  ['AbL', ["the cluster has no majority: A can't reach b, so no key can be changed"]],
+])('the members %s', (names, expected) => {
+  const members = names
+    .split('')
+    .map((name) => ({ name, isConnected: name < 'a', isLearner: /l/i.test(name) }));
+  const view = ClusterViewResponse.fromPartial({ name: 'A', members });
+  expect(memberTroubles({ view, others: [], unstarted: [] }, CONTEXT).map(({ message }) => message)).toEqual(
+    expected,
+  );
+});
+
+test.each([
+  [31, []],
+  [20, [{ level: 'warning', message: 'certificates of b need renewal: the first expires in 20 days' }]],
+  [-1, [{ level: 'error' }]],
+])("another member's certificate with %d days left", (days, expected) => {
+  const viewOf = (name: string, left: number) =>
+    ClusterViewResponse.fromPartial({ name, certificateExpiry: (NOW_MS + left * DAY_MS) / 1_000 });
+  const members = { view: viewOf('a', 700), others: [viewOf('b', days)], unstarted: [] };
+  expect(memberTroubles(members, CONTEXT)).toMatchObject(expected);
+});

@@ -1,0 +1,26 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { readLines } from '../../../../../src/cli/confetctl/invocation/lines.js';
+
+test('lines are reassembled across any chunk boundaries, and text after the last newline is ignored', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.string()), fc.string(), fc.array(fc.nat(20)), async (texts, tail, cuts) => {
+      const lines = texts.map((text) => text.replaceAll('\n', ''));
+      const bytes = Buffer.from(lines.map((line) => `${line}\n`).join('') + tail.replaceAll('\n', ''));
+      const chunks: Buffer[] = [];
+      let at = 0;
+      for (const breakStream of cuts) {
+        chunks.push(bytes.subarray(at, at + breakStream));
+        at += breakStream;
+      }
+      chunks.push(bytes.subarray(at));
+      const found: string[] = [];
+      for await (const line of readLines(from(chunks))) found.push(line);
+      expect(found).toEqual(lines);
+    }),
+  );
+});
+
+async function* from(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {
+  yield* chunks;
+}
