@@ -167,7 +167,13 @@ export class Renderer {
     this.#redactions = new Redactions(random);
     this.#templates = new Templates(settings.templates, deps);
     this.#parts = assemble(deps, {
-      ...{ policy: this.#policy, options, stateDirectory, reserved, mirror, onEvent, stopping },
+      policy: this.#policy,
+      options,
+      stateDirectory,
+      reserved,
+      mirror,
+      onEvent,
+      stopping,
       templates: this.#templates,
       source,
       includes: ({ epoch }, subtrees) => epoch === mirror.epoch && covers(subtrees),
@@ -199,7 +205,8 @@ export class Renderer {
       onReconciled: (outcomes, reloaded) => this.#onReconciled(outcomes, reloaded),
     });
     this.#lookups = new LookupPoller({
-      ...{ clock, stopping },
+      clock,
+      stopping,
       resolver: deps.resolver,
       lastAnswers: this.#parts.lastAnswers,
       files: this.#controller.files,
@@ -207,7 +214,14 @@ export class Renderer {
     });
     this.#saved = new SavedConfiguration(directory, settings.templates, log);
     this.#loader = new Loader({
-      ...{ definitions, expansion, journals, mirror, covers, clock, log, stopping },
+      definitions,
+      expansion,
+      journals,
+      mirror,
+      covers,
+      clock,
+      log,
+      stopping,
       templates: this.#templates,
       saved: stateDirectory === undefined ? undefined : this.#saved,
       emit: (event) => reporter.emit(event),
@@ -219,7 +233,10 @@ export class Renderer {
       onLoaded: () => this.#onLoaded(),
     });
     this.#progress = new Progress({
-      ...{ clock, mirror, sensitivity, reporter },
+      clock,
+      mirror,
+      sensitivity,
+      reporter,
       options: this.#parts.options,
       feed: this.#feed,
       loader: this.#loader,

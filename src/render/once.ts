@@ -94,7 +94,11 @@ export async function renderOnce(
   const mirror = new Mirror();
   const compiled = new Templates(templates, deps);
   const parts = assemble(deps, {
-    ...{ options, stateDirectory, mirror, onEvent, onActivity },
+    options,
+    stateDirectory,
+    mirror,
+    onEvent,
+    onActivity,
     policy: { ...ONCE, runsCommands: options?.syncOnly !== true },
     templates: compiled,
     reserved: templates === undefined ? [] : reservedDirectories(dirname(templates), {}),

@@ -135,7 +135,14 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     settings.reserved,
   );
   const evaluator = new Evaluator({
-    ...{ files, accounts, clock, log, pauses, sensitivity, policy, options },
+    files,
+    accounts,
+    clock,
+    log,
+    pauses,
+    sensitivity,
+    policy,
+    options,
     onActivity: (activity) => listener.activity(activity),
     hasStateDirectory: stateDirectory !== undefined,
   });
@@ -143,7 +150,15 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const { memory, resolver, env } = deps;
   const lastAnswers = new LastAnswers();
   const fileDeps = {
-    ...{ clock, log, memory, resolver, env, sensitivity, pemParser, history, stopping },
+    clock,
+    log,
+    memory,
+    resolver,
+    env,
+    sensitivity,
+    pemParser,
+    history,
+    stopping,
     lastAnswers,
     services,
     hiddenKeys: new HiddenKeys({ source: settings.source, includes: settings.includes, clock, stopping }),
@@ -170,8 +185,23 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   }: ControllerSettings): Controller => {
     const index = new FileSet();
     const groups: ReloadGroupDeps = {
-      ...{ clock, random, log, policy, listener, stopping, snapshot, covers, defersReload },
-      ...{ records, pauses, checker, activator, services, sensitivity, pemParser, resolver },
+      clock,
+      random,
+      log,
+      policy,
+      listener,
+      stopping,
+      snapshot,
+      covers,
+      defersReload,
+      records,
+      pauses,
+      checker,
+      activator,
+      services,
+      sensitivity,
+      pemParser,
+      resolver,
       disk: { files, accounts, clock },
       evaluation: { clock, evaluator, locks, writer, listener, index, policy },
       transactions: {
@@ -191,8 +221,22 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   };
 
   return {
-    ...{ options, sensitivity, reporter: listener, locks, directory, records, journals, pauses, writer },
-    ...{ definitions, expansion, evaluator, checker, lastAnswers, createFile, createController },
+    options,
+    sensitivity,
+    reporter: listener,
+    locks,
+    directory,
+    records,
+    journals,
+    pauses,
+    writer,
+    definitions,
+    expansion,
+    evaluator,
+    checker,
+    lastAnswers,
+    createFile,
+    createController,
   };
 }
 

@@ -41,7 +41,9 @@ export class WebhookClient {
     const url = new URL(webhook.url);
     const startMs = clock.monotonicMs();
     const result = (is: RunResult['is'], outcome: string, output = ''): RunResult => ({
-      ...{ is, outcome, output },
+      is,
+      outcome,
+      output,
       durationMs: clock.monotonicMs() - startMs,
     });
     try {
@@ -106,7 +108,8 @@ export class WebhookClient {
     }));
     if (gap === undefined) return changes;
     const id = this.#idOf(gap, origin, gap.revision, ['gap', gap.cause, ...keys.toSorted()]);
-    return [...changes, { id, ...{ type: 'gap', ...gap } }];
+    const gapEvent = { id, type: 'gap', ...gap };
+    return [...changes, gapEvent];
   }
 
   /**

@@ -141,8 +141,22 @@ export class ReloadGroup {
     this.#inclusion = new InclusionTracker(managedFiles, service, { disk, policy, listener, stopping });
     const warnings = new GroupWarnings({ managedFiles, records, service, checker, sensitivity, listener });
     this.#parts = {
-      ...{ managedFiles, records, service, rollout, pacing, warnings, watch },
-      ...{ checker, activator, pauses, sensitivity, listener, disk, clock, policy, stopping },
+      managedFiles,
+      records,
+      service,
+      rollout,
+      pacing,
+      warnings,
+      watch,
+      checker,
+      activator,
+      pauses,
+      sensitivity,
+      listener,
+      disk,
+      clock,
+      policy,
+      stopping,
     };
 
     const journal = deps.transactions.journals.take(key);
