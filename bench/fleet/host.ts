@@ -90,10 +90,13 @@ export class SimulatedHost {
       status: async () => this.#status(),
       briefStatus: async () => briefOf(this.#status()),
       wait: judgedWait(() => this.#renderer),
-      pause: (dest: string, forMs: number) => this.#renderer.pause(dest, forMs),
-      resume: (dest: string) => this.#renderer.resume(dest),
-      retry: async (dest: string) => this.#renderer.retry(dest),
-      accept: async (dest: string) => ({ dests: [...(await this.#renderer.accept(dest))], effect: '' }),
+      pause: (dest: string | undefined, forMs: number) => this.#renderer.controls.pause(dest, forMs),
+      resume: (dest: string | undefined) => this.#renderer.controls.resume(dest),
+      retry: async (dest: string | undefined) => this.#renderer.controls.retry(dest),
+      accept: async (dest: string | undefined) => ({
+        dests: [...(await this.#renderer.controls.accept(dest))],
+        effect: '',
+      }),
       verdict: (...args: Parameters<Renderer['forHooks']['verdict']>) =>
         this.#renderer.forHooks.verdict(...args),
       drainState: (...args: Parameters<Renderer['drainState']>) => this.#renderer.drainState(...args),

@@ -210,11 +210,11 @@ export class RendererSession {
       : await this.renderer.why(dest, resource, limit, reveal, texts);
   }
 
-  /** Like {@link Renderer.accept}, but '' includes the hooks whose keys seem lost, and `dest` may name a hook that is stuck. */
-  async accept(dest: string): Promise<RenderAcceptResponse> {
+  /** Like `FileControls.accept`, but all files include the hooks whose keys seem lost, and `dest` may name a hook that is stuck. */
+  async accept(dest: string | undefined): Promise<RenderAcceptResponse> {
     const { renderer, hooks } = this;
-    if (!hooks.has(dest))
-      return { dests: [...(await renderer.accept(dest)), ...hooks.accept(dest)], effect: '' };
+    if (dest === undefined || !hooks.has(dest))
+      return { dests: [...(await renderer.controls.accept(dest)), ...hooks.accept(dest)], effect: '' };
     const dests = [dest];
     if (await hooks.skip(dest)) return { dests, effect: 'skips the changes that it was stuck on' };
     if (hooks.accept(dest).length > 0) return { dests, effect: 'resumes with a gap' };
@@ -225,13 +225,13 @@ export class RendererSession {
     );
   }
 
-  /** Retries a file or a hook with fresh inputs, or all failed ones for ''. Returns their paths and names. */
-  async retry(dest: string): Promise<readonly string[]> {
+  /** Retries a file or a hook with fresh inputs, or all failed ones if `dest` is undefined. Returns their paths and names. */
+  async retry(dest: string | undefined): Promise<readonly string[]> {
     const { renderer, hooks } = this;
     await this.#requestReread();
     await this.#examine();
-    if (hooks.has(dest)) return hooks.retry(dest);
-    const retried = renderer.retry(dest);
+    if (dest !== undefined && hooks.has(dest)) return hooks.retry(dest);
+    const retried = renderer.controls.retry(dest);
     // The files are rendered only after this call has returned.
     this.#deps.quarantine?.release(retried);
     return [...retried, ...hooks.retry(dest)];

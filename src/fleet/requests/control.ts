@@ -10,12 +10,12 @@ import type { Handler } from './responder.js';
 /** What an operator wants of a host: `pause`, `resume`, `retry` or `accept`. */
 export type Control = Omit<FleetRequest<'control'>, 'hosts'>;
 
-/** The operator's calls of a host's API. `dest` is the path of a file, the name of a hook, or '' for all of them. */
+/** The operator's calls of a host's API. `dest` is the path of a file, the name of a hook, or undefined for all of them. */
 export interface Controls {
-  pause(dest: string, forMs: number, by: string): Promise<unknown>;
-  resume(dest: string): Promise<unknown>;
-  retry(dest: string): Promise<readonly string[]>;
-  accept(dest: string): Promise<RenderAcceptResponse>;
+  pause(dest: string | undefined, forMs: number, by: string): Promise<unknown>;
+  resume(dest: string | undefined): Promise<unknown>;
+  retry(dest: string | undefined): Promise<readonly string[]>;
+  accept(dest: string | undefined): Promise<RenderAcceptResponse>;
 }
 
 /** The part of a host's status that says which files and hooks it has. */
@@ -79,8 +79,8 @@ function namesHook({ target }: Control, { hooks }: ControlledStatus): boolean {
   return hooks.some(({ name }) => name === target?.argument);
 }
 
-function destsOf(control: Control, status: ControlledStatus): readonly string[] {
-  if (control.target === undefined) return [''];
+function destsOf(control: Control, status: ControlledStatus): readonly (string | undefined)[] {
+  if (control.target === undefined) return [undefined];
   const { argument, path } = control.target;
   if (namesHook(control, status)) return [argument];
   const dests = filesNamed(status.resources, argument, path).map(({ dest }) => dest);
@@ -89,14 +89,14 @@ function destsOf(control: Control, status: ControlledStatus): readonly string[] 
 }
 
 /** Returns what the call has affected. */
-async function act({ action, forMs = 0, by = '' }: Control, dest: string, host: Controls) {
+async function act({ action, forMs = 0, by = '' }: Control, dest: string | undefined, host: Controls) {
   switch (action) {
     case 'pause':
       await host.pause(dest, forMs, by);
-      return [dest || EVERYTHING];
+      return [dest ?? EVERYTHING];
     case 'resume':
       await host.resume(dest);
-      return [dest || EVERYTHING];
+      return [dest ?? EVERYTHING];
     case 'retry':
       return await host.retry(dest);
     case 'accept': {

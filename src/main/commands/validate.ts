@@ -117,7 +117,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     deps,
     confdir,
     loadOptions: confdirOptions(flags),
-    resourceFile: commandFlags.resource,
+    resourceFile: commandFlags.resource || undefined,
     checksDests: commandFlags['check-dest'],
     checkBackend: commandFlags['check-backend'] ? checkBackend : undefined,
     checkMock: commandFlags.mock.length === 0 ? undefined : checkMock,

@@ -88,7 +88,7 @@ export const validate: typeof api.validate = async (confdir, options = {}) => {
     deps: { ...renderDeps(new NodeClock(), silentLog), env },
     confdir: resolve(confdir),
     loadOptions: { env },
-    resourceFile: '',
+    resourceFile: undefined,
     checksDests: false,
     checkBackend: undefined,
     checkMock: undefined,

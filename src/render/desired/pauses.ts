@@ -3,7 +3,6 @@ import { ConfetdError, Mutex, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { isRecord, parseJson } from '../../lib/text/index.js';
 import type { StateDirectory } from '../disk/index.js';
-import type { GuardReason } from '../model/index.js';
 import { type Pause, paused } from './guards.js';
 
 /** Name of the file in the state directory. */
@@ -14,8 +13,8 @@ const MAX_PAUSES = 10_000;
 const MAX_DELAY_MS = 3_600_000;
 /** No pause ends later, so that its end can be shown as a date. */
 const LATEST_END_MS = Date.UTC(9999, 11, 31);
-/** Stands for all destinations. */
-const ALL = '';
+/** In the file, the key of the pause of everything. */
+const SAVED_ALL = '';
 
 const TimeSchema = v.pipe(v.number(), v.minValue(0), v.maxValue(LATEST_END_MS));
 const PauseSchema = v.object({ author: v.string(), at: TimeSchema, until: TimeSchema });
@@ -29,8 +28,8 @@ export interface PausesDeps {
 /** The files and hooks that an operator has paused. Pauses survive restarts, since an incident may outlast one. */
 export class Pauses {
   readonly #deps: PausesDeps;
-  /** By the path of the file, or the name of the hook. */
-  #pauses = new Map<string, Pause>();
+  /** By the path of the file, or the name of the hook. The pause of everything has the key undefined. */
+  #pauses = new Map<string | undefined, Pause>();
   #onChange = (): void => {};
   readonly #saving = new Mutex();
 
@@ -45,14 +44,15 @@ export class Pauses {
     try {
       const saved = parseJson((await directory.readText(STATE_FILE)) ?? '{}');
       if (!isRecord(saved)) throw new Error('it is damaged, or of another version of confetd');
-      for (const [dest, pause] of Object.entries(saved).slice(0, MAX_PAUSES)) {
+      for (const [key, pause] of Object.entries(saved).slice(0, MAX_PAUSES)) {
+        const dest = key === SAVED_ALL ? undefined : key;
         const isValid = v.is(PauseSchema, pause);
         // Dropping the pause would overwrite what the operator has edited by hand.
         this.#pauses.set(dest, isValid ? pause : { author: '', at: 0, until: 0 });
         if (!isValid)
           log.warn(
             { path },
-            `the pause of ${dest || 'all files'} in ${path} can't be read: it lasts until you resume it`,
+            `the pause of ${dest ?? 'all files'} in ${path} can't be read: it lasts until you resume it`,
           );
       }
     } catch (error) {
@@ -69,29 +69,29 @@ export class Pauses {
   }
 
   /** The pause of a destination; undefined if it isn't paused. */
-  reason(dest: string): GuardReason | undefined {
+  reason(dest: string): ReturnType<typeof paused> {
     return paused({
       own: this.#pauses.get(dest),
-      all: this.#pauses.get(ALL),
+      all: this.#pauses.get(undefined),
       nowMs: this.#deps.clock.wallMs(),
     });
   }
 
-  /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. Fails with `data_dir`. */
-  pause(dest: string, forMs: number, author: string): Promise<void> {
+  /** Pauses `dest`, or all destinations if it is undefined. With `forMs` 0, the pause lasts until it is resumed. Fails with `data_dir`. */
+  pause(dest: string | undefined, forMs: number, author: string): Promise<void> {
     const at = this.#deps.clock.wallMs();
     const until = forMs === 0 ? 0 : Math.min(at + forMs, LATEST_END_MS);
     return this.#change('paused', (pauses) => pauses.set(dest, { author, at, until }));
   }
 
-  /** Whether `dest` has a pause of its own, or for '', whether there is any. */
-  has(dest: string): boolean {
-    return dest === ALL ? this.#pauses.size > 0 : this.#pauses.has(dest);
+  /** Whether `dest` has a pause of its own, or for undefined, whether there is any. */
+  has(dest: string | undefined): boolean {
+    return dest === undefined ? this.#pauses.size > 0 : this.#pauses.has(dest);
   }
 
-  /** Resumes `dest`; '' ends all pauses, including those of single destinations. Fails with `data_dir`. */
-  resume(dest: string): Promise<void> {
-    return this.#change('resumed', (pauses) => (dest === ALL ? pauses.clear() : pauses.delete(dest)));
+  /** Resumes `dest`; undefined ends all pauses, including those of single destinations. Fails with `data_dir`. */
+  resume(dest: string | undefined): Promise<void> {
+    return this.#change('resumed', (pauses) => (dest === undefined ? pauses.clear() : pauses.delete(dest)));
   }
 
   /** Milliseconds until `expire` should be called; undefined if no pause ends by itself. */
@@ -125,7 +125,10 @@ export class Pauses {
   }
 
   /** A change takes effect only once it is saved. */
-  #change(what: 'paused' | 'resumed', change: (pauses: Map<string, Pause>) => unknown): Promise<void> {
+  #change(
+    what: 'paused' | 'resumed',
+    change: (pauses: Map<string | undefined, Pause>) => unknown,
+  ): Promise<void> {
     return this.#saving.run(async () => {
       const next = new Map(this.#pauses);
       change(next);
@@ -143,9 +146,10 @@ export class Pauses {
   }
 
   /** Ending the last pause needs no free space. */
-  async #save(pauses: ReadonlyMap<string, Pause>): Promise<void> {
+  async #save(pauses: ReadonlyMap<string | undefined, Pause>): Promise<void> {
     const { directory } = this.#deps;
-    if (pauses.size > 0) return directory.saveText(STATE_FILE, JSON.stringify(Object.fromEntries(pauses)));
+    const saved = Object.fromEntries([...pauses].map(([dest, pause]) => [dest ?? SAVED_ALL, pause]));
+    if (pauses.size > 0) return directory.saveText(STATE_FILE, JSON.stringify(saved));
     await directory.remove(STATE_FILE);
     await directory.sync();
   }

@@ -89,17 +89,17 @@ export class HookSet {
     return this.#find(name)?.revealedOutput ?? '';
   }
 
-  /** Retries a failed hook now, or all of them for ''. Returns their names. */
-  retry(name: string): readonly string[] {
+  /** Retries a failed hook now, or all of them if `name` is undefined. Returns their names. */
+  retry(name: string | undefined): readonly string[] {
     return (this.#workers ?? [])
-      .filter((worker) => (name === '' || worker.hook.name === name) && worker.retry())
+      .filter((worker) => (name === undefined || worker.hook.name === name) && worker.retry())
       .map(({ hook }) => hook.name);
   }
 
-  /** Resumes a hook whose keys seem lost, or all such hooks for ''. Returns their names. */
-  accept(name: string): readonly string[] {
+  /** Resumes a hook whose keys seem lost, or all such hooks if `name` is undefined. Returns their names. */
+  accept(name: string | undefined): readonly string[] {
     return (this.#workers ?? [])
-      .filter(({ hook, guard }) => (name === '' || hook.name === name) && guard?.accept())
+      .filter(({ hook, guard }) => (name === undefined || hook.name === name) && guard?.accept())
       .map(({ hook }) => hook.name);
   }
 

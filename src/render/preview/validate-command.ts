@@ -37,8 +37,8 @@ export interface ValidationRequest {
   /** An absolute path. */
   readonly confdir: string;
   readonly loadOptions: LoadOptions;
-  /** The only file of conf.d to check, absolute or relative to conf.d; '' for all files. */
-  readonly resourceFile: string;
+  /** The only file of conf.d to check, absolute or relative to conf.d; undefined for all files. */
+  readonly resourceFile: string | undefined;
   /** Whether to check that the directories of the destinations exist. */
   readonly checksDests: boolean;
   /** Runs {@link checkBackendKeys} on the backend; undefined to leave the backend alone. */
@@ -69,7 +69,7 @@ export interface ValidationResult extends CheckedFiles {
 export async function validateConfdir(request: ValidationRequest): Promise<ValidationResult> {
   const { deps, confdir, checkBackend, checkMock } = request;
   const onlyFile =
-    request.resourceFile === '' ? undefined : resolveResourceFile(confdir, request.resourceFile);
+    request.resourceFile === undefined ? undefined : resolveResourceFile(confdir, request.resourceFile);
   const isSelected = (file: string): boolean => onlyFile === undefined || file === onlyFile;
   const configuration = await load(confdir, request.loadOptions);
   const resources = [...configuration.resources, ...(configuration.rejected ?? [])].filter(({ position }) =>

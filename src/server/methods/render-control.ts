@@ -30,18 +30,18 @@ export interface RenderControl {
    */
   why(dest: string, resource: string, limit: number, reveal?: boolean, texts?: boolean): Promise<Explanation>;
   origins(): Promise<FileOrigins>;
-  /** Pauses a file or a hook, or all for '', for `forMs` milliseconds; 0 pauses until it is resumed. */
-  pause(dest: string, forMs: number, by: string): Promise<void>;
-  /** Ends the pause of a file or a hook, or all pauses for ''. */
-  resume(dest: string): Promise<void>;
+  /** Pauses a file or a hook, or all for undefined, for `forMs` milliseconds; 0 pauses until it is resumed. */
+  pause(dest: string | undefined, forMs: number, by: string): Promise<void>;
+  /** Ends the pause of a file or a hook, or all pauses for undefined. */
+  resume(dest: string | undefined): Promise<void>;
   /**
    * Releases a file that is blocked because its key source can't be trusted (it is another cluster, is older than the
-   * file, or has none of its keys) or because it was edited by hand; for '', every file that is blocked because of the
-   * source. Returns the paths of the released files. Given the name of a failed hook, skips the changes it has failed on.
+   * file, or has none of its keys) or because it was edited by hand; for undefined, every file that is blocked because of
+   * the source. Returns the paths of the released files. Given the name of a failed hook, skips the changes it has failed on.
    */
-  accept(dest: string): Promise<RenderAcceptResponse>;
-  /** Retries a file or a hook now, or all failed ones for ''. Returns their paths and names. */
-  retry(dest: string): Promise<readonly string[]>;
+  accept(dest: string | undefined): Promise<RenderAcceptResponse>;
+  /** Retries a file or a hook now, or all failed ones for undefined. Returns their paths and names. */
+  retry(dest: string | undefined): Promise<readonly string[]>;
   /**
    * Resolves when all files that a change affects have been applied or have failed, or after `timeoutMs` (which must be
    * positive) with `timedOut`. See `RenderWaitRequest`. With `reveal`, the errors aren't redacted.

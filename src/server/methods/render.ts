@@ -41,11 +41,13 @@ export function renderMethods(
   const seesAllQuotes = (viewer: Viewer) => maySee(viewer, 'quote', { ...WHOLE_HOST, isPrivate: true });
   const redactorFor = async (viewer: Viewer) => new Redactor(viewer, await render.origins());
 
-  /** Rejects unless the principal may control the updates of a file. `dest` is empty for all files. */
-  const authorizeChange = async (principal: Principal, dest: string): Promise<void> => {
-    if (authorizer.allows(principal, [''], 'write')) return;
-    const subtrees = dest === '' ? [] : await fileSubtrees(render, dest);
+  /** Returns the file that a request names, or undefined for all. Rejects unless the principal may control its updates. */
+  const authorizedDest = async (principal: Principal, request: { readonly dest: string }) => {
+    const dest = request.dest || undefined;
+    if (authorizer.allows(principal, [''], 'write')) return dest;
+    const subtrees = dest === undefined ? [] : await fileSubtrees(render, dest);
     if (!authorizer.allows(principal, subtrees, 'write')) throw etcdError('permissionDenied');
+    return dest;
   };
 
   return {
@@ -137,31 +139,31 @@ export function renderMethods(
     pause: authorizer.method({
       permission: 'user',
       check: ({ forMs }) => checkNotNegative('for_ms', forMs),
-      run: async ({ dest, forMs }, principal, caller) => {
-        await authorizeChange(principal, dest);
-        await render.pause(dest, forMs, await authorOf(principal, caller));
+      run: async (request, principal, caller) => {
+        const dest = await authorizedDest(principal, request);
+        await render.pause(dest, request.forMs, await authorOf(principal, caller));
         return {};
       },
     }),
     resume: authorizer.method({
       permission: 'user',
-      run: async ({ dest }, principal) => {
-        await authorizeChange(principal, dest);
+      run: async (request, principal) => {
+        const dest = await authorizedDest(principal, request);
         await render.resume(dest);
         return {};
       },
     }),
     accept: authorizer.method({
       permission: 'user',
-      run: async ({ dest }, principal) => {
-        await authorizeChange(principal, dest);
+      run: async (request, principal) => {
+        const dest = await authorizedDest(principal, request);
         return await render.accept(dest);
       },
     }),
     retry: authorizer.method({
       permission: 'user',
-      run: async ({ dest }, principal) => {
-        await authorizeChange(principal, dest);
+      run: async (request, principal) => {
+        const dest = await authorizedDest(principal, request);
         return { dests: [...(await render.retry(dest))] };
       },
     }),

@@ -37,10 +37,10 @@ export async function controlServingHost(controls: readonly HostControl[]): Prom
   const answers: HostAnswer[] = [];
   for (const control of controls) {
     const answer = await applyControl(toControl(control), status, {
-      pause: (dest, forMs) => call('/render/pause', { dest, for_ms: forMs }),
-      resume: (dest) => call('/render/resume', { dest }),
-      retry: async (dest) => (await call<RenderRetryResponse>('/render/retry', { dest })).dests ?? [],
-      async accept(dest) {
+      pause: (dest = '', forMs) => call('/render/pause', { dest, for_ms: forMs }),
+      resume: (dest = '') => call('/render/resume', { dest }),
+      retry: async (dest = '') => (await call<RenderRetryResponse>('/render/retry', { dest })).dests ?? [],
+      async accept(dest = '') {
         const { dests = [], effect = '' } = await call<RenderAcceptResponse>('/render/accept', { dest });
         return { dests: [...dests], effect };
       },
@@ -98,5 +98,5 @@ async function readAnswers(requests: readonly OpenRequest[], lease: string): Pro
 }
 
 function toControl({ action, dest }: HostControl): Control {
-  return { action, ...(dest !== '' && { target: { argument: dest, path: dest } }) };
+  return { action, ...(dest !== undefined && { target: { argument: dest, path: dest } }) };
 }

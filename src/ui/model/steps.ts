@@ -6,10 +6,10 @@ import type { Step } from '../../proto/index.js';
 import { countDests } from './problems.js';
 import { capitalize, formatList, shortPath } from './text.js';
 
-/** `confetctl ACTION DEST --hosts HOSTS`. `dest` is '' for all files and hooks. */
+/** `confetctl ACTION DEST --hosts HOSTS`. `dest` is undefined for all files and hooks. */
 export interface HostControl {
   readonly action: (typeof CONTROL_ACTIONS)[number];
-  readonly dest: string;
+  readonly dest: string | undefined;
   readonly hosts: readonly string[];
 }
 
@@ -43,7 +43,7 @@ export function controlsOf(steps: StepGroup, running: readonly string[]): readon
     const action = actionOf(step);
     if (action === undefined || operands.length > 1 || !pattern) return [];
     const hosts = listedHosts(pattern, running);
-    return hosts.length === 0 ? [] : { action, dest: operands[0] ?? '', hosts };
+    return hosts.length === 0 ? [] : { action, dest: operands[0] || undefined, hosts };
   });
 }
 
@@ -60,8 +60,8 @@ export function controlLabel(controls: readonly HostControl[], shown: readonly s
   return words.filter((word) => word !== '').join(' ');
 }
 
-function describeTargets(dests: readonly string[], shown: readonly string[]): string {
-  if (dests.includes('')) return 'everything';
+function describeTargets(dests: readonly HostControl['dest'][], shown: readonly string[]): string {
+  if (!dests.every((dest) => dest !== undefined)) return 'everything';
   if (dests.every((dest) => shown.includes(dest))) return '';
   return dests.length === 1 ? shortPath(dests[0] ?? '') : countDests(dests);
 }

@@ -245,8 +245,8 @@ export class Host {
   }
 
   /** A retry first examines all files and services, so it takes effect only when it returns. */
-  retry(dest: string): Promise<void> {
-    return this.request(`retry ${dest}`, async (session) => {
+  retry(dest: string | undefined): Promise<void> {
+    return this.request(`retry ${dest ?? 'all'}`, async (session) => {
       await session.retry(dest);
       this.#world.checks.reloads.onRetry();
       this.#onOperated();
@@ -275,20 +275,20 @@ export class Host {
     }
   }
 
-  pause(dest: string, forMs: number): Promise<void> {
+  pause(dest: string | undefined, forMs: number): Promise<void> {
     const { checks, clock } = this.#world;
-    return this.operate(`pause ${dest} for ${forMs} ms`, ({ renderer }) => {
+    return this.operate(`pause ${dest ?? 'all'} for ${forMs} ms`, ({ renderer }) => {
       checks.reloads.onPause(dest);
       if (forMs > 0) clock.schedule(forMs, () => checks.reloads.onResuming());
-      return renderer.pause(dest, forMs);
+      return renderer.controls.pause(dest, forMs);
     });
   }
 
-  resume(dest: string): Promise<void> {
+  resume(dest: string | undefined): Promise<void> {
     const { reloads } = this.#world.checks;
-    return this.operate(`resume ${dest}`, async ({ renderer }) => {
+    return this.operate(`resume ${dest ?? 'all'}`, async ({ renderer }) => {
       const end = reloads.onResuming(dest);
-      await renderer.resume(dest);
+      await renderer.controls.resume(dest);
       end();
     });
   }

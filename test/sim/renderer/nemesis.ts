@@ -325,7 +325,7 @@ export class Nemesis {
   }
 
   #pause(): void {
-    const dest = this.#dice.chance(0.2) ? '' : this.#anyFile().dest;
+    const dest = this.#dice.chance(0.2) ? undefined : this.#anyFile().dest;
     const forMs = this.#dice.pick([0, 0, 5_000]);
     const { host, onError } = this.#world;
     host.pause(dest, forMs).catch(onError);
@@ -333,10 +333,10 @@ export class Nemesis {
   }
 
   #retryOrAccept(): void {
-    const dest = this.#dice.chance(0.5) ? '' : this.#anyFile().dest;
+    const dest = this.#dice.chance(0.5) ? undefined : this.#anyFile().dest;
     const verb = this.#dice.pick(['retry', 'accept'] as const);
     const { host, onError } = this.#world;
     if (verb === 'retry') host.retry(dest).catch(onError);
-    else host.operate(`accept ${dest}`, (session) => session.accept(dest)).catch(onError);
+    else host.operate(`accept ${dest ?? 'all'}`, (session) => session.accept(dest)).catch(onError);
   }
 }

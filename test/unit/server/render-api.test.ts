@@ -60,13 +60,13 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           hooks: [],
         }),
       pause: async (dest, forMs) => void commands.push(`pause ${dest} ${forMs}`),
-      resume: async (dest) => void commands.push(`resume ${dest}`),
-      accept: async (dest) => {
+      resume: async (dest = 'all') => void commands.push(`resume ${dest}`),
+      accept: async (dest = 'all') => {
         commands.push(`accept ${dest}`);
         return { dests: [dest], effect: '' };
       },
       refresh: async () => ({ revision: 0, beganAt: 0 }),
-      retry: async (dest) => {
+      retry: async (dest = 'all') => {
         commands.push(`retry ${dest}`);
         return [dest];
       },
@@ -92,7 +92,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
     expect(await client.call(RenderService.retry, { dest: '/c' }, 'write')).toEqual({
       dests: ['/c'],
     });
-    expect(commands).toEqual(['pause /a 5', 'resume ', 'accept /b', 'retry /c']);
+    expect(commands).toEqual(['pause /a 5', 'resume all', 'accept /b', 'retry /c']);
     const negative = client.call(RenderService.pause, { dest: '', forMs: -1 }, 'write');
     await expect(negative).rejects.toMatchObject({ code: 'invalid_argument' });
     await expect(client.put({ key: Buffer.from('a') })).rejects.toMatchObject({ code: 'unimplemented' });

@@ -82,13 +82,13 @@ async function throughEndpoints(invocation: Invocation, control: Control, local:
   return { answers, others: fleet?.hosts.flatMap(({ name }) => (asked.has(name) ? [] : name)) };
 }
 
-/** The daemon determines the author of a pause itself. */
+/** In a request, an empty `dest` means all files and hooks. The daemon determines the author of a pause itself. */
 function remoteControls(client: Client): Controls {
   return {
-    pause: (dest, forMs) => client.call(RenderService.pause, { dest, forMs }, 'write'),
-    resume: (dest) => client.call(RenderService.resume, { dest }, 'write'),
-    retry: async (dest) => (await client.call(RenderService.retry, { dest }, 'write')).dests,
-    accept: (dest) => client.call(RenderService.accept, { dest }, 'write'),
+    pause: (dest = '', forMs) => client.call(RenderService.pause, { dest, forMs }, 'write'),
+    resume: (dest = '') => client.call(RenderService.resume, { dest }, 'write'),
+    retry: async (dest = '') => (await client.call(RenderService.retry, { dest }, 'write')).dests,
+    accept: (dest = '') => client.call(RenderService.accept, { dest }, 'write'),
   };
 }
 

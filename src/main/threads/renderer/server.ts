@@ -54,8 +54,8 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     verdict: async (...args) => (await session()).renderer.forHooks.verdict(...args),
     provenance: async (dests) => await (await session()).renderer.provenance(dests),
     origins: async () => (await session()).renderer.origins(),
-    pause: async (...args) => (await session()).renderer.pause(...args),
-    resume: async (dest) => (await session()).renderer.resume(dest),
+    pause: async (...args) => (await session()).renderer.controls.pause(...args),
+    resume: async (dest) => (await session()).renderer.controls.resume(dest),
     endOfReloads: async () => (await session()).renderer.endOfReloads(),
   };
   const rpc: Rpc<MainThreadMethods> = new Rpc(port, methods);

@@ -90,7 +90,7 @@ export class LivenessCheck {
     // If the record of a deleted item was unreadable, its file stays until the next start.
     if (process.unreadable.has(STATE_DIRECTORY)) await host.restart(10_000);
     await this.#daemon();
-    await host.resume('');
+    await host.resume(undefined);
     for (const service of services)
       if (service.state === 'stopped' && !checks.services.isRestarting(service)) service.start();
     const needsOperator = (file: ResourceStatus, all: readonly ResourceStatus[]): boolean =>
@@ -107,7 +107,7 @@ export class LivenessCheck {
     this.#world.count('recoveries with an operator');
     for (const { dest } of left.filter((file) => ['Modified', 'KeysMissing'].includes(codeOf(file))))
       await host.operate(`accept ${dest}`, (session) => session.accept(dest));
-    await host.retry('');
+    await host.retry(undefined);
     for (const service of services) service.startByHand();
     const invariant = 'an operator can get everything applied';
     const ignored = await this.#converge(

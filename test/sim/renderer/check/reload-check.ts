@@ -25,8 +25,8 @@ export class ReloadCheck {
   readonly #disturbed = new Set<string>();
   /** Programs whose reload in progress has the group in one revision. It may still be rolled back. */
   readonly #reunited = new Set<string>();
-  /** The destinations that may be paused, or '' for all, each with the number of its last pause. */
-  readonly #pauses = new Map<string, number>();
+  /** The destinations that may be paused, or undefined for all, each with the number of its last pause. */
+  readonly #pauses = new Map<string | undefined, number>();
   #pauseCount = 0;
   /** Services that have rejected their last reload. They may have loaded the files all the same. */
   readonly #rejections = new Map<string, 'rejected' | 'restored'>();
@@ -160,7 +160,8 @@ export class ReloadCheck {
     const state = this.#rejections.get(name);
     if (state === undefined) return;
     this.#rejections.delete(name);
-    const mayBePaused = ({ dest }: ManagedFile): boolean => this.#pauses.has(dest) || this.#pauses.has('');
+    const mayBePaused = ({ dest }: ManagedFile): boolean =>
+      this.#pauses.has(dest) || this.#pauses.has(undefined);
     if (this.#world.program(name).files().some(mayBePaused) || destinations.some(({ isMoving }) => isMoving))
       return;
     if (isRollback) this.#rejections.set(name, 'restored');
@@ -220,7 +221,7 @@ export class ReloadCheck {
     }
   }
 
-  onPause(dest: string): void {
+  onPause(dest: string | undefined): void {
     this.#pauses.set(dest, ++this.#pauseCount);
   }
 
@@ -234,7 +235,7 @@ export class ReloadCheck {
     const count = this.#pauseCount;
     return () => {
       for (const [paused, number] of this.#pauses)
-        if (number <= count && (dest === '' || dest === paused)) this.#pauses.delete(paused);
+        if (number <= count && (dest === undefined || dest === paused)) this.#pauses.delete(paused);
     };
   }
 

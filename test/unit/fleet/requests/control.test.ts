@@ -9,11 +9,11 @@ const resources = ['a', 'b'].map((item) => ({ dest: `/${item}`, name: `sites[/${
 /** The answer of a host that rejects calls for the file /b with `error`. */
 function answer(
   action: Control['action'],
-  argument: string,
+  argument: string | undefined,
   status: Partial<RenderStatusResponse> = {},
   error?: Error,
 ) {
-  const act = async (dest: string): Promise<string[]> => {
+  const act = async (dest = 'all'): Promise<string[]> => {
     if (dest === '/b' && error !== undefined) throw error;
     return [dest];
   };
@@ -26,7 +26,7 @@ function answer(
     accept: async (dest) => ({ dests: await act(dest), effect: '' }),
   });
   return handler(
-    { hosts: '', action, target: { argument, path: argument } },
+    { hosts: '', action, ...(argument !== undefined && { target: { argument, path: argument } }) },
     9,
     new AbortController().signal,
   );
@@ -52,4 +52,9 @@ test('a failure says which files of the resource were paused before it', async (
 test('a misspelt name is noticed beside names that match', () => {
   expect(unmatchedGlobs('web-*,lv1,!old', ['web-1', 'lb1'])).toEqual(['lv1']);
   expect(unmatchedGlobs('!a', [])).toEqual(['!a']);
+});
+
+test('a control without a target concerns everything', async () => {
+  expect(await answer('retry', undefined)).toEqual({ state: 'done', text: 'retrying: all' });
+  expect(await answer('pause', undefined)).toMatchObject({ text: "paused: this host's files and hooks" });
 });

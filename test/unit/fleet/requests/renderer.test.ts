@@ -43,7 +43,7 @@ test.each(['good', 'bad'])(
 
 test('after a restore, a paused file has none of the new revisions', async () => {
   const rig = await started();
-  await rig.renderer.pause('/out/x', 0);
+  await rig.renderer.controls.pause('/out/x', 0);
   await restore(rig);
   const revision = await rig.put({ '/other': '1' });
   expect((await ask(rig, { revision }))?.state).toMatch(/paused|blocked/);

@@ -318,7 +318,7 @@ describe('a host whose service is stopped', () => {
         awaitsStart: true,
       }),
     );
-    rig.renderer.retry('/out/x');
+    rig.renderer.controls.retry('/out/x');
     await fleet.clock.advance(HEALTHY_FOR_MS);
     expect(fleet.files()).toEqual(['1', '1', '1']);
     expect(rig.status('x').lastError).toContain("it can't test the change: start it");

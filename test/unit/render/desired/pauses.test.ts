@@ -6,14 +6,16 @@ import { ManualClock } from '../../../support/clocks.js';
 
 async function load(text: string) {
   const warnings: string[] = [];
+  const saved: string[] = [];
   const directory: Partial<StateDirectory> = {
     readText: async () => text,
+    saveText: async (_name, content) => void saved.push(content),
     pathOf: (name) => `/state/${name}`,
   };
   const log = logTo((_level, _fields, message) => warnings.push(message), 'warn');
   const pauses = new Pauses({ directory: directory as StateDirectory, clock: new ManualClock(), log });
   await pauses.load();
-  return { pauses, warnings };
+  return { pauses, warnings, saved };
 }
 
 test('a pause whose details can’t be read lasts until it is resumed, with a warning', async () => {
@@ -25,6 +27,13 @@ test('a pause whose details can’t be read lasts until it is resumed, with a wa
 
 test.each(['', '{"/a":', 'null', '7', '["/a"]'])('a file of pauses with %j is reported', async (text) => {
   const { pauses, warnings } = await load(text);
-  expect(pauses.has('')).toBe(false);
+  expect(pauses.has(undefined)).toBe(false);
   expect(warnings).toEqual([expect.stringContaining("/state/pauses can't be read")]);
+});
+
+test('the pause of everything is saved with an empty key', async () => {
+  const { pauses, saved } = await load('{"":{"author":"eve","at":1,"until":0}}');
+  expect(pauses.reason('/a')).toMatchObject({ author: 'eve', all: true });
+  await pauses.pause('/a', 0, 'bob');
+  expect(saved.map((text) => Object.keys(JSON.parse(text)))).toEqual([['', '/a']]);
 });

@@ -76,7 +76,7 @@ describe('a hook whose queue is full', () => {
     const host = await new Host(source).set(hook('a', ['/a']));
     host.fails = () => true;
     for (const key of KEYS) {
-      host.hooks.retry('');
+      host.hooks.retry(undefined);
       await source.clock.advance(50);
       await source.put(key);
       await source.clock.advance(200);
@@ -89,7 +89,7 @@ describe('a hook whose queue is full', () => {
     host.fails = () => false;
     const reports: [string, number][] = [];
     host.onReport = ({ state, backlog }) => reports.push([state.is, backlog + host.succeeded.length]);
-    host.hooks.retry('');
+    host.hooks.retry(undefined);
     await clock.advance(1_950);
     expect(reports.filter(([state, total]) => state === 'Idle' || total !== 20)).toEqual([]);
     expect(host.succeeded).toHaveLength(19);

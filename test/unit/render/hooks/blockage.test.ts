@@ -56,7 +56,7 @@ describe('a wait', () => {
     async (change) => {
       const { host, revision, wait } = await blocked();
       expect(await wait(host, revision, change)).toEqual(['failed']);
-      expect(host.hooks.accept('')).toEqual(['a']);
+      expect(host.hooks.accept(undefined)).toEqual(['a']);
       expect(await wait(host, revision, change)).toEqual(['delivered']);
       expect(host.succeeded).toEqual(['a: (blocked) -/a/1 /a/2']);
     },

@@ -208,7 +208,7 @@ describe('an operator', () => {
 
   test('skips during a retry, which is terminated', async () => {
     const { clock, host } = await stuck();
-    expect(host.hooks.retry('')).toEqual(['a']);
+    expect(host.hooks.retry(undefined)).toEqual(['a']);
     await clock.advance(50);
     expect([host.running, host.state]).toEqual([1, 'Failed']);
     await host.hooks.skip('a');

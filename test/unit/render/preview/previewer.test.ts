@@ -132,7 +132,7 @@ describe('a preview', () => {
     const declared = resource('s', { dest: '/out/{{name}}', forEach: FOR_EACH.for_each, minEntries: 1 });
     await rig.start(declared);
     expect([rig.out('x'), rig.out('y')]).toEqual(['x', 'y']);
-    await rig.renderer.pause('/out/x', 60_000);
+    await rig.renderer.controls.pause('/out/x', 60_000);
     rig.source.keys.delete('/sites/y');
     rig.source.revision = 6;
     const { files } = await preview(rig, [declared], { stateDirectory: '/state' });

@@ -163,7 +163,7 @@ describe("a file that couldn't be rendered", () => {
 describe.each([false, true])('a paused file (restart: %s)', (restarts) => {
   it('fails only the waits for what its render or the file on disk has read', async () => {
     let rig = await besideWeb('$/old', { '/old': '1', '/new': '1' }).start(...BESIDE);
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     rig.files.put('/out/x', 'by hand');
     await rig.template('x', '$/new').configure(...BESIDE);
     await rig.put({ '/old': '2' });

@@ -25,7 +25,7 @@ import { HIDDEN_FROM_USER, ROOT_ONLY } from '../../../support/messages.js';
 import { FakeMember } from '../fake-member.js';
 
 const FILES = { '/etc/web': ['/web'], '/etc/db': ['/db'], '/etc/all': [''], '/etc/none': [] };
-let paused: string[];
+let paused: (string | undefined)[];
 const render: RenderControl = {
   async briefStatus() {
     return briefOf(await this.status());
@@ -66,8 +66,8 @@ const render: RenderControl = {
   },
   async resume() {},
   refresh: async () => ({ revision: 0, beganAt: 0 }),
-  accept: async (dest) => ({ dests: [dest], effect: '' }),
-  retry: async (dest) => [dest],
+  accept: async (dest = 'all') => ({ dests: [dest], effect: '' }),
+  retry: async (dest = 'all') => [dest],
   async check({ mayRead, requester }) {
     const isReadable = mayRead(Object.values(FILES));
     const files = Object.entries(FILES)
@@ -270,7 +270,7 @@ describe('in a cluster with users', () => {
     for (const dest of ['/etc/db', '/etc/all', '/etc/none', ''])
       await expect(methods.pause({ dest, forMs: 0 }, as('web')), dest).rejects.toThrow(DENIED);
     await methods.pause({ dest: '', forMs: 0 }, as('root'));
-    expect(paused).toEqual(['/etc/web', '']);
+    expect(paused).toEqual(['/etc/web', undefined]);
   });
 
   test('a preview requires permission to write the keys, and shows files whose keys the user may read', async () => {

@@ -44,8 +44,8 @@ describe('an expired certificate', () => {
   test('is installed if an operator names the file, and that covers no other content', async () => {
     const rig = await started();
     await rig.put({ '/crt': expired.crt });
-    expect(await rig.renderer.accept('')).toEqual([]);
-    expect(await rig.renderer.accept('/out/x')).toEqual(['/out/x']);
+    expect(await rig.renderer.controls.accept(undefined)).toEqual([]);
+    expect(await rig.renderer.controls.accept('/out/x')).toEqual(['/out/x']);
     await rig.renderer.idle();
     expect(rig.out('x')).toBe(expired.crt);
     expect(codes(rig)).toEqual(['CertificateProblem']);
@@ -76,7 +76,7 @@ describe('an expired certificate', () => {
       .start(resource('x', grouped), resource('y', grouped));
     await rig.put({ '/crt': expired.crt, '/y': '2' });
     expect(codes(rig, 'y')).toEqual(['GroupBlocked']);
-    await rig.renderer.accept('/out/x');
+    await rig.renderer.controls.accept('/out/x');
     await rig.renderer.idle();
     expect([rig.out('x'), rig.out('y')]).toEqual([expired.crt, '2']);
   });

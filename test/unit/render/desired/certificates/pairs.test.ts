@@ -66,7 +66,7 @@ describe('a certificate and its key in separate files', () => {
   ])('%s fails, and delays no other file', async (_name, keys, failed) => {
     const rig = await started();
     await rig.put({ ...keys, '/conf': '2' });
-    await rig.renderer.accept('/out/crt');
+    await rig.renderer.controls.accept('/out/crt');
     await rig.renderer.idle();
     expect(reasons(rig)).toEqual(Object.fromEntries(failed.map((name) => [name, 'KeyUnusable'])));
     expect(rig.service.running).toEqual({ crt: first.crt, key: first.key, conf: '2' });

@@ -65,7 +65,7 @@ it('a retry of one file takes the debounced changes of its [[group]] along', asy
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key').template('b', '$/key');
   await rig.start(resource('a', grouped), resource('b', grouped));
   await rig.put({ '/key': '2' });
-  rig.renderer.retry('/out/a');
+  rig.renderer.controls.retry('/out/a');
   await rig.renderer.idle();
   expect([rig.out('a'), rig.out('b')]).toEqual(['2', '2']);
 });
@@ -89,11 +89,11 @@ it('a file is pending while a resync repairs it', async () => {
 it('a resume that could not be saved is saved when it is repeated', async () => {
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
   await rig.start(resource('a'));
-  await rig.renderer.pause('/out/a', 0);
+  await rig.renderer.controls.pause('/out/a', 0);
   rig.files.fail = (step, path) => (step === 'remove' ? systemError('EIO', path) : undefined);
-  await expect(rig.renderer.resume('/out/a')).rejects.toThrow('EIO');
+  await expect(rig.renderer.controls.resume('/out/a')).rejects.toThrow('EIO');
   rig.files.fail = () => undefined;
-  await rig.renderer.resume('/out/a');
+  await rig.renderer.controls.resume('/out/a');
   await rig.renderer.shutdown(0);
   const next = await new Rig({ files: rig.files.reboot('all'), source: rig.source }).start(resource('a'));
   expect(next.status('a').lastError).toBe('');
@@ -199,7 +199,7 @@ describe('what is said about a file', () => {
     const rig = await new Rig({ source: sourceOf({ '/b': '1' }) })
       .template('x', '$/a $/b')
       .start(resource('x'));
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     await rig.put({ '/a': '1' });
     await rig.put({ '/b': '2' });
     const { problems } = await rig.renderer.wait(rig.renderer.status().sourceRevision, 0);
@@ -230,7 +230,7 @@ it('an edited file is not up to date while it is being paused', async () => {
   const read = rig.files.read.bind(rig.files);
   rig.files.read = (path) => (path === '/out/a' ? opened.then(() => read(path)) : read(path));
   rig.files.put('/out/a', 'by hand');
-  await rig.renderer.pause('/out/a', 0);
+  await rig.renderer.controls.pause('/out/a', 0);
   await runTasks(rig);
   const checked = rig.renderer.checkDrift();
   open();
@@ -477,7 +477,7 @@ it('a wait fails if a paused file misses the revision, although its item is dele
     .template('site', '$/shared')
     .template('slow', '$/shared')
     .start(sites(), resource('slow', { wait: { minMs: 100, maxMs: 400 } }));
-  await rig.renderer.pause('/out/a.conf', 0);
+  await rig.renderer.controls.pause('/out/a.conf', 0);
   const waited = rig.wait(await rig.put({ '/shared': '2' }), 1_000);
   await rig.put({ '/sites/a': null });
   await rig.advance(500);
@@ -520,7 +520,7 @@ describe('the file of a deleted item', () => {
     await rig.put({ '/sites/a': null });
     rig.service.status = 'runs';
     rig.onRun = () => 1;
-    rig.renderer.retry('/out/a.conf');
+    rig.renderer.controls.retry('/out/a.conf');
     await rig.renderer.idle();
     expect(Object.keys(rig.service.running ?? {})).toEqual(['b.conf']);
   });

@@ -120,13 +120,13 @@ describe('a template that has run into its timeout', () => {
     ['a key that it reads changes', (rig) => rig.put({ '/a': '2' })],
     ['all keys are loaded again', (rig) => rig.source.sendSnapshot()],
     ['its resource changes', (rig) => rig.configure(resource('x', { renderTimeoutMs: 20_000 }))],
-    ['an operator retries it', (rig) => rig.renderer.retry('/out/x')],
+    ['an operator retries it', (rig) => rig.renderer.controls.retry('/out/x')],
     [
       'a key that it reads has changed during a pause',
       async (rig) => {
-        await rig.renderer.pause('/out/x', 0);
+        await rig.renderer.controls.pause('/out/x', 0);
         await rig.put({ '/a': '2' });
-        await rig.renderer.resume('/out/x');
+        await rig.renderer.controls.resume('/out/x');
       },
     ],
   ])('is run once more when %s', async (_when, change) => {

@@ -30,7 +30,7 @@ async function restart(rig: Rig, more: Partial<Resource> = {}): Promise<Rig> {
 }
 
 async function retry(rig: Rig, dest: string): Promise<void> {
-  rig.renderer.retry(dest);
+  rig.renderer.controls.retry(dest);
   await rig.renderer.idle();
 }
 

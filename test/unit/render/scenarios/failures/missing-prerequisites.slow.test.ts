@@ -56,7 +56,7 @@ describe('a file that lacks something on the host', () => {
     const { rig, seen } = await lacking(noFile('/out/a.crt'));
     await pass(rig, 65);
     expect(seen.failures).toBe(2);
-    rig.renderer.retry('');
+    rig.renderer.controls.retry(undefined);
     await rig.renderer.idle();
     expect(seen.failures).toBe(3);
     await rig.put({ '/a': '2' });

@@ -150,7 +150,7 @@ describe('a rollback that cannot be written', () => {
   it('is replaced by another attempt when an operator accepts the file', async () => {
     const rig = await stalled();
     rig.service.refuses = () => false;
-    await rig.renderer.accept('/out/x');
+    await rig.renderer.controls.accept('/out/x');
     await rig.renderer.idle();
     expect([rig.service.running, rig.status('x').state]).toEqual([{ x: 'bad', y: '1' }, 'up_to_date']);
   });
@@ -164,7 +164,7 @@ it('a stalled rollback that an operator overrules still loads no file that fails
     return 1;
   };
   await rig.put({ '/a': '2' });
-  await rig.renderer.accept('/out/x');
+  await rig.renderer.controls.accept('/out/x');
   await rig.renderer.idle();
   expect([rig.service.running, rig.status('x').state]).toEqual([{ x: '1', y: '1' }, 'failed']);
 });

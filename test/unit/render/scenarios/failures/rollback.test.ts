@@ -87,7 +87,7 @@ describe('reload_splay', () => {
 
   it.each<[string, (rig: Rig) => Promise<unknown>]>([
     ['undone', (rig) => rig.put({ '/a': '1' })],
-    ['paused', (rig) => rig.renderer.pause('/out/x', 0)],
+    ['paused', (rig) => rig.renderer.controls.pause('/out/x', 0)],
   ])('writes no change that is %s meanwhile', async (_what, intervene) => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', '1');

@@ -52,7 +52,7 @@ describe('contents that a service has rejected', () => {
     const rig = await started();
     await rig.put({ '/a': 'bad', '/b': 'bad too' });
     const tried = rig.service.applied.length;
-    expect(rig.renderer.retry('/out/x')).toEqual(['/out/x']);
+    expect(rig.renderer.controls.retry('/out/x')).toEqual(['/out/x']);
     await rig.renderer.idle();
     expect(rig.service.applied.slice(tried)).toEqual([
       'change x=bad y=1',
@@ -62,11 +62,11 @@ describe('contents that a service has rejected', () => {
     ]);
     expect(rig.status('x').commands).toContain('confetctl retry /out/x');
     rig.service.refuses = () => false;
-    expect(rig.renderer.retry('')).toEqual(['/out/x', '/out/y']);
+    expect(rig.renderer.controls.retry(undefined)).toEqual(['/out/x', '/out/y']);
     await rig.renderer.idle();
     expect(both(rig)).toEqual(['bad', 'bad too']);
-    expect(rig.renderer.retry('')).toEqual([]);
-    expect(() => rig.renderer.retry('/out/z')).toThrow(`${UNKNOWN_DEST} /out/z`);
+    expect(rig.renderer.controls.retry(undefined)).toEqual([]);
+    expect(() => rig.renderer.controls.retry('/out/z')).toThrow(`${UNKNOWN_DEST} /out/z`);
   });
 
   it('neither delay another file nor miss its change', async () => {
@@ -98,13 +98,13 @@ describe('contents that a service has rejected', () => {
 
   it('are tried again when a paused file is resumed, which they may have lacked', async () => {
     const rig = await started();
-    await rig.renderer.pause('/out/y', 0);
+    await rig.renderer.controls.pause('/out/y', 0);
     rig.files.put('/out/y', 'half edited');
     rig.service.refuses = ({ y }) => y === 'half edited';
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('1');
     rig.files.put('/out/y', '1');
-    await rig.renderer.resume('/out/y');
+    await rig.renderer.controls.resume('/out/y');
     await rig.renderer.idle();
     await rig.advance(60_000);
     expect(rig.out('x')).toBe('2');
@@ -198,7 +198,7 @@ describe('a file that an operator edits while its service loads it', () => {
     await files.crashed;
     const rig = new Rig({ source, service, files: files.reboot('all') });
     await rig.renderer.start();
-    await rig.renderer.pause('', 0);
+    await rig.renderer.controls.pause(undefined, 0);
     rig.files.put('/out/x', 'by hand');
     await rig.configure(...pair());
     await rig.renderer.idle();
@@ -259,7 +259,7 @@ describe('a service that rejects the previous files as well', () => {
     }
     // After 1, 3, 7, 15 and 31 minutes.
     expect(rig.service.applied.slice(before)).toEqual(Array(5).fill('rollback x=1 y=1'));
-    expect(rig.renderer.retry('/out/y')).toEqual(['/out/y']);
+    expect(rig.renderer.controls.retry('/out/y')).toEqual(['/out/y']);
     await rig.renderer.idle();
     expect(rig.service.applied).toHaveLength(before + 6);
     rig.service.refuses = () => false;

@@ -114,7 +114,7 @@ describe('a file whose last change the service has rejected', () => {
   it.each(['/out/x', ''])('is written with a warning by `retry %s`', async (dest) => {
     const rig = await reboot(await rejected());
     await rig.put({ '/a': '2' });
-    rig.renderer.retry(dest);
+    rig.renderer.controls.retry(dest);
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('2');
     expect(rig.log.join('\n')).toContain('may not start with');
@@ -122,7 +122,7 @@ describe('a file whose last change the service has rejected', () => {
 
   it('is not written by `accept`', async () => {
     const rig = await reboot(await rejected());
-    await rig.renderer.accept('/out/x');
+    await rig.renderer.controls.accept('/out/x');
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('1');
   });

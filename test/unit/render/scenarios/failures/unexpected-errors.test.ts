@@ -47,7 +47,7 @@ it('an exception before a due reload fails the file that waits for it', async ()
   const rig = await started();
   const reloads = rig.commands.length;
   vi.spyOn(Checker.prototype, 'checkInPlace').mockImplementationOnce(bug);
-  rig.renderer.retry('/out/x');
+  rig.renderer.controls.retry('/out/x');
   await rig.renderer.idle();
   expect(rig.status('x').status).toMatchObject(FAILED);
   expect(rig.lines).toContainEqual(LOGGED);

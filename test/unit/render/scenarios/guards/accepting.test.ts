@@ -20,26 +20,26 @@ describe('accepting the source', () => {
   it('releases one file, or all', async () => {
     const rig = await blocked();
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: 10.0.0.1', '1']);
-    expect(await rig.renderer.accept('/out/x')).toEqual(['/out/x']);
+    expect(await rig.renderer.controls.accept('/out/x')).toEqual(['/out/x']);
     // Whoever asks next doesn't see the old state.
     expect(rig.status('x')).toMatchObject({ state: 'pending', lastError: '', pending: 'render' });
     await rig.renderer.idle();
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: ', '1']);
     await rig.put({ '/other': '1' });
-    expect(await rig.renderer.accept('')).toEqual(['/out/y']);
+    expect(await rig.renderer.controls.accept(undefined)).toEqual(['/out/y']);
     await rig.renderer.idle();
     expect([rig.out('y'), rig.out('z')]).toEqual(['', '50']);
-    expect(await rig.renderer.accept('')).toEqual([]);
+    expect(await rig.renderer.controls.accept(undefined)).toEqual([]);
   });
 
   it('does nothing, and names no file, unless the file is blocked', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.start(resource('x', { checkCmd: 'check' }));
-    expect(await rig.renderer.accept('/out/x')).toEqual([]);
+    expect(await rig.renderer.controls.accept('/out/x')).toEqual([]);
     rig.onRun = () => 1;
     await rig.put({ '/a': '2' });
     rig.ran.length = 0;
-    expect(await rig.renderer.accept('/out/x')).toEqual([]);
+    expect(await rig.renderer.controls.accept('/out/x')).toEqual([]);
     await rig.renderer.idle();
     expect([rig.commands, rig.status('x').state]).toEqual([[], 'failed']);
   });
@@ -61,7 +61,7 @@ describe('accepting the source', () => {
     const rig = wiped();
     rig.onRun = () => 1;
     await rig.start(resource('x', { checkCmd: 'check' }));
-    await rig.renderer.accept('');
+    await rig.renderer.controls.accept(undefined);
     await rig.renderer.idle();
     expect(rig.status('x').state).toBe('failed');
     await rig.renderer.shutdown();

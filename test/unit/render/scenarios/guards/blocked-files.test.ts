@@ -41,7 +41,7 @@ describe('guards', () => {
     await again.start(resource('x'));
     expect(again.out('x')).toBe('new');
     expect(again.status('x')).toMatchObject({ state: 'blocked', lastError: reason });
-    expect(await again.renderer.accept('')).toEqual(['/out/x']);
+    expect(await again.renderer.controls.accept(undefined)).toEqual(['/out/x']);
     await again.renderer.idle();
     expect(again.out('x')).toBe('old');
     await again.put({ '/a': 'newest' });
@@ -115,7 +115,7 @@ describe('guards', () => {
 
     it('replaces the file when that is accepted', async () => {
       const rig = await startOldCopy();
-      expect(await rig.renderer.accept('')).toEqual(['/out/x']);
+      expect(await rig.renderer.controls.accept(undefined)).toEqual(['/out/x']);
       await rig.renderer.idle();
       expect(rig.out('x')).toBe('old');
     });
@@ -138,8 +138,8 @@ describe('guards', () => {
     await again.start(resource('x'));
     expect(again.out('x')).toBe('1');
     expect(again.status('x').lastError).toContain('the keys of another cluster, c1, and this one is c2');
-    await expect(again.renderer.accept('/out/y')).rejects.toThrow(`${UNKNOWN_DEST} /out/y`);
-    await again.renderer.accept('/out/x');
+    await expect(again.renderer.controls.accept('/out/y')).rejects.toThrow(`${UNKNOWN_DEST} /out/y`);
+    await again.renderer.controls.accept('/out/x');
     await again.renderer.idle();
     expect(again.out('x')).toBe('2');
     expect(again.status('x').state).toBe('up_to_date');
@@ -271,7 +271,7 @@ describe('guards', () => {
       drifts: 1,
       commands: ['confetctl accept /out/x'],
     });
-    await rig.renderer.accept('/out/x');
+    await rig.renderer.controls.accept('/out/x');
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('1');
     rig.files.put('/out/x', 'by hand');

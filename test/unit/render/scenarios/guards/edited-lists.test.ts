@@ -97,10 +97,10 @@ it.each([
 
 it('the deletion of a list’s keys is applied together with an unrelated edit', async () => {
   const rig = await started();
-  await rig.renderer.pause('/out/x', 0);
+  await rig.renderer.controls.pause('/out/x', 0);
   await rig.put({ '/s/a': null });
   await edit(rig, `new ${TEMPLATE} */t/new/*`);
-  await rig.renderer.resume('/out/x');
+  await rig.renderer.controls.resume('/out/x');
   await rig.renderer.idle();
   expect(stateOf(rig)).toEqual(['up_to_date', 'new n  2  ']);
 });
@@ -112,7 +112,7 @@ it('the block outlasts changes of the old list, and an operator accepts only one
   expect(rig.status('x').lastError).toBe(
     'since its template or resource was edited, it finds no valid key in /z/*, and would lose the entries of /s/*: /out/x is left as it is',
   );
-  await rig.renderer.accept('/out/x');
+  await rig.renderer.controls.accept('/out/x');
   await rig.renderer.idle();
   expect(stateOf(rig)).toEqual(['up_to_date', 'n  2 ']);
   await edit(rig, '$/name */y/*');
@@ -137,7 +137,7 @@ it('a misspelt for_each removes no file until it is accepted, even with min_entr
     .start(resource('x', items('/s')));
   await edit(rig, '#NAME', items('/z'));
   expect([rig.statuses()[0]?.state, rig.out('a')]).toEqual(['blocked', 'a']);
-  await rig.renderer.accept('');
+  await rig.renderer.controls.accept(undefined);
   await rig.renderer.idle();
   expect(rig.out('a')).toBeUndefined();
 });

@@ -119,15 +119,18 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     expect([rig.out('x'), warningsOf(rig)]).toEqual(['81 b', []]);
   });
 
-  it.each(['/out/x', ''])('loses them when an operator accepts %j, also after a restart', async (dest) => {
-    const rig = await cutOff();
-    expect(await rig.renderer.accept(dest)).toEqual(['/out/x']);
-    await rig.renderer.idle();
-    expect(rig.out('x')).toBe('80 ');
-    await rig.renderer.shutdown();
-    const again = await new Rig({ source: rig.source, files: rig.files }).start(X);
-    expect(again.out('x')).toBe('80 ');
-  });
+  it.each(['/out/x', undefined])(
+    'loses them when an operator accepts %j, also after a restart',
+    async (dest) => {
+      const rig = await cutOff();
+      expect(await rig.renderer.controls.accept(dest)).toEqual(['/out/x']);
+      await rig.renderer.idle();
+      expect(rig.out('x')).toBe('80 ');
+      await rig.renderer.shutdown();
+      const again = await new Rig({ source: rig.source, files: rig.files }).start(X);
+      expect(again.out('x')).toBe('80 ');
+    },
+  );
 
   it('keeps them across a restart', async () => {
     const rig = await cutOff();
@@ -194,7 +197,7 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     await expire(rig, '/s/web/a', '/s/web/b');
     expect(rig.out('web')).toBe('b');
     expect(rig.status('x[/s/web]').status?.reason?.message).toContain('within one TTL');
-    await rig.renderer.accept('/out/web');
+    await rig.renderer.controls.accept('/out/web');
     await rig.renderer.idle();
     expect(rig.out('web')).toBeUndefined();
   });

@@ -14,7 +14,7 @@ const both = (rig: Rig): (string | undefined)[] => [rig.out('x'), rig.out('y')];
 describe('a paused destination', () => {
   it('is left alone, says so, and catches up when it is resumed', async () => {
     const rig = await rigOf();
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     await rig.put({ '/a': '2' });
     expect(both(rig)).toEqual(['1', '2']);
     expect(rig.status('x')).toMatchObject({ state: 'paused' });
@@ -22,7 +22,7 @@ describe('a paused destination', () => {
     rig.files.put('/out/x', 'by hand');
     await rig.renderer.resync();
     expect(rig.out('x')).toBe('by hand');
-    await rig.renderer.resume('/out/x');
+    await rig.renderer.controls.resume('/out/x');
     await rig.renderer.idle();
     expect(both(rig)).toEqual(['2', '2']);
     expect(rig.commands).toEqual(['reload x', 'reload x']);
@@ -30,26 +30,26 @@ describe('a paused destination', () => {
 
   it('is pending, not paused, for a caller that waits right after it is resumed', async () => {
     const rig = await rigOf();
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     const revision = await rig.put({ '/a': '2' });
-    await rig.renderer.resume('/out/x');
+    await rig.renderer.controls.resume('/out/x');
     const { problems } = await rig.renderer.wait(revision, 1_000);
     expect([problems, rig.out('x')]).toEqual([[], '2']);
   });
 
   it('emits an event when it is resumed without a change, so that reports of the host follow', async () => {
     const rig = await rigOf();
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     await rig.renderer.idle();
     const before = rig.events.length;
-    await rig.renderer.resume('/out/x');
+    await rig.renderer.controls.resume('/out/x');
     await rig.renderer.idle();
     expect(rig.events.slice(before)).toMatchObject([{ type: 'unchanged', dests: ['/out/x'] }]);
   });
 
   it('goes on by itself when its time is over', async () => {
     const rig = await rigOf();
-    await rig.renderer.pause('', 3_600_000);
+    await rig.renderer.controls.pause(undefined, 3_600_000);
     await rig.put({ '/a': '2' });
     expect(both(rig)).toEqual(['1', '1']);
     expect(rig.status('y').lastError).toMatch(/^paused at \S+, until \d{4}-.*Z$/);
@@ -64,7 +64,7 @@ describe('a paused destination', () => {
 
   it('has the end of its pause saved before a shutdown resolves', async () => {
     const rig = await rigOf();
-    await rig.renderer.pause('/out/x', 1_000);
+    await rig.renderer.controls.pause('/out/x', 1_000);
     await rig.renderer.idle();
     const disk = new EventEmitter();
     const remove = rig.files.remove.bind(rig.files);
@@ -81,12 +81,12 @@ describe('a paused destination', () => {
 
   it('stays paused across a restart, and in a one-shot of the same state directory', async () => {
     const rig = await rigOf();
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
     again.source.put({ '/a': '3' });
     await again.start(resource('x', { reloadCmd: 'reload x' }), resource('y'));
     expect(both(again)).toEqual(['1', '3']);
-    await again.renderer.resume('');
+    await again.renderer.controls.resume(undefined);
     await again.renderer.idle();
     expect(both(again)).toEqual(['3', '3']);
     const third = new Rig({ source: rig.source, files: again.files.reboot('all') });
@@ -100,11 +100,11 @@ describe('a paused destination', () => {
     rig.onRun = () => 1;
     await rig.put({ '/a': '2' });
     const before = rig.commands.length;
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     rig.onRun = () => 0;
     await rig.advance(600_000);
     expect(rig.commands.length).toBe(before);
-    await rig.renderer.resume('');
+    await rig.renderer.controls.resume(undefined);
     await rig.renderer.idle();
     expect(rig.commands.length).toBe(before + 1);
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
@@ -115,7 +115,7 @@ describe('a paused destination', () => {
     async (failing) => {
       const rig = await rigOf();
       rig.files.fail = (step, path) => (step === failing ? systemError('ENOSPC', path) : undefined);
-      await expect(rig.renderer.pause('/out/x', 0)).rejects.toThrow('nothing was paused');
+      await expect(rig.renderer.controls.pause('/out/x', 0)).rejects.toThrow('nothing was paused');
       rig.files.fail = () => undefined;
       await rig.put({ '/a': '2' });
       expect([rig.out('x'), rig.files.text('/state/pauses')]).toEqual(['2', undefined]);
@@ -124,23 +124,23 @@ describe('a paused destination', () => {
 
   it('stays paused if resuming it fails, but ending the last pause needs no free space', async () => {
     const rig = await rigOf();
-    await Promise.all([rig.renderer.pause('/out/x', 0), rig.renderer.pause('/out/y', 0)]);
+    await Promise.all([rig.renderer.controls.pause('/out/x', 0), rig.renderer.controls.pause('/out/y', 0)]);
     await rig.put({ '/a': '2' });
     rig.files.fail = (step, path) =>
       step === 'create' && path.startsWith('/state/pauses') ? systemError('ENOSPC', path) : undefined;
-    await expect(rig.renderer.resume('/out/y')).rejects.toThrow('nothing was resumed');
+    await expect(rig.renderer.controls.resume('/out/y')).rejects.toThrow('nothing was resumed');
     await rig.renderer.resync();
     expect(both(rig)).toEqual(['1', '1']);
-    await rig.renderer.resume('');
+    await rig.renderer.controls.resume(undefined);
     await rig.renderer.idle();
     expect(both(rig)).toEqual(['2', '2']);
   });
 
   it('isn’t resumed alone while everything is paused', async () => {
     const rig = await rigOf();
-    await rig.renderer.pause('/out/x', 0, 'alice');
-    await rig.renderer.pause('', 0, 'bob');
-    await expect(rig.renderer.resume('/out/x')).rejects.toThrow('/out/x stays paused');
+    await rig.renderer.controls.pause('/out/x', 0, 'alice');
+    await rig.renderer.controls.pause(undefined, 0, 'bob');
+    await expect(rig.renderer.controls.resume('/out/x')).rejects.toThrow('/out/x stays paused');
     await rig.renderer.idle();
     expect(rig.status('x').lastError).toMatch(/^paused by bob at /);
     expect(rig.status('x').commands).toEqual(['confetctl resume']);
@@ -148,10 +148,10 @@ describe('a paused destination', () => {
 
   it('must exist, and must be paused to be resumed', async () => {
     const rig = await rigOf();
-    await expect(rig.renderer.pause('/out/z', 0)).rejects.toThrow(
+    await expect(rig.renderer.controls.pause('/out/z', 0)).rejects.toThrow(
       `${UNKNOWN_DEST} /out/z; there are: /out/x`,
     );
-    await expect(rig.renderer.resume('/out/x')).rejects.toThrow('/out/x is not paused');
-    await expect(rig.renderer.resume('')).rejects.toThrow('nothing is paused');
+    await expect(rig.renderer.controls.resume('/out/x')).rejects.toThrow('/out/x is not paused');
+    await expect(rig.renderer.controls.resume(undefined)).rejects.toThrow('nothing is paused');
   });
 });

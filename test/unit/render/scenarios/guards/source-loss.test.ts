@@ -32,7 +32,7 @@ describe('keys that are gone without a deletion', () => {
     const rig = await started({ '/a/1': 'a', '/other': '' }, '*/a/*', { subtrees: [''] });
     await lose(rig, '/a/1');
     expect(rig.out('x')).toBe('a');
-    expect(await rig.renderer.accept('')).toEqual(['/out/x']);
+    expect(await rig.renderer.controls.accept(undefined)).toEqual(['/out/x']);
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('');
   });

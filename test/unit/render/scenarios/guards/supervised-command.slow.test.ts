@@ -56,7 +56,7 @@ describe('a supervised command whose keys don’t arrive', () => {
     rig.files.put('/out/x', 'welcome');
     expect(await verdictOf(rig)).toContain('nothing shows that confetd has rendered /out/x');
     expect(isComplete(rig)).toBe(false);
-    await rig.renderer.pause('/out/x', 0, 'me');
+    await rig.renderer.controls.pause('/out/x', 0, 'me');
     await rig.advance(TIMEOUT_MS);
     await vi.waitUntil(() => isComplete(rig), { timeout: 30_000, interval: 1 });
   });

@@ -25,7 +25,7 @@ describe("the first takeover of a service's file", () => {
 
   it('goes ahead when an operator accepts the empty list', async () => {
     const rig = await half().start(resource('x', WEB));
-    expect(await rig.renderer.accept('/out/x')).toEqual(['/out/x']);
+    expect(await rig.renderer.controls.accept('/out/x')).toEqual(['/out/x']);
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('a ');
   });

@@ -204,7 +204,7 @@ describe('min_reload_interval', () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
     await rig.start(resource('a', { ...reload, minReloadIntervalMs: 1000 }));
     const waiting = rig.wait(await rig.put({ '/a': '2' }), 30_000);
-    await rig.renderer.pause('/out/a', 0);
+    await rig.renderer.controls.pause('/out/a', 0);
     await rig.advance(1000);
     expect((await waiting).problems).toMatchObject([{ dest: '/out/a', reason: { code: 'Paused' } }]);
     expect(rig.commands).toEqual(['reload']);

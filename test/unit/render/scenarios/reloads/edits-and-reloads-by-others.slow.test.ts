@@ -126,7 +126,7 @@ it('a due reload that follows a rollback also counts for a file whose edit the r
   const earlier = rig.service.changes.length;
   rig.onRun = () => (rig.out('x') === 'broken' ? 1 : 0);
   rig.source.put({ '/a': 'broken' });
-  rig.renderer.retry('/out/y');
+  rig.renderer.controls.retry('/out/y');
   await rig.renderer.idle();
   await rig.advance(60_000);
   const reloaded = rig.service.changes
@@ -391,7 +391,7 @@ it('asking for the status changes no file and reloads nothing', async () => {
 it('a retry of one file reloads its service even if it is up to date', async () => {
   const rig = await started();
   const { reloads } = rig.service;
-  rig.renderer.retry('/out/x');
+  rig.renderer.controls.retry('/out/x');
   await rig.renderer.idle();
   expect([rig.service.reloads, rig.status('x').state]).toEqual([reloads + 1, 'up_to_date']);
 });
@@ -456,9 +456,9 @@ describe('an unrelated file', () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1', '/g': '1' }) });
     rig.template('x', '$/a').template('y', '$/b').template('g', '$/g');
     await rig.start(...pair(), resource('g', { ...WEB, groupName: 'tls' }));
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     await rig.put({ '/a': '2', '/b': '2' });
-    await rig.renderer.resume('');
+    await rig.renderer.controls.resume(undefined);
     await rig.put({ '/a': 'bad' });
     await rig.put({ '/b': '3', '/g': '3' });
     expect(rig.service.running).toMatchObject({ y: '3', g: '3' });
@@ -496,7 +496,7 @@ it('a wait reports the only failure among thousands of files', async () => {
   rig.files.syncDirectory = async () => {};
   const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s', '/a'], prune: true };
   await rig.start(resource('web', { dest: '/out/{{name}}', forEach }));
-  await rig.renderer.pause('/out/7', 0);
+  await rig.renderer.controls.pause('/out/7', 0);
   const { errors } = await rig.wait(await rig.put({ '/a': '2' }), 1);
   expect(errors).toEqual([expect.stringContaining('/out/7: paused')]);
 });
@@ -507,7 +507,7 @@ it('a due reload waits while the verification fails, as it does if a neighboring
     .start(resource('x', { verifyCmd: 'verify', reloadCmd: 'reload' }));
   const reloads = (): number => rig.commands.filter((command) => command === 'reload').length;
   rig.onRun = (command) => (command === 'verify' ? 1 : 0);
-  rig.renderer.retry('/out/x');
+  rig.renderer.controls.retry('/out/x');
   await rig.advance(POLL_MS);
   expect([reloads(), await stateOf(rig, 'x')]).toEqual([1, 'failed']);
   rig.onRun = () => 0;
@@ -553,7 +553,7 @@ describe('the scan of all files', () => {
 
     it.each<[string, Partial<Resource>, (rig: Rig) => unknown]>([
       ['on_drift = "report"', { onDrift: 'report' }, () => {}],
-      ['a pause', {}, (rig) => rig.renderer.pause('/out/x', 0)],
+      ['a pause', {}, (rig) => rig.renderer.controls.pause('/out/x', 0)],
       ['a check that fails', { checkCmd: 'check' }, (rig) => Object.assign(rig, { onRun: () => 1 })],
     ])('but leaves it with %s', async (_obstacle, more, prepare) => {
       expect((await afterScan(more, prepare)).out('x')).toBe(text);

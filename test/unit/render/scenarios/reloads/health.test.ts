@@ -70,7 +70,7 @@ it.each([
   'if the service is %s, a failed wait reports the previous file as %s',
   async (status, previousFile) => {
     const rig = await started();
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     const revision = await rig.put({ '/a': '2' });
     rig.service.reportedHealth = { status, reason: '' };
     const { problems } = await rig.renderer.wait(revision, 1);
@@ -91,7 +91,7 @@ it('a crash is reported once within seconds, without anybody asking', async () =
 it('a retry starts a service that has crashed', async () => {
   const rig = await started();
   await statusWhen(rig, 'crashed');
-  expect(rig.renderer.retry('')).toEqual(['/out/x', '/out/y']);
+  expect(rig.renderer.controls.retry(undefined)).toEqual(['/out/x', '/out/y']);
   await rig.renderer.idle();
   expect([rig.service.reloads, rig.status('x').state]).toEqual([2, 'up_to_date']);
 });

@@ -51,7 +51,7 @@ it('a retry during a reload gets a reload of its own', async () => {
   const { reloads } = rig.service;
   rig.service.during = () => {
     rig.service.during = () => {};
-    rig.renderer.retry('/out/x');
+    rig.renderer.controls.retry('/out/x');
   };
   await rig.put({ '/a': '2' });
   expect([rig.service.reloads - reloads, rig.status('x').state]).toEqual([2, 'up_to_date']);
@@ -128,7 +128,7 @@ it('a retry gets its reload from a reconcile that is about to begin', async () =
     rig.source.put({ '/s/a/port': '1', [`/s/.${turns}/port`]: '1' });
     for (let turn = 0; turn < turns; turn++) await Promise.resolve();
     const { length } = rig.commands;
-    rig.renderer.retry('/out/a');
+    rig.renderer.controls.retry('/out/a');
     await rig.renderer.idle();
     expect([rig.commands.length > length, rig.statuses()[0]?.state]).toEqual([true, 'up_to_date']);
   }
@@ -138,7 +138,7 @@ it('a wait does not succeed if its file is paused before its due reload', async 
   const rig = await started({}, { minReloadIntervalMs: 600_000 });
   rig.files.put('/out/x', '2');
   const revision = await rig.put({ '/a': '2' });
-  await rig.renderer.pause('/out/x', 0);
+  await rig.renderer.controls.pause('/out/x', 0);
   await rig.renderer.idle();
   const waited = rig.wait(revision, 1);
   rig.clock.advance(1);

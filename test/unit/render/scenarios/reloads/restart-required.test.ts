@@ -53,7 +53,7 @@ it('no runtime update starts from it', async () => {
 it('a retry gives it to the service again', async () => {
   const rig = await withIgnoredChange();
   rig.service.status = 'runs';
-  expect(rig.renderer.retry('')).toEqual(['/out/x']);
+  expect(rig.renderer.controls.retry(undefined)).toEqual(['/out/x']);
   await rig.renderer.idle();
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
 });
@@ -108,7 +108,7 @@ it('it doesn’t pass for a removed file if it can’t be read just before a rel
   };
   for (const fail of eachReadFailing('/out/x')) {
     rig.files.fail = fail;
-    rig.renderer.retry('/out/x');
+    rig.renderer.controls.retry('/out/x');
     await rig.renderer.idle();
     await rig.advance(60_000);
     expect(rig.status('x')).toMatchObject(RESTART_REQUIRED);
@@ -143,7 +143,7 @@ it('a file that stays unreadable isn’t reloaded again and again', async () => 
   // The first read is the render's. The upper bound lets a loop end.
   rig.files.fail = (step, path) =>
     step === 'read' && path === '/out/x' && ++reads > 1 && reads < 50 ? new Error('I/O error') : undefined;
-  rig.renderer.retry('/out/x');
+  rig.renderer.controls.retry('/out/x');
   await rig.renderer.idle();
   await rig.advance(60_000);
   expect([rig.service.reloads, rig.status('x').state]).toEqual([reloads + 1, 'failed']);

@@ -92,7 +92,7 @@ it('a file that an operator retries is announced as pending', async () => {
   const rig = await withFailingCommands({ checkCmd: 'check' });
   await rig.put({ '/a': '2' });
   rig.events.length = 0;
-  rig.renderer.retry('/out/x');
+  rig.renderer.controls.retry('/out/x');
   expect(rig.events).toContainEqual({ type: 'pending' });
   await rig.renderer.idle();
 });
@@ -100,7 +100,7 @@ it('a file that an operator retries is announced as pending', async () => {
 it('a paused file says until when, and which pause it is', async () => {
   const rig = await withFailingCommands({});
   const until = rig.clock.wallMs() + 5_000;
-  await rig.renderer.pause('', 5_000);
+  await rig.renderer.controls.pause(undefined, 5_000);
   await rig.put({ '/a': '2' });
   expect(rig.status('x').status).toMatchObject({
     state: State.PAUSED,

@@ -262,7 +262,7 @@ describe('what caused the last render', () => {
 
   it('names a pause as the cause of the reconcile that it makes', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     await rig.renderer.idle();
     expect((await ask(rig)).reconciles[0]).toMatchObject({ startedBy: Trigger.PAUSE, state: State.PAUSED });
   });
@@ -272,13 +272,13 @@ describe('what caused the last render', () => {
     rig.template('x', 'v2 $/a');
     await rig.configure(resource('x'));
     await rig.renderer.idle();
-    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.controls.pause('/out/x', 0);
     await rig.renderer.idle();
-    await rig.renderer.resume('/out/x');
+    await rig.renderer.controls.resume('/out/x');
     await rig.renderer.idle();
     rig.files.put('/out/x', 'by hand');
     await rig.renderer.checkDrift();
-    await rig.renderer.accept('/out/x');
+    await rig.renderer.controls.accept('/out/x');
     await rig.renderer.idle();
     const { reconciles } = await ask(rig);
     expect(reconciles[0]).toMatchObject({ startedBy: Trigger.ACCEPT });

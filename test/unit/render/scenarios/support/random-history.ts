@@ -209,7 +209,7 @@ class RandomHistory {
         await this.#ended(rig.renderer.resync());
         return `edit ${name}`;
       case 9:
-        await rig.renderer.pause(`/out/${name}`, 3000);
+        await rig.renderer.controls.pause(`/out/${name}`, 3000);
         return `pause ${name}`;
       case 10:
         await this.#resumeAll();
@@ -244,7 +244,7 @@ class RandomHistory {
 
   #resumeAll(): Promise<void> {
     // Fails where nothing is paused.
-    return this.#rig.renderer.resume('').catch(() => undefined);
+    return this.#rig.renderer.controls.resume(undefined).catch(() => undefined);
   }
 
   #describe(): readonly string[] {

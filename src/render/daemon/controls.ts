@@ -1,0 +1,138 @@
+import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
+import { type ManagedFile, refusedContent } from '../desired/index.js';
+import { stateOf } from '../model/index.js';
+import { factsOf } from '../reconcile/index.js';
+import { currentRange, type DaemonParts } from './parts.js';
+
+/** Number of records that are written at the same time. */
+const CONCURRENCY = 16;
+
+/**
+ * The operator's commands for files. Each concerns one destination, or all if `dest` is undefined, and fails with
+ * `not_found` for an unknown one. Hooks are paused and resumed like files, by their names.
+ */
+export class FileControls {
+  readonly #parts: DaemonParts;
+  readonly #isHook: (name: string) => boolean;
+
+  constructor(parts: DaemonParts, isHook: (name: string) => boolean = () => false) {
+    this.#parts = parts;
+    this.#isHook = isHook;
+  }
+
+  /** Pauses for `forMs` milliseconds; 0 means until it is resumed. Survives restarts. If this fails with `data_dir`, nothing is paused. */
+  async pause(dest: string | undefined, forMs: number, by = ''): Promise<void> {
+    const { controller, pauses } = this.#parts;
+    const files = this.#pausable(dest);
+    await pauses.pause(dest, forMs, by);
+    this.scheduleEndOfPause();
+    controller.markDirty(files, { trigger: 'pause' });
+  }
+
+  /**
+   * Ends a pause, and catches up. Fails with `not_found` if there is none, with `failed_precondition` if the pause of
+   * everything still covers `dest`, or with `data_dir`.
+   */
+  async resume(dest: string | undefined): Promise<void> {
+    const { pauses } = this.#parts;
+    this.#pausable(dest);
+    if (dest !== undefined && pauses.reason(dest)?.all)
+      throw new ConfetdError(
+        'failed_precondition',
+        `${dest} stays paused, because the whole host is: repeat the command without the file or hook`,
+      );
+    if (!pauses.has(dest))
+      throw new ConfetdError('not_found', `${dest === undefined ? 'nothing is' : `${dest} is not`} paused`);
+    await pauses.resume(dest);
+    this.#onResumed();
+  }
+
+  /**
+   * Accepts the source, even if it is behind the revision that a file was made from, has none of its keys, or has lost all
+   * of its leased ones. For one destination, it also accepts a certificate that was refused, replaces an edit by hand, and
+   * tries the new files again if their rollback can't be written. Returns those destinations, and leaves all others alone.
+   */
+  async accept(dest: string | undefined): Promise<readonly string[]> {
+    const { controller, retention } = this.#parts;
+    const isNamed = dest !== undefined;
+    const retaining = retention.dests;
+    const isGuarded = (file: ManagedFile): boolean =>
+      file.awaitsRevision || file.reason?.code === 'KeysMissing' || retaining.has(file.dest);
+    const isAcceptable = (file: ManagedFile): boolean => {
+      if (refusedContent(file.reason) !== undefined) return isNamed;
+      if (isGuarded(file) || !isNamed) return isGuarded(file);
+      const { result, edit } = factsOf(file, controller.scheduleOf(file));
+      const isEdited = [result, edit].some((reason) => reason?.code === 'Modified');
+      return isEdited || controller.groupOf(file)?.isStalledOn(file) === true;
+    };
+    const files = this.#filesOf(dest).filter(isAcceptable);
+    const guarded = files.filter(isGuarded).map((file) => file.dest);
+    await mapConcurrently(files, CONCURRENCY, async (file) =>
+      controller.groupOf(file)?.accept(file, isNamed),
+    );
+    retention.accept(isNamed ? new Set(guarded) : retaining);
+    this.#tryAgain(files, 'accept');
+    await Promise.all([
+      retention.idle(),
+      mapConcurrently(files, CONCURRENCY, ({ record }) => record.save()),
+    ]).catch((cause: unknown) => {
+      const message = `the keys are accepted, but only until confetd restarts: ${messageOf(cause)}`;
+      throw new ConfetdError('data_dir', message, { cause });
+    });
+    return files.map((file) => file.dest);
+  }
+
+  /**
+   * Tries failed files again now, even if the service has rejected the same contents, or is stopped. A destination that is
+   * named is reloaded in any case. A service that has crashed is started. Returns the destinations that are tried.
+   */
+  retry(dest: string | undefined): readonly string[] {
+    const { controller } = this.#parts;
+    const needsReload = (file: ManagedFile): boolean => {
+      const { crash, dueReload } = factsOf(file, controller.scheduleOf(file));
+      return dest !== undefined || (crash ?? dueReload ?? file.notInEffect) !== undefined;
+    };
+    const files = this.#filesOf(dest).filter(
+      (file) => needsReload(file) || stateOf(file.reason) === 'Failed',
+    );
+    for (const file of files.filter(needsReload)) controller.groupOf(file)?.requestReload(file);
+    this.#tryAgain(files, 'retry');
+    return files.map((file) => file.dest);
+  }
+
+  /** Sets the timer for the next pause that ends by itself. Must also be called once the saved pauses are loaded. */
+  scheduleEndOfPause(): void {
+    const { pauses, timers } = this.#parts;
+    const delayMs = pauses.nextExpiryMs;
+    if (delayMs === undefined) timers.cancel('pauses');
+    else
+      timers.set('pauses', delayMs, () => (pauses.expire() ? this.#onResumed() : this.scheduleEndOfPause()));
+  }
+
+  #onResumed(): void {
+    const { controller, mirror } = this.#parts;
+    this.scheduleEndOfPause();
+    // A service may have rejected files because of a paused one.
+    const files = [...controller.files];
+    controller.markDirty(files, { trigger: 'resume', request: 'resume', range: currentRange(mirror) });
+    this.#parts.progress.onPending();
+  }
+
+  /** Marks files dirty for another attempt. They count as pending, also for waiting callers, until that reconcile has ended. */
+  #tryAgain(files: readonly ManagedFile[], trigger: 'accept' | 'retry'): void {
+    const { controller, mirror } = this.#parts;
+    const isForced = trigger === 'retry';
+    controller.markDirty(files, { trigger, request: 'retry', isForced, range: currentRange(mirror) });
+    this.#parts.progress.onPending();
+  }
+
+  /** The files that a pause concerns, which are none if it is that of a hook. Fails with `not_found`. */
+  #pausable(dest: string | undefined): readonly ManagedFile[] {
+    return dest !== undefined && this.#isHook(dest) ? [] : this.#filesOf(dest);
+  }
+
+  #filesOf(dest: string | undefined): readonly ManagedFile[] {
+    const { files } = this.#parts.controller;
+    return dest === undefined ? [...files] : [files.find(dest)];
+  }
+}

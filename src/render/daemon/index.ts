@@ -1,0 +1,15 @@
+/**
+ * What the renderer of a daemon does besides following the keys and conf.d, which is the job of `../daemon.ts`:
+ *
+ * - `periodic-work.ts` looks for the changes that nothing reports, and `service-checks.ts` asks the services how they are.
+ * - `controls.ts` has the operator's commands, and `wait.ts` the steps of a wait for files.
+ * - `keys-timeout.ts` lets a supervised command start although no keys have arrived.
+ */
+
+export { FileControls } from './controls.js';
+export { scheduleKeysTimeout } from './keys-timeout.js';
+export { currentRange, type DaemonParts } from './parts.js';
+export { PeriodicWork } from './periodic-work.js';
+export { ServiceChecks } from './service-checks.js';
+export { Timers } from './timers.js';
+export { waitForFiles } from './wait.js';
