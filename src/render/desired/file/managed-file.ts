@@ -83,6 +83,10 @@ export type KnownReads = 'complete' | 'partial' | 'none';
 /**
  * A destination that confetd keeps up to date. Only the reload group that it belongs to works on it. It keeps no status:
  * `model/status.ts` derives that from what has accumulated, the last result, the disk and the record.
+ *
+ * These facts are independent. The last result (`finished`, with its `reason`) stays while a newer change accumulates
+ * (`isDirty`) or is put off (`deferral`). The record says how the service stands: it may have refused one change
+ * (`rejection`), await a reload of the restored file (`outdated`), and need a restart for an earlier one (`notInEffect`).
  */
 export class ManagedFile {
   readonly record: ReadonlyRecord;
