@@ -146,6 +146,7 @@ export class Previewer {
     const settings = {
       stateDirectory,
       source,
+      isForClient,
       strict,
       signal,
       onActivity,
