@@ -137,11 +137,12 @@ async function checkDeletions(
 /** Chooses between a drain, a wait for one daemon and a wait for all hosts. Fails if the hosts can't be asked. */
 export async function prepareWait(
   invocation: Invocation,
-  { drain, hosts, local, timeout: givenMs, list, ...strictness }: WaitFlags,
+  { drain, hosts, local, timeout: givenMs, list, check = false, strict }: WaitFlags,
   origins: WaitOrigins,
   readPrevious: ReadPrevious,
 ): Promise<WaitForChange> {
   const timeoutMs = drain !== '' && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : givenMs;
+  const strictness = { check, strict };
   const plainWait = () => preparePlainWait(invocation, { hosts, local }, timeoutMs, strictness);
   if (drain === '') return await plainWait();
   const { prepareDrain } = await import('../drain/change.js');
