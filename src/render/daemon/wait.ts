@@ -56,14 +56,14 @@ export async function waitForFiles(
 async function awaitFiles(
   request: WaitRequest,
   deadlineMs: number,
-  { clock, controller, mirror, progress }: DaemonParts,
+  { clock, controller, mirror, progress, stopping }: DaemonParts,
 ): Promise<RenderWaitResponse> {
   const first = await progress.wait(request);
   const files = request.includesEarlier && !first.timedOut ? [...controller.files] : [];
   const failed = files.filter(({ finished }) => finished?.result.type === 'failedInBatch');
-  if (failed.length === 0) return first;
+  if (failed.length === 0 || stopping.aborted) return first;
   const remainingMs = (): number => Math.max(1, deadlineMs - clock.monotonicMs());
   const rechecked = controller.recheckFailures(failed, { from: request.revision, to: mirror.revision });
   await withTimeout(clock, Math.min(remainingMs(), RECHECK_TIMEOUT_MS), rechecked);
-  return await progress.wait({ ...request, timeoutMs: remainingMs() });
+  return stopping.aborted ? first : await progress.wait({ ...request, timeoutMs: remainingMs() });
 }
