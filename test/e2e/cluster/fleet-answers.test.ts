@@ -179,6 +179,12 @@ test('an offline host fails a wait, and the commands that leave it out or forget
   const { code, stderr } = await put('--timeout=1s');
   const commands = stderr.match(/(?<=run: confetctl ).*/g) ?? [];
   expect([code, commands.length]).toEqual([1, 2]);
+  // The wait that a rollback suggests is for the revision that it has stored, not for the one that it restores.
+  const { header } = await client.put({ key: Buffer.from('/a'), value: Buffer.from('2') });
+  const revision = header?.revision ?? 0;
+  const rollback = ['rollback', '/a', `--revision=${revision - 1}`, '--wait', '--timeout=1s'];
+  const suggested = /run: confetctl .*?wait (\d+)/.exec((await daemon.confetctl(...rollback)).stderr)?.[1];
+  expect(Number(suggested)).toBeGreaterThan(revision);
   for (const line of commands)
     expect(await runConfetctl(line.replaceAll("'", '').split(' ')), line).toMatchObject({ code: 0 });
   expect(await put()).toMatchObject({ code: 0 });
