@@ -29,7 +29,7 @@ async function restart(rig: Rig, more: Partial<Resource> = {}): Promise<Rig> {
   return next;
 }
 
-async function retry(rig: Rig, dest: string): Promise<void> {
+async function retry(rig: Rig, dest: string | undefined): Promise<void> {
   rig.renderer.controls.retry(dest);
   await rig.renderer.idle();
 }
@@ -82,7 +82,7 @@ describe('content that has failed its probe', () => {
     expect(rig.log.join()).toContain('run confetd once without --state-dir');
   });
 
-  it.each(['/out/x', ''])('is tried once for each retry of "%s"', async (dest) => {
+  it.each(['/out/x', undefined])('is tried once for each retry of %s', async (dest) => {
     const before = await failed();
     await retry(before, dest);
     const rig = await restart(before);

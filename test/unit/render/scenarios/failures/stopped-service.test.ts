@@ -111,7 +111,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.service.running).toEqual({ x: '2', y: '1' });
   });
 
-  it.each(['/out/x', ''])('is written with a warning by `retry %s`', async (dest) => {
+  it.each(['/out/x', undefined])('is written with a warning by `retry %s`', async (dest) => {
     const rig = await reboot(await rejected());
     await rig.put({ '/a': '2' });
     rig.renderer.controls.retry(dest);

@@ -44,7 +44,10 @@ describe('a paused destination', () => {
     const before = rig.events.length;
     await rig.renderer.controls.resume('/out/x');
     await rig.renderer.idle();
-    expect(rig.events.slice(before)).toMatchObject([{ type: 'unchanged', dests: ['/out/x'] }]);
+    expect(rig.events.slice(before)).toMatchObject([
+      { type: 'pending' },
+      { type: 'unchanged', dests: ['/out/x'] },
+    ]);
   });
 
   it('goes on by itself when its time is over', async () => {
