@@ -43,7 +43,7 @@ export class Concern {
 
   /** Whether a file from the last {@link find} is still concerned. */
   includes(file: ManagedFile): boolean {
-    const { names, hasKeyIn } = this.change;
+    const { names, isListed, hasKeyIn } = this.change;
     const { resource, knownReads, pendingRevision = Number.POSITIVE_INFINITY } = file;
     // Of the files that are no longer managed, only those that were removed with their item have a result.
     if (!this.#deps.files.has(file) && !resource.absent) return false;
@@ -52,6 +52,7 @@ export class Concern {
     const item = itemKeyOf(resource);
     if (item !== undefined && (resource.absent || file.matchedRevision === 0) && hasKeyIn(item)) return true;
     if (resource.absent) return false;
+    if (!isListed && file.hasUnfollowedKeys) return true;
     // An earlier change may make the file read other keys, which only its render will show.
     const awaitsRender = file.hasStaleLookups && pendingRevision <= this.#revision;
     if (names === undefined || knownReads === 'none' || awaitsRender) return resource.subtrees.some(hasKeyIn);

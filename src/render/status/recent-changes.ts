@@ -19,6 +19,8 @@ interface Entry {
 export interface RecentChange {
   /** Undefined if the change is no longer remembered, or hasn't arrived. It may then have changed any key. */
   readonly names: ReadonlySet<string> | undefined;
+  /** Whether the caller has named the keys. Otherwise, `names` lacks those that the renderer doesn't follow. */
+  readonly isListed: boolean;
   readonly hasKeyIn: (subtree: string) => boolean;
   /** The files that these keys have marked dirty. */
   readonly marks: readonly Mark[];
@@ -53,7 +55,12 @@ export class RecentChanges {
     // A commit may include other callers' revisions.
     const isOwn = (mark: Mark): boolean =>
       'item' in mark ? hasKeyIn(mark.item) : mark.names.some((name) => names?.has(name) ?? true);
-    return { names, hasKeyIn, marks: entries.flatMap(({ marks }) => marks.filter(isOwn)) };
+    return {
+      names,
+      isListed: keys.length > 0,
+      hasKeyIn,
+      marks: entries.flatMap(({ marks }) => marks.filter(isOwn)),
+    };
   }
 
   #add(range: Range, commit: Commit | undefined, marks: readonly Mark[]): void {

@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../proto/generated/render.js';
-import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.js';
+import { isRedefined, type KeysChanged, type ManagedFile, type Mark, type Range } from '../desired/index.js';
 import { type Reason, reasonOfFile, stateOf } from '../model/index.js';
 import { changesetOf, editBeforeLoad, factsOf, type Schedule } from '../reconcile/index.js';
 import { Concern, type ConcernDeps } from './concern.js';
@@ -274,7 +274,8 @@ export class Waits {
       affected: new Set(affected),
       problems: judged.flatMap((file) => {
         if (request.acceptsOldFiles && this.#isDiskLoaded(file)) return [];
-        const reason = this.#problemOf(file, revision);
+        const reason =
+          this.#problemOf(file, revision) ?? (request.includesEarlier ? pausedEdit(file) : undefined);
         return reason === undefined ? [] : { dest: file.dest, reason };
       }),
     };
@@ -305,4 +306,9 @@ export class Waits {
     });
     return stateOf(reason) === 'Pending' ? undefined : reason;
   }
+}
+
+/** The pause that keeps an edit of its template or resource from a file. Such an edit has no revision that the file would lack. */
+function pausedEdit({ reason, definition, record }: ManagedFile): Reason | undefined {
+  return reason?.code === 'Paused' && isRedefined(definition, record.value.applied) ? reason : undefined;
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ownedBytes } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
-import { inSubtrees, type Mirror } from '../../backends/index.js';
+import { inSubtrees, type Mirror, isWithin } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import { type ReadonlyRecord, sha256 } from '../../disk/index.js';
 import {
@@ -247,6 +247,15 @@ export class ManagedFile {
   /** The keys that an edit has hidden from the resource, for as long as their deletion may release the file. */
   get formerSubtrees(): readonly string[] {
     return this.#dependsOn === 'subtrees' ? formerSubtrees(this.resource, this.record.value.applied) : [];
+  }
+
+  /** Whether the file is held back with keys that an edit has hidden, and whose changes the renderer doesn't get. */
+  get hasUnfollowedKeys(): boolean {
+    const { reason, resource, record } = this;
+    if (reason === undefined || (reason.code === 'KeysMissing' && reason.hidden !== undefined)) return false;
+    return formerSubtrees(resource, record.value.applied).some(
+      (former) => !isWithin(resource.subtrees, former),
+    );
   }
 
   get knownReads(): KnownReads {

@@ -152,12 +152,27 @@ describe("a file that couldn't be rendered", () => {
     await rig.configure(resource('x', { subtrees: ['/new'] }), resource('web'));
     await rig.renderer.idle();
     expect(await failingKeys(rig, '/web', '/old')).toEqual(['/old']);
+    // The deletion of a range names no keys. If they are hidden, it looks like this change of a key that nothing follows.
+    const { errors } = await rig.wait(await rig.put({ '/unfollowed': '1' }), 1_000);
+    expect(errors).toEqual([expect.stringContaining('/out/x')]);
   });
 
   it('fails the waits for the other files of its [[group]]', async () => {
     const rig = await besideWeb('$/missing').start(...BESIDE.map((one) => ({ ...one, groupName: 'g' })));
     expect(await failures(rig, await rig.put({ '/web': '2' }), 1)).toEqual(['/out/web']);
   });
+});
+
+it('a wait for all files fails while a pause keeps an edited template out', async () => {
+  const rig = await besideWeb('$/old', { '/old': '1' }).start(...BESIDE);
+  await rig.renderer.controls.pause('/out/x', 0);
+  const errors = async () => {
+    await rig.renderer.idle();
+    return (await rig.wait(rig.renderer.revision, 1_000, { includesEarlier: true })).errors;
+  };
+  expect(await errors()).toEqual([]);
+  await rig.template('x', 'new $/old').configure(...BESIDE);
+  expect(await errors()).toEqual([expect.stringContaining('paused')]);
 });
 
 describe.each([false, true])('a paused file (restart: %s)', (restarts) => {
