@@ -87,6 +87,7 @@ describe('a source that comes back empty doesn’t empty a file', { timeout: 90_
     };
     await once('app: {a: 1}', '-file', 'other.yaml');
     expect(await once('', '-file', 'other.yaml')).toEqual([1, 'a=1 \n']);
+    expect(await once('# generated', '-file', 'other.yaml')).toEqual([1, 'a=1 \n']);
     await once('app: {a: 2}');
     expect(await once('app: []')).toEqual([1, 'a=2 \n']);
     expect(await once('{app: [], unread: 1}')).toEqual([0, '\n']);

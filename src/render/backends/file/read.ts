@@ -55,7 +55,7 @@ export async function readKeys(
           else converted.delete(key);
         }
         if (parsed.hasDocument) documents.add(file);
-        hasEmptyFile ||= !/\S/.test(text);
+        else hasEmptyFile = true;
       }
     }
     return { keys, converted, documents, hasEmptyFile };
