@@ -65,6 +65,14 @@ const MAX_SKIPPED = 100;
 /** After this, a hook that waits for files asks again, with its newer changes. */
 const VERDICT_TIMEOUT_MS = 5_000;
 
+const EMPTIED = 'conf.d has no files left, so no file is written and no hook runs';
+
+/** Whether conf.d is empty, but has had resources or hooks. That of a host which only stores keys is no news. */
+function isEmptied(configuration: Loader['configuration']): boolean {
+  const { isEmpty, files = [] } = configuration ?? {};
+  return isEmpty === true && files.some(({ resources, hooks }) => resources.length + hooks.length > 0);
+}
+
 /** Whether a warning tells what happened when the file was last written, rather than what is wrong with it now. */
 function isPastEvent({ code }: Warning): boolean {
   return code === 'EditOverwritten' || code === 'CertificateNamesLost';
@@ -173,7 +181,10 @@ export class Progress {
       filesKnown: this.#areFilesKnown,
       histograms: reporter.meters.snapshot(),
       // The daemon adds what it has to say about itself.
-      warnings: warnings.map(({ message }) => message),
+      warnings: [
+        ...warnings.map(({ message }) => message),
+        ...(isEmptied(loader.configuration) ? [EMPTIED] : []),
+      ],
       reportedAs: '',
       host: '',
       configDigest: '',
