@@ -1,5 +1,6 @@
 // Judges a wait on this host. Whoever passes the response on may hide or shorten its messages, but not change its verdict.
 
+import { isAbsolute } from 'node:path';
 import {
   RenderProblem,
   type RenderStatusResponse,
@@ -39,11 +40,13 @@ export function judgeRevision(
     ...(acceptsOldFiles ? status.resources.flatMap(({ dest }) => (failed.has(dest) ? [] : dest)) : []),
   ]);
   const mentioned = waited.notices.filter((notice) => !isWarning(notice) && exempt.has(notice.dest));
-  const problems = problemsOfRevision(revision, waited, {
+  const judged = {
     ...status,
     hooks: status.hooks.filter(({ name }) => !exempt.has(name)),
     resources: status.resources.filter(({ dest }) => !exempt.has(dest)),
-  });
+  };
+  const hookProblems = skipsHooks ? [] : [...waited.problems, ...waited.notices].filter(isProblemOfHook);
+  const problems = problemsOfRevision(revision, waited, judged, hookProblems);
   const isReported = ({ dest, reason }: RenderProblem): boolean =>
     isUnanswered(reason) && problems.some((problem) => problem.dest === dest);
   const warnings = waited.notices.filter((notice) => isWarning(notice) && !isReported(notice));
@@ -82,6 +85,7 @@ function problemsOfRevision(
   revision: number,
   waited: RenderWaitResponse,
   { resources, hooks, configErrors }: RenderStatusResponse,
+  hookProblems: readonly RenderProblem[],
 ): RenderProblem[] {
   const awaited = new Map(waited.problems.map((problem) => [problem.dest, problem]));
   // While a later change is pending, the status doesn't show that the file has never got this revision.
@@ -109,9 +113,7 @@ function problemsOfRevision(
       const reason = isProblem(stateName(status)) ? undefined : status?.warnings.find(isUnanswered);
       return reason === undefined ? [] : { dest, state: Status_State.FAILED, reason };
     }),
-    ...[...waited.problems, ...waited.notices].filter(
-      (one) => !isWarning(one) && hooks.some(({ name }) => name === one.dest),
-    ),
+    ...hookProblems,
     ...hooks.flatMap(({ name: dest, status }) =>
       status?.reason?.usesLastValid ? { dest, state: status.state, reason: status.reason } : [],
     ),
@@ -142,6 +144,11 @@ function otherFilesWritten(sinceMs: number, waited: RenderWaitResponse, { resour
     .filter(({ dest, swappedAt }) => !listed.has(dest) && swappedAt >= sinceMs)
     .filter(({ status }) => stateName(status) !== 'failed')
     .map(({ dest, status }) => ({ dest, revision: status?.appliedRevision ?? 0 }));
+}
+
+/** The status can't tell this, because the hook may have been renamed during the wait. Only files have absolute paths. */
+function isProblemOfHook(problem: RenderProblem): boolean {
+  return !isWarning(problem) && problem.dest !== '' && !isAbsolute(problem.dest);
 }
 
 function isUnanswered(reason: RenderProblem['reason']): boolean {

@@ -55,3 +55,11 @@ test('leaving out notices changes no finding', () => {
   expect(listed.moreNotices).toBe(50);
   expect(judgeChange({ ...NOTHING, ...listed }).verdict?.findings).toEqual(['unconfirmed', 'unhealthy']);
 });
+
+test('a failed hook fails a wait for all files although it has been renamed meanwhile', () => {
+  const status = RenderStatusResponse.fromPartial({ hooks: [{ name: 'new#1' }] });
+  const waited = RenderWaitResponse.fromPartial({
+    problems: [{ dest: 'old#1', state: Status_State.FAILED }],
+  });
+  expect(verdictOf(judgeRevision(9, waited, status)).state).toBe('failed');
+});
