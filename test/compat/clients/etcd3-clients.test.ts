@@ -20,7 +20,8 @@ describe('with a certificate and a password,', () => {
   test('etcd3 for Node.js works within the permissions of its user, and logs in again', async () => {
     const { files, port } = store;
     const options = (password: string): IOptions => ({
-      hosts: `https://127.0.0.1:${port}`,
+      // grpc-js sends the host as the server's name, for which Node.js 26 refuses an IP address.
+      hosts: `https://localhost:${port}`,
       credentials: {
         rootCertificate: readFileSync(files.ca),
         certChain: readFileSync(files.cert),

@@ -42,7 +42,7 @@ export class SecuredStore {
 
   static async start(): Promise<SecuredStore> {
     const directory = scratch();
-    expect(await runConfetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: directory })).toMatchObject({
+    expect(await runConfetctl(['certs', 'init', 'a=127.0.0.1,localhost'], { cwd: directory })).toMatchObject({
       code: 0,
     });
     const [port, peerPort] = [await claimPort(), await claimPort()];
