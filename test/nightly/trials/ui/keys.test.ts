@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, scratch } from '../../support/daemon.js';
-import { CHROMIUM, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
-import { put } from './fleet.js';
+import { CHROMIUM, openPage, POLL_OPTIONS, useBrowser } from '../../../e2e/ui/browser.js';
+import { put } from '../../../e2e/ui/fleet.js';
+import { Daemon, scratch } from '../../../support/daemon.js';
 
 useBrowser();
 

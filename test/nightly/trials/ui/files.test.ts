@@ -2,13 +2,20 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Child, run } from '../../support/child.js';
-import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { allUpToDate } from '../../support/messages.js';
-import { CONFETCTL, inShell } from '../../support/programs.js';
-import { reasonText } from '../../support/reasons.js';
-import { CHROMIUM, LONG_TIMEOUT_FLAGS, openPage, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
-import { put } from './fleet.js';
+import {
+  CHROMIUM,
+  LONG_TIMEOUT_FLAGS,
+  openPage,
+  openSignedIn,
+  POLL_OPTIONS,
+  useBrowser,
+} from '../../../e2e/ui/browser.js';
+import { put } from '../../../e2e/ui/fleet.js';
+import { type Child, run } from '../../../support/child.js';
+import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../../support/daemon.js';
+import { allUpToDate } from '../../../support/messages.js';
+import { CONFETCTL, inShell } from '../../../support/programs.js';
+import { reasonText } from '../../../support/reasons.js';
 
 useBrowser();
 

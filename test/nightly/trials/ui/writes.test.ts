@@ -4,10 +4,16 @@ import {
   queuePrefix,
   ROLLOUTS_PREFIX,
   type RolloutRecord,
-} from '../../../src/fleet/rollout/record.js';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { CHROMIUM, LONG_TIMEOUT_FLAGS, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
-import { callGateway, put, writeReports } from './fleet.js';
+} from '../../../../src/fleet/rollout/record.js';
+import {
+  CHROMIUM,
+  LONG_TIMEOUT_FLAGS,
+  openSignedIn,
+  POLL_OPTIONS,
+  useBrowser,
+} from '../../../e2e/ui/browser.js';
+import { callGateway, put, writeReports } from '../../../e2e/ui/fleet.js';
+import { Daemon, scratch, writeFiles } from '../../../support/daemon.js';
 
 useBrowser();
 

@@ -1,10 +1,10 @@
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { reportedFile } from '../../support/file-status.js';
-import { expectFasterThan } from '../../support/timing.js';
-import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
-import { put, writeReports } from './fleet.js';
+import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from '../../../e2e/ui/browser.js';
+import { put, writeReports } from '../../../e2e/ui/fleet.js';
+import { Daemon, scratch, writeFiles } from '../../../support/daemon.js';
+import { reportedFile } from '../../../support/file-status.js';
+import { expectFasterThan } from '../../../support/timing.js';
 
 useBrowser();
 

@@ -1,6 +1,5 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 import {
   CHROMIUM,
   expectAccessible,
@@ -9,8 +8,9 @@ import {
   openSignedIn,
   POLL_OPTIONS,
   useBrowser,
-} from './browser.js';
-import { callGateway, put } from './fleet.js';
+} from '../../../e2e/ui/browser.js';
+import { callGateway, put } from '../../../e2e/ui/fleet.js';
+import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../../support/daemon.js';
 
 useBrowser();
 
