@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ownedBytes } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
-import { inSubtrees, type Mirror, isWithin } from '../../backends/index.js';
+import { inSubtrees, isWithin, type Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import { type ReadonlyRecord, sha256 } from '../../disk/index.js';
 import {
