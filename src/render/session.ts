@@ -67,7 +67,7 @@ export class RendererSession {
   readonly #settings: SessionSettings;
   readonly #reloader: ConfigReloader;
   readonly #closing = new AbortController();
-  /** Those that end a wait for all files. A shutdown lets them finish. */
+  /** The running scans for edits and crashes with which waits for all files end. A shutdown lets them finish. */
   readonly #examinations = new Set<Promise<void>>();
   /** The configuration as it was last loaded from conf.d. */
   #configuration: Configuration = { ...NO_DEFINITIONS, problems: [] };

@@ -24,7 +24,7 @@ export interface Status {
   appliedRevision: number;
   /** The next attempt, in Unix milliseconds; 0: none is scheduled. */
   retryAt: number;
-  /** It has failed or is blocked, but a newer change is being tried. Its host reports it to others as pending. */
+  /** The file or hook has failed or is blocked, but a newer change is being tried. Other hosts see it as pending. */
   triesNewerChange?: boolean | undefined;
 }
 

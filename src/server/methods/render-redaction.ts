@@ -118,7 +118,7 @@ export class Redactor {
     ).values();
     return {
       ...result,
-      // Those without a latency aren't files of the caller's revision.
+      // A file without a latency wasn't written for the caller's revision, so it is listed only if the caller may see it.
       files: result.files.filter((file) => file.latencyMs !== undefined || isShown(file)),
       problems: sortedBySeverity(includesEarlier ? [...hidden, ...shown] : [...shown, ...hidden]),
       notices: result.notices.flatMap(redactNotice),

@@ -139,7 +139,7 @@ async function askService(
     service.probesFor(changes),
   );
   // A due reload loads other files as well. The service hasn't examined those, so its check has to come first.
-  // It does for files that have failed before too, so that they cost no reload if they fail again.
+  // The check also comes first for files that have failed before, so that they cost no reload if they fail again.
   const mayDefer =
     service.dueFiles.length === 0 && !changes.some(({ changeset }) => pacing.retries.failed.has(changeset));
   const preparation = mayDefer ? answer : { ...answer, defersCheck: false };
