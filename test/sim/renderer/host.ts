@@ -374,7 +374,8 @@ export class Host {
             return (await copy.read(0, await copy.size())).toString();
           },
           (key, version) => {
-            for (const file of this.#world.destinations) if (file.key === key) file.renderedVersion = version;
+            for (const file of this.#world.destinations)
+              if (file.key === key) file.lastRender = { version, process: this.process };
           },
         ),
     });

@@ -1,6 +1,8 @@
 import type { Confd, Destination, FileConfig, ProgramConfig } from './confd.js';
 import { parse, SHARED_KEY } from './content.js';
+import type { Writer } from './disk.js';
 import { STATE_DIRECTORY } from './host.js';
+import type { Process } from './process.js';
 import type { Program } from './program.js';
 import type { World } from './world.js';
 
@@ -21,6 +23,7 @@ export class ManagedFile implements Destination {
   readonly isItem: boolean;
   /** What is on the disk. */
   text: Text;
+  lastWriter: Writer | undefined;
   /** Whether confetd doesn't know it as its own: it was edited, torn or left behind. */
   isForeign = false;
   /** When somebody else last wrote to it, or it was torn. */
@@ -31,8 +34,8 @@ export class ManagedFile implements Destination {
   activatedAtMs = Number.NEGATIVE_INFINITY;
   /** When confetd last began to look at it with a call that hangs. */
   hungAtMs = Number.NEGATIVE_INFINITY;
-  /** The version of its template that confetd has last run for it. */
-  renderedVersion: number | undefined;
+  /** The version of its template that confetd has last run for it, and the process that did. */
+  lastRender: { readonly version: number; readonly process: Process | undefined } | undefined;
   /** What its program runs with. */
   loaded: Text;
   /** What confetd may take for loaded instead, because of one of the limits in docs/guarantees.md. */

@@ -195,7 +195,10 @@ export class World {
     file.text = text;
     this.trace.add('file', `${path} by ${writer}: ${text ?? '(removed)'}`);
     const { isForeign } = file;
-    if (writer !== 'confetd' && !isForeign && file.program?.kind === 'command') file.editedAway.add(before);
+    // An item's file stays foreign after confetd has taken it over, although its content is confetd's.
+    const wasOwn = !isForeign || file.lastWriter === 'confetd';
+    file.lastWriter = writer;
+    if (writer !== 'confetd' && wasOwn && file.program?.kind === 'command') file.editedAway.add(before);
     const isRollback = this.checks.files.onWrite(file, before, writer);
     this.checks.reloads.onWrite(file, isForeign || writer !== 'confetd', isRollback);
     if (writer === 'confetd' && !isRollback) this.checks.rejections.onWrite(file, before);

@@ -141,6 +141,10 @@ export class AnswerCheck {
     const hadSettled = session.renderer
       .status()
       .resources.filter(({ status }) => (status?.appliedRevision ?? 0) > 0);
+    const unparsed = destinations.filter(
+      ({ name, text, lastRender }) =>
+        text === undefined && lastRender?.process !== process && world.templates.get(name) === undefined,
+    );
     const isChanged = (key: string) => keys.value(key, revision) !== keys.value(key, revision - 1);
     const isStable = (file: ManagedFile) => !file.isMoving && file.movedAtMs < askedAtMs;
     const isUnrelated = (file: ManagedFile): boolean =>
@@ -186,7 +190,7 @@ export class AnswerCheck {
         // An edited template is run only once the file's reload group is idle.
         const hasNewTemplate =
           file.text !== undefined &&
-          (world.templates.get(file.name) ?? 0) > (file.renderedVersion ?? Number.POSITIVE_INFINITY);
+          (world.templates.get(file.name) ?? 0) > (file.lastRender?.version ?? Number.POSITIVE_INFINITY);
         // An item that is deleted and put again counts as redefined until its reload group is idle.
         const isDeletedLater = timedOut && file.revisionsOf(undefined, revision).length > 0;
         if (hasNewTemplate || world.diskFaults.mayStall(askedAtMs))
@@ -206,6 +210,10 @@ export class AnswerCheck {
       if (program === undefined || !isStable(file)) continue;
       if (!isChanged(key) && !(isChanged(SHARED_KEY) && keys.value(key, revision) !== undefined)) continue;
       if (file.isForeign && keys.value(key, revision) === undefined) continue;
+      // See docs/guarantees.md: a render reads only the keys up to its error. An item still depends on its own key.
+      if (unparsed.includes(file) && !(file.isItem && isChanged(key))) continue;
+      const stopsAtOwnKey = text === undefined && !file.isItem && keys.value(key) === undefined;
+      if (stopsAtOwnKey && !isChanged(key)) continue;
       // See docs/guarantees.md: the wait doesn't cover a later removal, which a stopped service can't load.
       if (
         text === undefined &&

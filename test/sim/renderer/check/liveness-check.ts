@@ -2,7 +2,7 @@ import { basename, dirname, extname } from 'node:path';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import type { ResourceStatus } from '../../../../src/proto/generated/render.js';
 import { stateName } from '../../../../src/proto/render-status.js';
-import { keyOf, parse, startupSettingOf } from '../content.js';
+import { fitTogether, keyOf, parse, startupSettingOf } from '../content.js';
 import type { Dice } from '../dice.js';
 import { type Daemon, STATE_DIRECTORY } from '../host.js';
 import type { ManagedFile } from '../managed-file.js';
@@ -123,10 +123,17 @@ export class LivenessCheck {
     await this.#converge(invariant, RECOVERY_MS);
   }
 
-  /** See docs/guarantees.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. */
+  /**
+   * See docs/guarantees.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. So does,
+   * with `--interval=0`, an edit that conflicts only with their change: see "Drift" in life-of-a-file.md.
+   */
   #isBrokenEdit(edited: ResourceStatus, other: ResourceStatus): boolean {
     const { program, text, treatment } = this.#world.file(edited.dest);
-    if (treatment?.file.settings.includes('on_drift = "report"') !== true) return false;
+    const conflictStays =
+      this.#world.host.intervalMs === 0 &&
+      !fitTogether([text]) &&
+      fitTogether(program?.files().map((file) => file.text) ?? []);
+    if (treatment?.file.settings.includes('on_drift = "report"') !== true && !conflictStays) return false;
     const isRelated = program === this.#world.file(other.dest).program;
     return codeOf(edited) === 'Modified' && isRelated && program?.verifies([text]) === false;
   }
