@@ -5,7 +5,10 @@ import { phrase, plain } from './phrase.js';
 import { parseSwitch, SWITCH_WORDS } from './switches.js';
 import { Float64, isAbsent, isList, isMap, type Value } from './values.js';
 
-/** Returns why a value is invalid, such as `its value must be …`; undefined if it is valid. Never quotes the value. */
+/**
+ * Returns why a value is invalid, such as `its value must be …`; undefined if it is valid. Never quotes the value. White
+ * space around the value is ignored, so only the trimmed value is safe to print.
+ */
 export type ValueCheck = (value: string) => string | undefined;
 
 interface StringFormat {
@@ -27,10 +30,7 @@ const TYPES: ReadonlyMap<string, StringFormat> = new Map([
   ['ip', { expected: 'an IP address, such as 10.0.0.1 or [fd00::1]', accepts: isIp }],
   ['host', { expected: 'a host name or an IP address, such as db.internal or [fd00::1]', accepts: isHost }],
   ['port', PORT],
-  [
-    'cidr',
-    { expected: 'a range of addresses, such as 10.0.0.0/8, 10.0.0.1/32 or fd00::/8', accepts: isCidr },
-  ],
+  ['cidr', { expected: 'an address or a range, such as 10.0.0.1, 10.0.0.0/8 or fd00::/8', accepts: isCidr }],
   ['url', { expected: 'a URL without user, query or escapes, such as http://10.0.0.1:80/a', accepts: isUrl }],
   ['name', NAME],
   ['number', { expected: 'a decimal number without leading zeros', accepts: isNumber }],
@@ -47,15 +47,15 @@ const TYPES: ReadonlyMap<string, StringFormat> = new Map([
  */
 export function parseValueType(source: string): ValueCheck {
   const check = parseDataType(source);
-  if (!/^\[|=/.test(source)) return (value) => check(value, 'its value');
+  if (!/^\[|=/.test(source)) return (value) => check(value.trim(), 'its value');
   const [isExpected, expected] = LIST_TYPE.test(source) ? [isList, 'array'] : [isMap, 'object'];
   return (value) => {
-    const data = tryParseJson(value);
+    const data = tryParseJson(value.trim());
     return isExpected(data) ? check(data, 'its value') : `its value must be a JSON ${expected}`;
   };
 }
 
-/** Like {@link ValueCheck}, for data that is already parsed. `subject` is what the message calls the data. */
+/** Like {@link ValueCheck}, for data that is already parsed and trimmed. `subject` is what the message calls it. */
 type DataCheck = (data: Value, subject: string) => string | undefined;
 
 const LIST_TYPE = /^\[(.+)\]$/s;
@@ -152,7 +152,7 @@ function isDuration(text: string): boolean {
 }
 
 function isCidr(text: string): boolean {
-  const [, address = '', bits] = /^([^/]+)\/(0|[1-9]\d{0,2})$/.exec(text) ?? [];
+  const [, address = '', bits = '0'] = /^([^/]+)(?:\/(0|[1-9]\d{0,2}))?$/.exec(text) ?? [];
   return isIPv4(address) ? Number(bits) <= 32 : isIp(`[${address}]`) && Number(bits) <= 128;
 }
 

@@ -1,9 +1,8 @@
 import { describeKey } from '../error-keys.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { plain } from '../phrase.js';
-import { NAME, parseDataType, parseValueType, type ValueCheck } from '../value-types.js';
-import { KeyValue } from '../values.js';
-import { describeWhiteSpace } from '../white-space.js';
+import { NAME, parseDataType, parseValueType } from '../value-types.js';
+import { isList, KeyValue, type Value } from '../values.js';
 import { checkKeyPath } from './key-arguments.js';
 import { globPairs, missingKeyError } from './store.js';
 
@@ -14,18 +13,18 @@ import { globPairs, missingKeyError } from './store.js';
 export const validationFunctions = [
   /**
    * `validGets PATTERN TYPE`: The pairs whose keys match the pattern and whose values have the type, sorted by key. A
-   * key is also skipped unless each part that a wildcard matches has the type `name`; the last part may contain
-   * colons too.
+   * key is also skipped unless each part that a wildcard matches has the type `name`; the last part may be longer,
+   * and contain colons.
    * @example validGets "/services/api/*" "ip:port"
    */
   define('validGets', ['string', 'string'], 'pairs', (context, pattern, type) => {
-    const check = explainingWhiteSpace(parseValueType(type));
+    const check = parseValueType(type);
     const literals = pattern.split('/').map((part) => (/[*?[\\]/.test(part) ? undefined : part));
     const pairs: KeyValue[] = [];
     for (const { key, value } of globPairs(context, pattern)) {
       context.tick();
       const error = validateKey(key, literals) ?? check(value);
-      if (error === undefined) pairs.push(new KeyValue(key, value));
+      if (error === undefined) pairs.push(new KeyValue(key, value.trim()));
       else context.skipped.add(key, error);
     }
     context.keys.onValid?.(
@@ -40,9 +39,9 @@ export const validationFunctions = [
    * @example validGetv "/app/port" "port" "80"
    */
   define('validGetv', ['string', 'string', 'string?'], 'string', (context, key, type, fallback) => {
-    const check = explainingWhiteSpace(parseValueType(type));
+    const check = parseValueType(type);
     const { keys } = context;
-    const value = keys.get(key)?.value;
+    const value = keys.get(key)?.value.trim();
     if (value === undefined || (value === '' && keys.variableOf?.(key) !== undefined)) {
       if (fallback === undefined) throw missingKeyError(context, key);
       checkKeyPath(context, key, 'key');
@@ -57,7 +56,8 @@ export const validationFunctions = [
    * as a result of `parseYAML` or `split`.
    * @example valid (parseYAML "[db1, db2]") "[host]"
    */
-  define('valid', ['any', 'string'], 'any', (_, value, type) => {
+  define('valid', ['any', 'string'], 'any', (_, data, type) => {
+    const value = trimmed(data);
     const error = parseDataType(type)(value, 'the argument');
     if (error === undefined) return value;
     throw new FunctionError(plain(`invalid value: ${error}`));
@@ -79,27 +79,25 @@ export const validationFunctions = [
   ),
 ];
 
-/** Extends a check's error with the white space that has caused it. */
-function explainingWhiteSpace(check: ValueCheck): ValueCheck {
-  return (value) => {
-    const error = check(value);
-    if (error === undefined) return undefined;
-    const remark = describeWhiteSpace(value, (trimmed) => check(trimmed) === undefined);
-    return remark === undefined ? error : `${error}, but ${remark}`;
-  };
+/** Removes the white space around a text, or around each item of a list. */
+function trimmed(value: Value): Value {
+  if (isList(value)) return value.map(trimmed);
+  return typeof value === 'string' ? value.trim() : value;
 }
 
 const NOT_A_NAME = `each part of the key must be ${NAME.expected}`;
 
 /**
- * Checks the parts of a key that a wildcard has matched. The last one may also contain colons, because instances are
- * often named after their address.
+ * Checks the parts of a key that a wildcard has matched. The last one may have any length and contain colons, because
+ * programs name instances after their host, container and port.
  */
 function validateKey(key: string, literals: readonly (string | undefined)[]): string | undefined {
   const parts = key.split('/');
-  const isValid = (part: string, index: number): boolean =>
-    part === literals[index] || NAME.accepts(index === parts.length - 1 ? part.replaceAll(':', '.') : part);
-  return parts.every(isValid) ? undefined : NOT_A_NAME;
+  const last = parts.pop() ?? '';
+  if (!parts.every((part, index) => part === literals[index] || NAME.accepts(part))) return NOT_A_NAME;
+  return last === literals[parts.length] || /^\w[\w.:-]*$/.test(last)
+    ? undefined
+    : 'the last part of the key must consist of letters, digits, "_", ".", "-" and ":", and begin with a letter, a digit or "_"';
 }
 
 /**

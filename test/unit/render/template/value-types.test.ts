@@ -45,8 +45,18 @@ describe.each<[string, readonly string[], readonly string[]]>([
   ['bool', ['true', 'Off', 'YES', '0'], ['of', 'f', '2', 'enabled']],
   [
     'cidr',
-    ['10.0.0.0/8', '0.0.0.0/0', '10.0.0.1/32', 'fd00::/128'],
-    ['10.0.0.1', '10.0.0.0/33', '10.0.0.0/08', '10/8', '[fd00::]/8', 'fd00::/129', 'fe80::%eth0/64'],
+    ['10.0.0.0/8', '0.0.0.0/0', '10.0.0.1/32', 'fd00::/128', '10.0.0.5', '2001:db8::7'],
+    [
+      '10.0.0.1/',
+      '[::1]',
+      'db',
+      '10.0.0.0/33',
+      '10.0.0.0/08',
+      '10/8',
+      '[fd00::]/8',
+      'fd00::/129',
+      'fe80::%eth0/64',
+    ],
   ],
   ['duration', ['0', '500ms', '30s', '5m', '1h', '7d'], ['60', '1.5s', '30S', '1M', '030s', '1h30m', 's']],
   ['size', ['0', '512', '64k', '10M', '1g'], ['10MB', '1.5m', '010k', '-1', 'm', '1t']],
@@ -80,11 +90,12 @@ describe.each<[string, readonly string[], readonly string[]]>([
     expect([...accepted, ...rejected].filter((value) => check(value) === undefined)).toEqual(accepted);
   });
 
-  test('rejects anything before or after a value', () => {
+  test('rejects anything but white space before or after a value', () => {
     const padded = accepted.flatMap((value) =>
-      Array.from('\n\r\0 \t;#"{$\u2028').flatMap((extra) => [value + extra, extra + value]),
+      Array.from('\0;#"{$\x85\u200b').flatMap((extra) => [value + extra, extra + value]),
     );
-    expect(['', ...padded].filter((value) => check(value) === undefined)).toEqual([]);
+    expect(['', '\n', ...padded].filter((value) => check(value) === undefined)).toEqual([]);
+    expect(accepted.filter((value) => check(` ${value}\r\n`) !== undefined)).toEqual([]);
   });
 });
 

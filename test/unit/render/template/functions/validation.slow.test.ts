@@ -64,7 +64,7 @@ describe.each([
     );
     expect(JSON.parse(text)).toEqual([{ Key: keys[0], Value: '80' }]);
     expect(warnings).toHaveLength(4);
-    expect(warnings[3]).toMatch(/^skipped "\/prod\/a b\/web\/x\\n": each part of the key must be a name/);
+    expect(warnings[3]).toMatch(/^skipped "\/prod\/a b\/web\/x\\n": the last part of the key must/);
   });
 
   test('names of keys and directories are checked, and those that differ only in case count as one', async () => {
@@ -117,15 +117,43 @@ describe.each([
     ).toBe('81');
   });
 
-  test.each([
-    ['80\n', ', but ends with a line break (store it with printf %s instead of echo'],
-    ['80\r\n', ', but ends with a Windows line break'],
-    ['80\u200b', ', but ends with white space or an invisible character'],
-    [' 80', ', but begins with white space'],
-    ['http\n', '; the entry'],
-  ])('white space is pointed out if it is the cause: %j', async (value, text) => {
-    const { warnings } = await render('{{len (validGets "/*" "port")}}', { '/a': value });
-    expect(warnings).toEqual([expect.stringContaining(`65535${text}`)]);
+  test.each(['80\n', '80\r\n', '\t80 \n\n', '\ufeff80'])(
+    '%j is accepted without its white space',
+    async (value) => {
+      const source =
+        '{{toJson (validGets "/*" "port")}} {{validGetv "/a" "port"}} {{len (valid (getv "/a") "port")}}';
+      expect(await render(source, { '/a': value })).toEqual({
+        text: '[{"Key":"/a","Value":"80"}] 80 2',
+        warnings: [],
+      });
+    },
+  );
+
+  test('valid returns the items of a list without white space', async () => {
+    const source = '{{toJson (valid (split (getv "/a") ",") "[host]")}}';
+    expect((await render(source, { '/a': 'db1, db2\n' })).text).toBe('["db1","db2"]');
+  });
+
+  test('white space that would remain in the result is invalid', async () => {
+    for (const [type, value] of [
+      ['port', '80\n81'],
+      ['[port]', '["80\\n"]'],
+      ['a=port', '{"a":"80\\n"}'],
+    ] as const)
+      await expect(render(`{{validGetv "/a" "${type}"}}`, { '/a': value })).rejects.toThrow('must be');
+    const field = '{{toJson (valid (json (getv "/a")) "a=port")}}';
+    await expect(render(field, { '/a': '{"a":"80\\n"}' })).rejects.toThrow('must be');
+  });
+
+  test('only the last part of a key may be longer than a name', async () => {
+    const long = `host:${'x'.repeat(200)}:80`;
+    const keys = [`/web/${long}`, `/web/${long};`, `/web/-${long}`, `/${'x'.repeat(64)}/a`];
+    const { text, warnings } = await render(
+      '{{toJson (validGets "/*/*" "port")}}',
+      Object.fromEntries(keys.map((key) => [key, '80'])),
+    );
+    expect(JSON.parse(text)).toEqual([{ Key: keys[0], Value: '80' }]);
+    expect(warnings.map((warning) => warning.includes('at most 63'))).toEqual([false, false, true]);
   });
 
   test('of 100,000 bad keys, the warnings name the five that were written last', async () => {
