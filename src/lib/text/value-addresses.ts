@@ -10,7 +10,7 @@ const ADDRESS_FIELDS = ['address', 'addr', 'url', 'endpoint', 'server', 'ip', 'h
 /** The addresses in the value of a key: in JSON, or among the first words of its lines, which commas may separate. */
 export function addressesInValue(value: string): readonly string[] {
   // JSON.parse is slow to throw, which matters for a list of thousands of plain addresses.
-  const json = /^\s*[[{"]/.test(value) ? parseJson(value) : undefined;
+  const json = /^\s*[[{"]/.test(value) ? parseJson(value.trim()) : undefined;
   return (json === undefined ? inText(value) : [json].flat().flatMap(inJson)).map(formatServerAddress);
 }
 
@@ -31,8 +31,9 @@ function inJson(json: unknown): readonly ServerAddress[] {
   if (!isRecord(json)) return [];
   const fields = new Map(Object.entries(json).map(([name, value]) => [name.toLowerCase(), value]));
   const port = Number(fields.get('port'));
-  const candidates = ADDRESS_FIELDS.map((name) => fields.get(name)).flatMap((text) => {
-    if (typeof text !== 'string') return [];
+  const candidates = ADDRESS_FIELDS.map((name) => fields.get(name)).flatMap((field) => {
+    if (typeof field !== 'string') return [];
+    const text = field.trim();
     return parseAddressOrUrl(text) ?? parseServerAddress(formatServerAddress({ host: text, port })) ?? [];
   });
   return candidates.slice(0, 1);

@@ -1,3 +1,4 @@
+import { withoutFinalBreak } from './line-breaks.js';
 import { isTruthy, type Value } from './values.js';
 
 export const SWITCH_WORDS = 'true or false, on or off, yes or no, or 1 or 0';
@@ -15,5 +16,6 @@ export function isFalseWord(value: unknown): boolean {
 
 /** Whether the logical functions of Handlebars take a value for true. */
 export function isTrueOperand(value: Value): boolean {
-  return isTruthy(value) && !isFalseWord(value);
+  const operand = withoutFinalBreak(value);
+  return isTruthy(operand) && !isFalseWord(operand);
 }

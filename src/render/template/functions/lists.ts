@@ -1,3 +1,4 @@
+import { withoutFinalBreak } from '../line-breaks.js';
 import { sortAsBytes } from '../../../lib/text/index.js';
 import { marshalJson, sizeCounter } from '../encoding/json.js';
 import { define, type FunctionContext } from '../function.js';
@@ -84,5 +85,6 @@ export const listFunctions = [
 function identityOf(context: FunctionContext, value: Value): string {
   context.tick();
   // JSON would replace the bytes of a text that aren't UTF-8. No JSON begins with an apostrophe.
-  return typeof value === 'string' ? `'${value}` : marshalJson(context, value);
+  if (typeof value !== 'string') return marshalJson(context, value);
+  return `'${context.language === 'go' ? value : withoutFinalBreak(value)}`;
 }

@@ -12,6 +12,25 @@ const TAKES_DATA = /^(to(Pretty)?Json|toYaml|len|index|slice|dig|sortBy|dict|map
 const CHOOSES = /^(default|ifAbsent|coalesce|ternary)$/;
 export const IS_OPERATOR = /^(and|or|not)$/;
 export const READS_VARIABLE = /^(getenv|env|mustEnv|envOrDefault)$/;
+/** Functions that quote text, also inside lists and maps. */
+export const QUOTES = /^((s|sh)?quote|to(Pretty)?Json|toYaml|toToml|html|js|urlquery)$/i;
+/** Functions whose result must depend on each byte of their arguments. */
+const NEEDS_BYTES = /^(sha256(sum|Hex)|md5sum|hmacSHA256Hex|base64Encode|b64enc|len|include)$/;
+
+/** Whether the final line break of an expression can only be one that the template asks for, as in `(println a)`. */
+export function hasOwnBreak(source: string): boolean {
+  return /^(@nl$|\(print(f|ln)? )/.test(source);
+}
+
+/**
+ * Whether an argument loses the final line break of a text with one line. A function that only computes a text follows
+ * the user of its result, `isLine`: in `(quote (print a b))` the line breaks go, and in `(b64enc (print a b))` they stay.
+ */
+export function ignoresFinalBreak(fn: TemplateFunction, index: number, isLine = false): boolean {
+  if (NEEDS_BYTES.test(fn.name)) return false;
+  if (isLine || QUOTES.test(fn.name) || (index === 0 && keyArgument(fn.name) !== undefined)) return true;
+  return /^(boolean|numbers?)$/.test(fn.resultType) || /^(bool|int)$/.test(fn.param(index));
+}
 
 /** Returns undefined if the node is no literal. */
 export function literalOf(node: hbs.AST.Expression | undefined): string | number | boolean | undefined {

@@ -1,4 +1,5 @@
 import { FunctionError } from '../../function.js';
+import { withoutFinalBreak } from '../../line-breaks.js';
 import { phrase, plain } from '../../phrase.js';
 import { isFalseWord } from '../../switches.js';
 import { describeValue, isAbsent, isList, isMap, KeyValue, type Value } from '../../values.js';
@@ -19,8 +20,9 @@ export function withBlock(body: Usage, id: string | undefined): Block {
     const isVariable = single !== argument && body.has('single', id) && !usesEntries(body, id);
     const data = isVariable ? single : argument;
     // As in Handlebars, false skips the block and 0 doesn't. To a block that uses it, `off` is a value like any other.
-    const isOff = isFalseWord(single) && single !== '0' && !body.has('single', id) && !body.has('whole', id);
-    if (isOff || Handlebars.Utils.isEmpty(data)) return options.inverse(scope);
+    const word = withoutFinalBreak(single);
+    const isOff = isFalseWord(word) && word !== '0' && !body.has('single', id) && !body.has('whole', id);
+    if (isOff || Handlebars.Utils.isEmpty(withoutFinalBreak(data))) return options.inverse(scope);
     return options.fn(new Scope(data, scope), { blockParams: [data] });
   };
 }
@@ -29,7 +31,8 @@ export function withBlock(body: Usage, id: string | undefined): Block {
 export function section(condition: Condition, body: Usage, id: string | undefined): Block {
   return (run, argument, options) => {
     const single = singleValue(argument);
-    if (isFalseWord(single) && !condition.holds(run, [single])) return options.inverse(run.scope);
+    if (isFalseWord(withoutFinalBreak(single)) && !condition.holds(run, [single]))
+      return options.inverse(run.scope);
     const list = single ?? argument;
     if (list instanceof Directory ? list.list().isList : Array.isArray(list)) return loop(run, list, options);
     const data = single !== argument && usesEntries(body, id) ? argument : single;

@@ -1,9 +1,11 @@
 import { FunctionError, type ParamType, type TemplateFunction } from '../../function.js';
 import { hasParsedType } from '../../functions/conversions.js';
 import { toInteger } from '../../functions/numbers.js';
+import { withoutFinalBreak, withoutFinalBreaks } from '../../line-breaks.js';
 import { phrase, plain } from '../../phrase.js';
 import { parseSwitch } from '../../switches.js';
 import { describeValue, isAbsent, isList, isMap, type Value } from '../../values.js';
+import { QUOTES } from './arguments.js';
 import { type Data, fieldOf, holderOf, toValue } from './data.js';
 import { Directory } from './directory.js';
 import type { HandlebarsRun } from './run.js';
@@ -17,15 +19,16 @@ export const PARAM_DESCRIPTIONS: Record<ParamType, string> = {
   any: 'a value',
 };
 
-/** Calls a function within the limits of the render. */
+/** Calls a function within the limits of the render. `lines` says which arguments lose their final line break. */
 export function callFunction(
   run: HandlebarsRun,
   fn: TemplateFunction,
   args: readonly Data[],
   literals: readonly string[],
+  lines: readonly boolean[],
 ): Value {
   run.callee = fn.name;
-  const values = args.map((arg, index) => convertArgument(run, fn, index, arg));
+  const values = args.map((arg, index) => convertArgument(run, fn, index, arg, lines[index] === true));
   run.beforeCall(values, literals);
   const result = fn.run(run, values);
   run.afterCall(result);
@@ -45,9 +48,20 @@ export function rejectAmbiguousName({ scope }: HandlebarsRun, name: string): voi
 }
 
 /** Converts an argument to its parameter's type. An integer or a boolean may be text, because that is what a store contains. */
-function convertArgument(run: HandlebarsRun, fn: TemplateFunction, index: number, data: Data): Value {
+function convertArgument(
+  run: HandlebarsRun,
+  fn: TemplateFunction,
+  index: number,
+  data: Data,
+  isLine: boolean,
+): Value {
   const type = fn.param(index);
-  const value = typeof data === 'string' ? data : toValue(data, () => run.tick(), type);
+  const tick = (): void => run.tick();
+  let value = typeof data === 'string' ? data : toValue(data, tick, type);
+  if (isLine) {
+    const printsItems = typeof value === 'object' && (fn.name === 'join' || QUOTES.test(fn.name));
+    value = printsItems ? withoutFinalBreaks(value, tick) : withoutFinalBreak(value);
+  }
   if (isAbsent(value)) {
     if (fn.acceptsAbsent) return value;
     throw new FunctionError(phrase`argument ${plain(index + 1)} is absent`);

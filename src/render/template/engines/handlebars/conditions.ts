@@ -2,6 +2,7 @@
 // the author has only asked whether the value is set, and taking 0 for false would lose a setting. That is an error.
 
 import { FunctionError } from '../../function.js';
+import { withoutFinalBreak } from '../../line-breaks.js';
 import { phrase } from '../../phrase.js';
 import { isFalseWord, isTrueOperand } from '../../switches.js';
 import { Float64 } from '../../values.js';
@@ -39,7 +40,7 @@ export class Condition {
       const single = singleValue(arg);
       // In `{{#if hosts}}{{#each hosts}}`, the condition is about the group of variables that the loop gets.
       const isGroup = single === undefined && whenTrue.has('list', this.operands[index]?.known.id);
-      return isGroup ? arg : single;
+      return isGroup ? arg : withoutFinalBreak(single);
     });
     const result = this.#test(run, values);
     if (!values.some(isFalseWord)) return result;
@@ -90,7 +91,8 @@ export function checkPrintedChoice(
   }
 }
 
-function rejectFalseWord(run: HandlebarsRun, value: Data): void {
+function rejectFalseWord(run: HandlebarsRun, data: Data): void {
+  const value = withoutFinalBreak(data);
   if (typeof value !== 'string' || !isFalseWord(value)) return;
   // This lets the error name the key that has this value.
   run.beforeCall([value]);

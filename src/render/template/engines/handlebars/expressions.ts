@@ -1,11 +1,14 @@
 import type { PlainCall, TemplateFunction } from '../../function.js';
 import { bracesInKey, keyArgument } from '../../functions/key-arguments.js';
 import { suggestFunction } from '../../functions/suggestions.js';
+import { withoutFinalBreak } from '../../line-breaks.js';
 import { looksLikeVariable } from '../../variable-names.js';
 import {
   argumentsInResult,
+  hasOwnBreak,
   IS_OPERATOR,
   idOfCall,
+  ignoresFinalBreak,
   literalOf,
   needOfArgument,
   READS_VARIABLE,
@@ -92,14 +95,17 @@ export class Expressions {
     const fn = this.functionOf(name);
     if (fn === undefined && name.original === 'lookup') return this.#lookup(node, frame, need);
     if (fn === undefined) return this.#sites.fail(name, this.#unknownFunction(name.original));
-    if (fn.callPlain !== undefined) return this.#helper(fn.name, fn.callPlain, node, frame);
+    if (fn.callPlain !== undefined)
+      return this.#helper(fn.name, fn.callPlain, node, { ...frame, isLine: false });
     if (node.hash) this.#sites.fail(node.hash, `${fn.name} takes no name=value arguments`);
     const { min, max } = fn.arity;
     if (node.params.length < min || node.params.length > max)
       this.#sites.fail(name, `${fn.name} takes ${describeArity(fn)}, not ${node.params.length}`);
-    const args = node.params.map((param, index) =>
-      this.#argumentOf(fn, index, param, frame, needOfArgument(fn, index, node.params, need)),
-    );
+    const args = node.params.map((param, index) => {
+      const inner = { ...frame, isLine: ignoresFinalBreak(fn, index, frame.isLine) };
+      return this.#argumentOf(fn, index, param, inner, needOfArgument(fn, index, node.params, need));
+    });
+    const lines = args.map(({ text }, index) => !hasOwnBreak(text) && ignoresFinalBreak(fn, index, frame.isLine));
     const mistake = wrongOrder(fn.name, args);
     if (mistake !== undefined) this.#sites.fail(name, mistake);
     if (fn.name === 'include') {
@@ -121,7 +127,7 @@ export class Expressions {
       evaluate: (run, values) => {
         if ((fn.name === 'or' || fn.name === 'ternary') && frame.usage.has('print', id))
           checkPrintedChoice(run, fn.name, args, values);
-        return callFunction(run, fn, values, literals);
+        return callFunction(run, fn, values, literals, lines);
       },
     };
   }
@@ -281,7 +287,12 @@ export class Expressions {
       sources: [id],
       params: args.map((arg) => this.#sites.node(arg)),
       evaluate: (run, [data, name]) =>
-        follow(run, data, { text, fields: [textOf(name, 'the name')], start: 'lookup', need }),
+        follow(run, data, {
+          text,
+          fields: [withoutFinalBreak(textOf(name, 'the name'))],
+          start: 'lookup',
+          need,
+        }),
     };
   }
 

@@ -1,9 +1,10 @@
 import { formatTime } from '../../fmt/time.js';
 import { FunctionError } from '../../function.js';
+import { withoutFinalBreak } from '../../line-breaks.js';
 import { type Phrase, phrase, plain } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
 import { describeValue, Float64, isAbsent, isList, isMap, KeyValue, Time } from '../../values.js';
-import { describeWhiteSpace } from '../../white-space.js';
+import { hasOwnBreak } from './arguments.js';
 import { type Data, WithArguments } from './data.js';
 import { Directory } from './directory.js';
 import type { HandlebarsRun } from './run.js';
@@ -19,11 +20,11 @@ const LINE_BREAK = /[\0\n\v\f\r\x85\u2028\u2029]/;
  * that of `{{{source}}}`.
  */
 export function print(run: HandlebarsRun, data: Data, source: string, isRaw: boolean): string {
-  const text = textOf(data, source);
+  const exact = textOf(data, source);
+  const text = isRaw || hasOwnBreak(source) ? exact : withoutFinalBreak(exact);
   if (!isRaw && LINE_BREAK.test(text)) {
-    const remark = describeWhiteSpace(text, (trimmed) => !LINE_BREAK.test(trimmed));
     throw new FunctionError(
-      phrase`${plain(source)} contains a line break or a NUL, which {{\u2026}} rejects: write {{{\u2026}}} to print it unchanged${plain(remark === undefined ? '' : `. The value ${remark}`)}`,
+      phrase`${plain(source)} contains a line break or a NUL, which {{\u2026}} rejects: write {{{\u2026}}} to print it unchanged`,
     );
   }
   run.tick();

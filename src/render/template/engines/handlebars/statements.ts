@@ -95,7 +95,7 @@ class Statements {
     // Handlebars would write to standard output, which may be the rendered file, and values may be secrets.
     if (name.original === 'log' && hasArguments(node))
       return this.#sites.call({ node, text: 'log', params: [], evaluate: () => '' });
-    const value = this.#expressions.statement(node, frame, 'value');
+    const value = this.#expressions.statement(node, { ...frame, isLine: node.escaped }, 'value');
     const { text } = value;
     const unprintable = TRAITS[value.known.type]?.unprintable;
     if (unprintable !== undefined) this.#sites.fail(name, `${text} is ${unprintable}`);
@@ -142,7 +142,8 @@ class Statements {
             `${block} takes no name=value arguments${isCondition ? ' but includeZero=true' : ''}`,
           );
       const need = needOfBlock(block, node);
-      return this.#builtIn(block, this.#expressions.argument(param, frame, need), node, frame, parts);
+      const argument = this.#expressions.argument(param, { ...frame, isLine: isCondition }, need);
+      return this.#builtIn(block, argument, node, frame, parts);
     }
     if (block === 'helperMissing') this.#sites.fail(name, "helperMissing can't be called");
     const isParam = frame.params.has(block) && !hasArguments(node);

@@ -70,6 +70,8 @@ export interface Frame {
   readonly usage: Usage;
   /** Set for the arguments of a partial: see `Path.needOfLoops`. */
   readonly needOfLoops?: (id: string | undefined) => 'list' | 'optional list' | undefined;
+  /** Set if the result of the expression is printed by `{{…}}`, tested or quoted: see `ignoresFinalBreak`. */
+  readonly isLine?: boolean;
   /** Number of enclosing blocks. */
   readonly depth: number;
 }

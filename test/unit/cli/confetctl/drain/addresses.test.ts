@@ -4,6 +4,8 @@ import { addressesInValue } from '../../../../../src/lib/text/value-addresses.js
 
 test.each([
   ['10.0.0.5:80\n', '10.0.0.5:80'],
+  ['\ufeff \t10.0.0.5:80\r\n', '10.0.0.5:80'],
+  ['\ufeff{"address": "10.0.0.5:80\\n"}\n', '10.0.0.5:80'],
   ['[FD00:0::5]:80', '[fd00::5]:80'],
   ['[::ffff:10.0.0.5]:80', '10.0.0.5:80'],
   ['Web1:80 weight=2', 'web1:80'],

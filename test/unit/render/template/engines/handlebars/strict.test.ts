@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { COMPARED_WITH_NUMBER } from '../../../../../support/messages.js';
 import { compileError, render, renderError } from '../../support.js';
@@ -185,6 +186,66 @@ describe('print', () => {
       ).toContain('line break');
     }
     expect(await render('{{getv "/x"}}', { keys: { '/x': 'a\tb é 😀' } })).toBe('a\tb é 😀');
+  });
+
+  describe.each(['\n', '\r\n'])('the final line break %j of a value with one line', (end) => {
+    const values = { off: 'off', zero: '0', n: '10', none: '', pw: 's3', 'db/pw': 's3', which: 'db' };
+    const keys = Object.fromEntries(Object.entries(values).map(([name, value]) => [`/${name}`, value + end]));
+
+    test.each([
+      ['{{pw}} {{getv "/pw"}} {{default "d" none}} {{print pw ":" pw}}', 's3 s3 d s3:s3'],
+      ['{{#if off}}1{{/if}}{{#if none}}2{{/if}}{{#with off}}3{{/with}}{{#with none}}4{{/with}}', ''],
+      ['{{#off}}1{{/off}}{{#if (or off zero)}}2{{/if}}{{#unless (not off)}}3{{/unless}}', ''],
+      ['{{#if zero includeZero=true}}1{{/if}}{{#if (default "on" none)}}2{{/if}}', '12'],
+      [
+        '{{{eq pw "s3"}}} {{eq (toUpper pw) "S3"}} {{hasSuffix "3" pw}} {{empty none}}',
+        'true true true true',
+      ],
+      [
+        '{{has "s3" (getvs "/db/*")}} {{contains pw @nl}} {{gt (int n) 9}} {{{add n 1}}}',
+        'true false true 11',
+      ],
+      ['{{{ternary "a" "b" off}}} {{{or none "d"}}} {{join (list pw n) ","}}', 'b d s3,10'],
+      [
+        '{{quote pw}} {{{squote pw}}} {{shquote pw}} {{urlquery pw}} {{printf "%q" pw}}',
+        `"s3" 's3' 's3' s3 "s3"`,
+      ],
+      [
+        '{{{toJson db}}} {{{toYaml (dict "a" pw)}}} {{{quote (print pw "@db")}}}',
+        '{"pw":"s3"} a: s3 "s3@db"',
+      ],
+      ['{{#each (gets (print "/" which "/*"))}}{{toJson this}}{{/each}}', '{"Key":"/db/pw","Value":"s3"}'],
+      ['{{lookup (lookup this which) "pw"}}', 's3'],
+    ])('is ignored in %s', async (source, text) => {
+      expect(await render(source, { keys })).toBe(text);
+    });
+
+    test('is kept by three braces, hashes, base64 and len', async () => {
+      const exact = `s3${end}`;
+      const raw = '{{{pw}}}{{{default "d" pw}}}{{{or pw "d"}}}{{#with pw}}{{{this}}}{{/with}}';
+      expect(await render(raw, { keys })).toBe(exact.repeat(4));
+      expect(await render('{{sha256sum pw}} {{quote (b64enc (print pw))}} {{len pw}}', { keys })).toBe(
+        `${hash('sha256', exact)} "${btoa(exact)}" ${exact.length}`,
+      );
+    });
+
+    test('hides neither a lost false word nor the key of an error', async () => {
+      for (const source of ['{{#if zero}}weight {{zero}}{{/if}}', '{{or zero 1}}', '{{{or zero 1}}}'])
+        expect(await renderError(source, { keys })).toMatch(/counts as false.*processing "\/zero"/);
+      expect(await renderError('{{int off}}', { keys })).toContain('processing "/off"');
+    });
+
+    test('is not one that the template adds', async () => {
+      expect(await renderError('{{println pw}}', { keys })).toContain('line break');
+      expect(await render('{{quote (print pw @nl)}}', { keys })).toBe('"s3\\n"');
+    });
+
+    test('is not that of a value with several lines', async () => {
+      const keys = { '/a': `a${end}b${end}`, '/b': `b${end}${end}` };
+      expect(await render('{{toJson a}}', { keys })).toBe(JSON.stringify(keys['/a']));
+      for (const source of ['{{a}}', '{{b}}'])
+        expect(await renderError(source, { keys })).toContain('line break');
+    });
   });
 
   test('a literal is a name', async () => {
