@@ -57,6 +57,15 @@ groups:
           summary: 'All leases of the servers in {{ $labels.dest }} on {{ $labels.instance }} have expired'
           description: 'The file keeps them, because they may only be cut off from the store. If they are gone for good, run `confetctl accept {{ $labels.dest }}` on this host.'
 
+      - alert: ConfetdListInvalid
+        expr: confetd_render_resource_invalid_lists > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A list in {{ $labels.dest }} on {{ $labels.instance }} has no valid key'
+          description: 'The file is written with an empty list, so its service may have no servers. `confetctl why --local {{ $labels.dest }}` on this host names the keys to correct.'
+
       - alert: ConfetdListStale
         # Every host reports the same lists.
         expr: max by (job, prefix) (confetd_render_stale_list_age_seconds) > 0

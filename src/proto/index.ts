@@ -34,6 +34,7 @@ export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js
 export {
   type BriefStatus,
   describeTrigger,
+  isInvalidList,
   isProblem,
   MAX_WAIT_KEYS,
   type PreviousFile,

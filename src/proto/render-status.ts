@@ -40,8 +40,16 @@ export function describeTrigger(trigger: RenderReconcile_Trigger): string {
   return texts[RenderReconcile_Trigger[trigger]?.toLowerCase() ?? ''] ?? 'unknown cause';
 }
 
+/** Whether a warning says that a list has keys, but no valid one. That is a problem, although its file is up to date. */
+export function isInvalidList({ code }: { readonly code: string }): boolean {
+  return code === 'ListInvalid';
+}
+
 /** The word that introduces a warning. See `Reason.is_expected`. */
-export function warningLabel(warning: { readonly isExpected?: boolean | undefined } | undefined): string {
+export function warningLabel(
+  warning: { readonly code: string; readonly isExpected?: boolean | undefined } | undefined,
+): string {
+  if (warning !== undefined && isInvalidList(warning)) return 'problem';
   return warning?.isExpected ? 'note' : 'warning';
 }
 

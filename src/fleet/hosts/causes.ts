@@ -1,7 +1,7 @@
 // Groups the problems of many files, hooks and hosts, so that confetctl and the web page tell each cause once.
 
 import { truncatedList, withoutVolatile } from '../../lib/text/index.js';
-import { isForOwnHost, type Step } from '../../proto/index.js';
+import { isForOwnHost, type Step, warningLabel } from '../../proto/index.js';
 import { patternFor } from '../requests/host-pattern.js';
 import { type ChangeSummary, type HostDetails, NO_DETAILS } from './details.js';
 import type { ReportedReason } from './reason.js';
@@ -85,7 +85,8 @@ export function headingOf({ occurrences }: Cause): string {
   const where = host === '' ? '' : ` on ${truncatedList(hosts, MAX_NAMED_HOSTS)}`;
   if (dest === '') return `there is ${state === 'warning' ? 'a warning' : 'an error'}${where}`;
   const [is, has] = names.length === 1 ? ['is', 'has'] : ['are', 'have'];
-  const predicate = state === 'failed' ? state : state === 'warning' ? `${has} a warning` : `${is} ${state}`;
+  const predicate =
+    state === 'failed' ? state : state === 'warning' ? `${has} a ${warningLabel(reason)}` : `${is} ${state}`;
   return `${truncatedList(names, MAX_NAMED_FILES)} ${predicate}${where}`;
 }
 

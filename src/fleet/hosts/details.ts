@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { withoutVolatile } from '../../lib/text/index.js';
-import { STATES, type State, stateName } from '../../proto/index.js';
+import { isInvalidList, STATES, type State, stateName } from '../../proto/index.js';
 import { caveatOf } from '../../success/index.js';
 import { RevisionSchema, TimeSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
@@ -57,7 +57,7 @@ export const HostDetailsSchema = v.object({
   errors: StringsSchema,
   /** The first prefixes that no list sync keeps current; absent if there are none. */
   staleLists: v.optional(listOf(ReportedReasonSchema)),
-  /** The first warnings of files. Those that put in doubt that a service has loaded its file come first. */
+  /** The first warnings of files. Invalid lists come first, and then doubts that a service has loaded its file. */
   warnings: listOf(v.object({ dest: v.string(), reason: ReportedReasonSchema })),
   /** The most recently written keys that are skipped. A directory ends with a slash. */
   skipped: StringsSchema,
@@ -94,6 +94,8 @@ export function buildDetails(status: ReportedStatus): HostDetails {
   const warnings = status.resources.flatMap(({ dest, status }) =>
     (status?.warnings ?? []).map((warning) => ({ dest, reason: reportedReason(warning) })),
   );
+  const weight = (warning: ReportedReason): number =>
+    isInvalidList(warning) ? 2 : Number(isUnconfirmed(warning));
   const staleLists = status.staleLists.slice(0, MAX_ERRORS).map(({ reason }) => reportedReason(reason));
   return {
     files: files.slice(0, MAX_FILES).map((file) => reportedFile(file, status.changedRevision)),
@@ -109,9 +111,7 @@ export function buildDetails(status: ReportedStatus): HostDetails {
     hookCount: hooks.length,
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
     ...(staleLists.length > 0 && { staleLists }),
-    warnings: warnings
-      .sort((a, b) => Number(isUnconfirmed(b.reason)) - Number(isUnconfirmed(a.reason)))
-      .slice(0, MAX_WARNINGS),
+    warnings: warnings.sort((a, b) => weight(b.reason) - weight(a.reason)).slice(0, MAX_WARNINGS),
     skipped: limitJsonLength(MAX_SKIPPED_LENGTH, status.skippedKeys),
   };
 }

@@ -5,7 +5,7 @@ import { RevisionSchema } from '../records/parse.js';
 export const CountSchema = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
 
 export const HostSummarySchema = v.object({
-  /** The most severe state of its files and hooks. An error of its configuration or its source is a failure. */
+  /** The most severe state of its files and hooks. An error of its configuration or source, or an invalid list, is a failure. */
   state: v.picklist(STATES),
   /** Every change up to this revision has been applied to its files, or is explained in its details; 0 if unknown. */
   revision: RevisionSchema,

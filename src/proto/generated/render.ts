@@ -81,7 +81,10 @@ export interface Reason {
   all: boolean;
   /** The keys or directories of keys that it is about. */
   keys: string[];
-  /** TooFewKeys: how many there are, and min_entries. KeysRetained: how many the file keeps. */
+  /**
+   * TooFewKeys: how many there are, and min_entries. KeysRetained: how many the file keeps.
+   * ListInvalid: how many lists have no valid key.
+   */
   count: number;
   minimum: number;
   /** WriteFailed: the system's code, such as ENOSPC. */

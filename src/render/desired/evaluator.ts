@@ -36,7 +36,7 @@ import { readSetOf } from './keys/read-set.js';
 import { hasListed, type KeyLookups, listsOf, MAX_RECORDED_LISTS } from './lists.js';
 import type { Pauses } from './pauses.js';
 import type { Sensitivity } from './sensitive/sensitivity.js';
-import { isSkipped, skippedWarning } from './skipped.js';
+import { invalidListWarning, isSkipped, skippedWarning } from './skipped.js';
 import { type KeySnapshot, keysOf, retainedKeys } from './snapshot.js';
 import { validate } from './validate.js';
 import { keyCountOf } from './visible-keys.js';
@@ -172,6 +172,7 @@ export class Evaluator {
     const { revision } = keys;
     found.warnings
       .set('skipped keys', undefined)
+      .set('invalid lists', undefined)
       .set('certificate', undefined)
       .set('lost names', undefined)
       .set('mistakes', undefined)
@@ -207,7 +208,7 @@ export class Evaluator {
     const state = { hasKeyChange, wasRedefined: isRedefined(definition, record.applied) };
     const mayBeEmpty = (directory: string): boolean =>
       !policy.rejectsUnknownLists || hasListed(record.applied, resource.prefix + directory);
-    const { content, stamp, mistakes } = await renderer
+    const { content, stamp, mistakes, invalidLists } = await renderer
       .render({ resource, template, keys, mayBeEmpty }, record.applied, state)
       .catch(async (error: unknown) => {
         found.knownReads = await this.#knownAfterFailure(dest, record);
@@ -237,6 +238,7 @@ export class Evaluator {
       renderer.dependencies?.isOutsideLists(key) === true || isSkipped(renderer.skipped, key);
     enforce(tooFewKeys({ count: countKeys(keys, subtrees, minEntries, isUnused), minEntries, subtrees }));
     enforce(emptyOutput({ refuseEmpty, content }));
+    found.warnings.set('invalid lists', invalidListWarning(invalidLists));
     await validate(resource, content, sensitivity);
     return found.desired;
   }

@@ -33,6 +33,7 @@ export interface Rendered {
   readonly content: Buffer;
   readonly stamp: Stamp;
   readonly mistakes: RenderResult['mistakes'];
+  readonly invalidLists: RenderResult['invalidLists'];
 }
 
 /** The input of one render. Its keys must not change meanwhile, because a render with lookups is asynchronous. */
@@ -186,7 +187,7 @@ export class FileRenderer {
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
       this.#skipped = markOverwrites(result.skipped ?? NONE_SKIPPED, this.#validated, keys, resource.prefix);
       this.#validated = { revision: keys.revision, valid: view.validKeys, skipped: this.#skipped };
-      return { content, stamp: this.#stamp, mistakes: result.mistakes };
+      return { content, stamp: this.#stamp, mistakes: result.mistakes, invalidLists: result.invalidLists };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;
       const error = sensitivity.redactError(resource, thrown);

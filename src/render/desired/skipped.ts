@@ -69,6 +69,12 @@ export function skippedWarning(skipped: readonly SkippedEntry[]): Warning | unde
   return { code: 'KeysSkipped', keys, detail: lines.join('; '), ...(undo && { undo }) };
 }
 
+/** Undefined if each list that has keys has a valid one. */
+export function invalidListWarning(lists: readonly string[] = []): Warning | undefined {
+  const [list] = lists;
+  return list === undefined ? undefined : { code: 'ListInvalid', list, count: lists.length };
+}
+
 /** Whether the key, or one of its directories, is skipped. */
 export function isSkipped(skipped: ReadonlyMap<string, SkippedKey>, name: string): boolean {
   return skipped.has(name) || [...pathsOf(name)].some((path) => skipped.has(path));

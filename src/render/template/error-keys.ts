@@ -69,7 +69,8 @@ export function variableAdvice(variable: Phrase | undefined): Phrase {
 /** Returns the keys whose value a function such as `json` has rejected, or else the key of the current loop. */
 function possibleCauses(keys: KeyView, { input, pair }: FailureSite): readonly string[] {
   // The function may have got the value without its final line break.
-  const sources = input === undefined ? [] : ['', '\n', '\r\n'].flatMap((end) => keys.keysWithValue(input + end));
+  const sources =
+    input === undefined ? [] : ['', '\n', '\r\n'].flatMap((end) => keys.keysWithValue(input + end));
   if (pair === undefined || (sources.length > 0 && !sources.includes(pair.key))) return sources;
   return [pair.key];
 }

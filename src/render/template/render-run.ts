@@ -80,7 +80,8 @@ export abstract class RenderRun implements FunctionContext {
       const unanswered = lookupCache?.unanswered(this.lookups.used) ?? [];
       const warnings = unanswered.length === 0 ? [] : [describeUnanswered(unanswered)];
       if (skipped.size === 0) return { text, warnings };
-      return { text, warnings: [...warnings, ...describeSkipped([...skipped.values()]).lines], skipped };
+      const { lines } = describeSkipped([...skipped.values()]);
+      return { text, warnings: [...warnings, ...lines], skipped, invalidLists: this.skipped.invalidLists };
     } catch (error) {
       this.#memory?.release();
       // An error caused by placeholder results isn't an error of the template.

@@ -10,6 +10,8 @@ export class SkippedKeys {
   readonly #keys: KeyView;
   /** By `SkippedKey.key`. A template may read a key several times, but it counts once. */
   readonly all = new Map<string, SkippedKey>();
+  /** Whether each validated list with keys has a valid one. A template may read a list with several types. */
+  readonly #lists = new Map<string, boolean>();
 
   constructor(keys: KeyView) {
     this.#keys = keys;
@@ -22,6 +24,16 @@ export class SkippedKeys {
     const reason = `${problem}; the entry is left out`;
     const key = this.#keys.prefix + path;
     if (!this.all.has(key)) this.all.set(key, { key, reason, revision: this.#keys.modRevision(path) });
+  }
+
+  /** Records that `valid` of the `size` entries of a pattern or a directory are valid. */
+  addList(path: string, size: number, valid: number): void {
+    if (size > 0 && !this.#lists.get(path)) this.#lists.set(path, valid > 0);
+  }
+
+  /** The patterns and directories that have entries, but no valid one, with the prefix that they have in the backend. */
+  get invalidLists(): readonly string[] {
+    return [...this.#lists].flatMap(([path, hasValid]) => (hasValid ? [] : this.#keys.prefix + path));
   }
 }
 

@@ -134,6 +134,8 @@ export interface RenderResult {
   readonly warnings: readonly string[];
   /** All of those keys, by `SkippedKey.key`; absent if there are none. */
   readonly skipped?: ReadonlyMap<string, SkippedKey>;
+  /** The lists of which all entries were skipped. */
+  readonly invalidLists?: readonly string[];
   /** The first few mistakes that didn't stop the render, each with its position and without values; absent if there are none. */
   readonly mistakes?: readonly string[];
 }

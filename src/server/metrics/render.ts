@@ -4,7 +4,7 @@ import {
   type ResourceStatus,
   ServiceStatus_Result,
 } from '../../proto/generated/render.js';
-import { STATES, stateName } from '../../proto/index.js';
+import { isInvalidList, STATES, stateName } from '../../proto/index.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { StatusPoller } from '../methods/render-status.js';
 import { registerHookMetrics } from './hooks.js';
@@ -120,6 +120,11 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
     'retained_keys',
     'Keys that the file keeps although their leases have expired.',
     ({ status }) => status?.warnings.find(({ code }) => code === 'KeysRetained')?.count ?? 0,
+  );
+  gauge(
+    'invalid_lists',
+    'Lists of the template that have keys, but no valid one.',
+    ({ status }) => status?.warnings.find(isInvalidList)?.count ?? 0,
   );
   const expiry = {
     name: 'confetd_render_resource_certificate_expiry_timestamp_seconds',

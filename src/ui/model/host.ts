@@ -6,7 +6,7 @@ import {
   hostState,
   isSkipped,
 } from '../../fleet/index.js';
-import { stateName } from '../../proto/index.js';
+import { isInvalidList, stateName } from '../../proto/index.js';
 import { cleanKey, inKeyRanges } from '../../render/backends/index.js';
 import type { LocalStatus } from '../api/render.js';
 import type { Badge } from './badges.js';
@@ -83,7 +83,8 @@ export function fileBadge({ host, isRunning, files, badges, isComplete }: HostVi
 export function hostBadge({ host, details, isRunning, isBehind }: HostView): Badge | undefined {
   if (!isRunning) return hostState(host);
   if (details === undefined && hostState(host) !== 'up_to_date') return hostState(host);
-  const { errors = [], hooks = [] } = details ?? {};
+  const { errors = [], hooks = [], warnings = [] } = details ?? {};
+  if (warnings.some(({ reason }) => isInvalidList(reason))) return 'failed';
   if (errors.length > 0 || hooks.some(({ state }) => state === 'failed')) return 'failed';
   return isBehind ? 'pending' : undefined;
 }

@@ -10,21 +10,25 @@ import {
   type ReportedStatus,
 } from '../../fleet/index.js';
 import { plural } from '../../lib/text/index.js';
-import { warningLabel } from '../../proto/index.js';
+import { isInvalidList, warningLabel } from '../../proto/index.js';
 import type { HostView } from './host.js';
 import { baseName, shortPath } from './text.js';
 
-/** The causes of all that has failed, is blocked or is paused, the most severe first. */
+/** The causes of all that has failed, is blocked, is paused or has an invalid list, the most severe first. */
 export function findProblems(views: readonly HostView[]): readonly Cause[] {
   const all = occurrencesIn(views.filter(({ host }) => host.presence !== 'stopped'));
-  return groupByCause(all.filter(({ state }) => state !== 'pending' && state !== 'warning'));
+  return groupByCause(
+    all.filter(({ state, reason }) => (state === 'warning' ? isInvalidList(reason) : state !== 'pending')),
+  );
 }
 
 /** The warnings, and what is pending but can be released by an operator. */
 export function findNotices(views: readonly HostView[]): readonly Cause[] {
   const all = occurrencesIn(views.filter(({ isRunning }) => isRunning));
   return groupByCause(
-    all.filter(({ state, reason }) => state === 'warning' || (state === 'pending' && reason.steps?.length)),
+    all.filter(({ state, reason }) =>
+      state === 'warning' ? !isInvalidList(reason) : state === 'pending' && reason.steps?.length,
+    ),
   );
 }
 

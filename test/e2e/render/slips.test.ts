@@ -36,3 +36,29 @@ test('the commands explain an overwritten entry, and an edit that would lose a l
   }
   expect(readFileSync(join(cwd, 'web.conf'), 'utf8')).toBe('80');
 });
+
+test('a list without a valid key fails status, also after a restart, but holds back no change', async () => {
+  const cwd = scratch();
+  writeFiles(cwd, {
+    'conf.d/web.toml': '[template]\nsrc = "web.hbs"\ndest = "web.conf"\n',
+    'templates/web.hbs': '{{#each (validGets "/web/*" "port")}}{{value}} {{/each}}{{getv "/mode" ""}}',
+  });
+  const start = () => Daemon.start({ cwd, args: ['--confdir', '.'] });
+  let daemon = await start();
+  onTestFinished(async () => void (await daemon.stop()));
+  const exitCode = async (line: string) => (await daemon.confetctl(...line.split(' '))).code;
+
+  await exitCode('put /web/a 8O');
+  expect(await exitCode('put --wait --strict /mode on')).toBe(0);
+  expect(readFileSync(join(cwd, 'web.conf'), 'utf8')).toBe('on');
+  expect(await exitCode('status')).toBe(1);
+
+  await daemon.stop();
+  daemon = await start();
+  expect([await exitCode('wait --local'), await exitCode('status --local web')]).toEqual([0, 1]);
+  const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
+  expect(metrics).toMatch(/^confetd_render_resource_invalid_lists\{.*\} 1$/m);
+
+  expect([await exitCode('put --wait /web/b 80\n'), await exitCode('status')]).toEqual([0, 0]);
+  expect(readFileSync(join(cwd, 'web.conf'), 'utf8')).toBe('80 on');
+});

@@ -110,6 +110,9 @@ test.skipIf(CHROMIUM === undefined)('the page shows a skipped key, and refuses t
   await daemon.confetctl(...LONG_TIMEOUT_FLAGS, 'put', '--wait', '/ports/bad', 'nope');
   await using opened = await openPage(await linkOf(daemon));
   const { page } = opened;
+  await page.getByRole('heading', { name: '1 file has a problem on default' }).waitFor();
+  await page.getByRole('article').getByText('no key of "/ports/*" is valid').waitFor();
+  await daemon.confetctl('put', '/ports/good', '80');
   await page.getByRole('heading', { name: 'The file is up to date on default, with warnings' }).waitFor();
   await page
     .getByRole('article')

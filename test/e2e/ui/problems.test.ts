@@ -80,6 +80,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)(
         const upToDate = page.getByRole('heading', { name: allUpToDate(12, 3) });
         await upToDate.waitFor();
         expect(await nginx()).toMatchObject([{ code: 0 }, { code: 0 }, { code: 0 }]);
+        await ctl('put', '/weights/stable', '1');
         await ctl('put', '/motd/text', 'hello');
         await ctl('put', '/web/connections', '512', '--wait');
         await ctl('pause', 'flags', '--hosts', 'm2,m3');

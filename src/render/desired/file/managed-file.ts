@@ -52,6 +52,7 @@ export type WarningTopic =
   | 'mistakes'
   | 'misspelled keys'
   | 'lookups'
+  | 'invalid lists'
   | `${'deleted' | 'skipped' | 'absent' | 'retained'} keys`;
 
 /** How a reconcile has ended for a file. */

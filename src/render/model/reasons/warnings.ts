@@ -1,4 +1,4 @@
-import { goQuote } from '../../../lib/text/index.js';
+import { goQuote, truncatedList } from '../../../lib/text/index.js';
 import { acceptLoss, outageText, storeText } from './blocked.js';
 import { type CertificateProblem, certificateText, type KeyProblem } from './certificates.js';
 import { detailOf, entry, run, type Undo, undoSteps } from './entry.js';
@@ -97,6 +97,14 @@ export const WARNINGS = {
     quotes: 'ownFile',
     message: detailOf,
     steps: ({ undo }, situation) => undoSteps({ ...situation, undos: undo && [undo] }),
+  }),
+
+  /** `count` lists have keys, but no valid one. `list` is the first. Unlike other warnings, this fails `status`. */
+  ListInvalid: entry<{ list: string; count: number }>({
+    summary: 'one of its lists has no valid key',
+    quotes: 'ownFile',
+    message: ({ list, count }) =>
+      `no key of ${truncatedList([goQuote(list)], 1, count)} is valid, so the template gets an empty list: correct or delete the skipped keys`,
   }),
 
   KeysAbsent: entry<{ keys: readonly string[] }>({

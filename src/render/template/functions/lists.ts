@@ -1,7 +1,7 @@
-import { withoutFinalBreak } from '../line-breaks.js';
 import { sortAsBytes } from '../../../lib/text/index.js';
 import { marshalJson, sizeCounter } from '../encoding/json.js';
 import { define, type FunctionContext } from '../function.js';
+import { withoutFinalBreak } from '../line-breaks.js';
 import { isAbsent, isTruthy, type Value } from '../values.js';
 import { toText } from './print.js';
 

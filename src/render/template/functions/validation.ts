@@ -21,12 +21,14 @@ export const validationFunctions = [
     const check = parseValueType(type);
     const literals = pattern.split('/').map((part) => (/[*?[\\]/.test(part) ? undefined : part));
     const pairs: KeyValue[] = [];
-    for (const { key, value } of globPairs(context, pattern)) {
+    const all = globPairs(context, pattern);
+    for (const { key, value } of all) {
       context.tick();
       const error = validateKey(key, literals) ?? check(value);
       if (error === undefined) pairs.push(new KeyValue(key, value.trim()));
       else context.skipped.add(key, error);
     }
+    context.skipped.addList(pattern, all.length, pairs.length);
     context.keys.onValid?.(
       pattern,
       pairs.map(({ key }) => key),
@@ -113,6 +115,7 @@ function validNames(context: FunctionContext, path: string, names: readonly stri
     const lower = name.toLowerCase();
     if (NAME.accepts(name) && (name === lower || !canonicalNames.has(lower))) canonicalNames.set(lower, name);
   }
+  skipped.addList(directory, names.length, canonicalNames.size);
   return names.filter((name) => {
     context.tick();
     const canonical = NAME.accepts(name) ? canonicalNames.get(name.toLowerCase()) : undefined;

@@ -207,8 +207,8 @@ function FileState({ view, dest, details }: FileStateProps) {
           <StatusBadge badge={badge}>{capitalize(stateText(badge))}</StatusBadge>
         </h2>
         {reason !== undefined && <p>{capitalize(displayOutput(reason))}</p>}
-        {warnings.map(({ message, isExpected }) => (
-          <Warning key={message} message={message} isExpected={isExpected} />
+        {warnings.map(({ code, message, isExpected }) => (
+          <Warning key={message} code={code} message={message} isExpected={isExpected} />
         ))}
       </section>
     );

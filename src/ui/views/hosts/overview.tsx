@@ -69,7 +69,7 @@ export function OverviewPage() {
       />
       <section class="notes">
         {ignored.slice(0, MAX_IGNORED).map(({ key, message }) => (
-          <Warning key={key} message={message} />
+          <Warning key={key} code="" message={message} />
         ))}
         {ignored.length > MAX_IGNORED && (
           <p class="muted">and {ignored.length - MAX_IGNORED} more ignored records</p>

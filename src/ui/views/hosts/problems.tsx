@@ -153,7 +153,7 @@ function ManualEditDiff({ dest, message }: { readonly dest: string; readonly mes
 }
 
 /** A warning that needs no card, because its subject is clear. */
-export function Warning(warning: Pick<ReportedReason, 'message' | 'isExpected'>) {
+export function Warning(warning: Pick<ReportedReason, 'code' | 'message' | 'isExpected'>) {
   return (
     <p class="note">
       <BadgeIcon badge="warning" colored />

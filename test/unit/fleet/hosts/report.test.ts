@@ -34,6 +34,13 @@ test.each<[string, DeepPartial<RenderStatusResponse>]>([
   expect(report(status).summary).toMatchObject({ state, revision: 7 });
 });
 
+test('a list without a valid key fails the host, and no other warnings displace it', () => {
+  const warnings = [...many(9, () => UNVERIFIED), { code: 'ListInvalid' }];
+  const { summary, details } = report({ resources: [{ status: upToDate({ warnings }) }] });
+  expect(summary).toMatchObject({ state: 'failed', problems: 0 });
+  expect(details.warnings[0]?.reason.code).toBe('ListInvalid');
+});
+
 test('no revision is reported that may be of another history', () => {
   expect(report({ sourceError: 'lost' }).summary).toMatchObject({ state: 'failed', revision: 0 });
   const status = blocked({ code: 'SourceChanged' }, { appliedRevision: 100 });

@@ -9,6 +9,7 @@ const failedHook = {
   reason: { code: 'HookFailed', message: 'exit 1' },
 } as const;
 const stopped = { dest: '/x', reason: { code: 'NotRunning', message: 'stopped', caveat: 'unconfirmed' } };
+const invalid = { dest: '/x', reason: { code: 'ListInvalid', message: 'no key is valid' } };
 const broken = { details: { errors: ['x.hbs:1:1: an open block'] } };
 const counts = { failed: 300, blocked: 0, paused: 0, pending: 0 };
 
@@ -21,6 +22,7 @@ test.each([
   ['1 file failed on c', [host('a', ['/x'], [halted('/x', 'c')]), host('c', ['/x'], [failed('/x')])]],
   ['1 hook failed on a', [host('a', ['/x'], [], { details: { hooks: [failedHook] } })]],
   ['The configuration or the backend has an error on a', [host('a', ['/x'], [], broken)]],
+  ['1 file has a problem on a', [host('a', ['/x'], [], { details: { warnings: [invalid] } })]],
   ['Host b is offline', [host('a', ['/x']), host('b', ['/x'], [], { presence: 'offline' })]],
   [
     '2 problems on 3 hosts',

@@ -1,6 +1,6 @@
 import { flag } from '../../../../lib/flags/index.js';
 import type { RenderStatusResponse } from '../../../../proto/generated/render.js';
-import { stateName } from '../../../../proto/index.js';
+import { isInvalidList, stateName } from '../../../../proto/index.js';
 import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { chooseIndicators } from '../../../output/layout.js';
 import { FILE_HELP, matchFiles } from '../../files/selection.js';
@@ -27,7 +27,7 @@ export const status = command({
   synopsis: '[flags] [FILE | HOOK | HOST]…',
   description:
     'Troubles of the cluster come first. The files and hooks of the host that is asked follow: each is up to date, pending, blocked, paused or failed. If there are other hosts, you then see a line for each host, their problems, and whether their templates or versions differ. Each problem is shown once, with what to do.\n\n' +
-    'The exit code is 1 if a file or hook has failed or is blocked on a running host, if the list of a list sync is stale, if the cluster has an error such as a member that is down or a full store, or if the other hosts can’t be asked. With --local, the command needs no quorum, and shows each daemon in --endpoints.\n\n' +
+    'The exit code is 1 if a file or hook has failed or is blocked on a running host, if a template’s list has keys but no valid one, if the list of a list sync is stale, if the cluster has an error such as a member that is down or a full store, or if the other hosts can’t be asked. With --local, the command needs no quorum, and shows each daemon in --endpoints.\n\n' +
     `${FILE_HELP}`,
   examples: [
     ['confetctl status -w table', 'show more columns'],
@@ -96,13 +96,14 @@ export const status = command({
 });
 
 /**
- * Whether something has failed or is blocked. A pause doesn't count, because an operator has asked for it. If the
+ * Whether something has failed, is blocked or has an invalid list. A pause doesn't count, because an operator has asked for it. If the
  * arguments name files, only what concerns these counts.
  */
 function needsAttention(response: RenderStatusResponse, isWholeHost: boolean): boolean {
   const { resources, sourceState, configErrors, staleLists } = response;
   const states = [...resources, ...response.hooks].map(({ status }) => stateName(status));
   if (states.includes('failed') || states.includes('blocked') || sourceState === 'lost') return true;
+  if (resources.some(({ status }) => status?.warnings.some(isInvalidList))) return true;
   return isWholeHost && configErrors.length + staleLists.length > 0;
 }
 

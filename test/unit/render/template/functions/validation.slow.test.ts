@@ -156,6 +156,17 @@ describe.each([
     expect(warnings.map((warning) => warning.includes('at most 63'))).toEqual([false, false, true]);
   });
 
+  test.each([
+    ['{{len (validGets "/s/*" "ip")}}', ['/s/*']],
+    ['{{len (validLsdir "/t")}}', ['/t/']],
+    ['{{len (validGets "/s/*" "port")}}{{len (validGets "/empty/*" "port")}}', []],
+    ['{{len (validGets "/s/*" "port")}}{{len (validGets "/s/*" "ip")}}', []],
+    ['{{len (validGets "/s/*" "ip")}}{{len (validGets "/s/*" "port")}}', []],
+  ])('%s has the lists %j with keys, but no valid one', async (source, lists) => {
+    const context = renderContext({ keys: { '/s/a': '80', '/s/b': 'x', '/t/a b/c': '' } });
+    expect((await compile(source)).render(context).invalidLists).toEqual(lists);
+  });
+
   test('of 100,000 bad keys, the warnings name the five that were written last', async () => {
     const keys = Object.fromEntries(Array.from({ length: 99_999 }, (_, index) => [`/s/${index}`, 'x']));
     const source = '{{len (validGets "/s/*" "port")}}{{len (validLsdir "/t")}}';

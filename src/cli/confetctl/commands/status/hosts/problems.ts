@@ -13,6 +13,7 @@ import {
 } from '../../../../../fleet/index.js';
 import { type GoJson, type GoJsonObject, printableLine } from '../../../../../lib/text/index.js';
 import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
+import { isInvalidList } from '../../../../../proto/index.js';
 import { INDENT, wrap } from '../../../../output/layout.js';
 import { abbreviateList } from '../../../../progress.js';
 import { reportedReasonJson } from '../../../hosts/reports.js';
@@ -66,7 +67,9 @@ export function hasFailure({ hosts, includes }: Selection, { unread, truncated }
     const { name, presence } = status.host;
     if (presence !== 'running') return false;
     if (incomplete.has(name) && isFailure(status)) return true;
-    return occurrencesOf(name, status.details).filter(isFailure).some(includes);
+    return occurrencesOf(name, status.details)
+      .filter((one) => isFailure(one) || isInvalidList(one.reason))
+      .some(includes);
   });
 }
 
@@ -74,11 +77,14 @@ function isFailure({ state }: { readonly state: string }): boolean {
   return state === 'failed' || state === 'blocked';
 }
 
-function omitsFailures({ details }: HostStatus): boolean {
+function omitsFailures({ host, details }: HostStatus): boolean {
   if (details === undefined) return false;
-  const { counts, files, hooks, hookCount } = details;
+  const { counts, files, hooks, hookCount, warnings } = details;
+  const hasMoreWarnings = (host.summary?.warnings ?? 0) > warnings.length;
   return (
-    counts.failed + counts.blocked > files.length || (hookCount > hooks.length && hooks.every(isFailure))
+    (hasMoreWarnings && warnings.length > 0 && warnings.every(({ reason }) => isInvalidList(reason))) ||
+    counts.failed + counts.blocked > files.length ||
+    (hookCount > hooks.length && hooks.every(isFailure))
   );
 }
 
