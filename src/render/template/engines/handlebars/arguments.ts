@@ -17,11 +17,6 @@ export const QUOTES = /^((s|sh)?quote|to(Pretty)?Json|toYaml|toToml|html|js|urlq
 /** Functions whose result must depend on each byte of their arguments. */
 const NEEDS_BYTES = /^(sha256(sum|Hex)|md5sum|hmacSHA256Hex|base64Encode|b64enc|len|include)$/;
 
-/** Whether the final line break of an expression can only be one that the template asks for, as in `(println a)`. */
-export function hasOwnBreak(source: string): boolean {
-  return /^(@nl$|\(print(f|ln)? )/.test(source);
-}
-
 /**
  * Whether an argument loses the final line break of a text with one line. A function that only computes a text follows
  * the user of its result, `isLine`: in `(quote (print a b))` the line breaks go, and in `(b64enc (print a b))` they stay.

@@ -5,7 +5,6 @@ import { withoutFinalBreak } from '../../line-breaks.js';
 import { looksLikeVariable } from '../../variable-names.js';
 import {
   argumentsInResult,
-  hasOwnBreak,
   IS_OPERATOR,
   idOfCall,
   ignoresFinalBreak,
@@ -20,7 +19,7 @@ import { type Data, Scope } from './data.js';
 import { callHelper } from './own-helpers.js';
 import { elseAdvice } from './parse.js';
 import { acceptsGroup, follow, isRequired, type Need, type Path } from './paths.js';
-import { textOf } from './print.js';
+import { hasOwnBreak, textOf } from './print.js';
 import type { Evaluate, Program } from './run.js';
 import { type Expression, pathNode, type Sites } from './sites.js';
 import { type Frame, knownField, ROOT, TRAITS, UNKNOWN } from './static-types.js';
@@ -105,7 +104,9 @@ export class Expressions {
       const inner = { ...frame, isLine: ignoresFinalBreak(fn, index, frame.isLine) };
       return this.#argumentOf(fn, index, param, inner, needOfArgument(fn, index, node.params, need));
     });
-    const lines = args.map(({ text }, index) => !hasOwnBreak(text) && ignoresFinalBreak(fn, index, frame.isLine));
+    const lines = args.map(
+      ({ text }, index) => !hasOwnBreak(text) && ignoresFinalBreak(fn, index, frame.isLine),
+    );
     const mistake = wrongOrder(fn.name, args);
     if (mistake !== undefined) this.#sites.fail(name, mistake);
     if (fn.name === 'include') {

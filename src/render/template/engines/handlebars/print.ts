@@ -4,7 +4,6 @@ import { withoutFinalBreak } from '../../line-breaks.js';
 import { type Phrase, phrase, plain } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
 import { describeValue, Float64, isAbsent, isList, isMap, KeyValue, Time } from '../../values.js';
-import { hasOwnBreak } from './arguments.js';
 import { type Data, WithArguments } from './data.js';
 import { Directory } from './directory.js';
 import type { HandlebarsRun } from './run.js';
@@ -30,6 +29,11 @@ export function print(run: HandlebarsRun, data: Data, source: string, isRaw: boo
   run.tick();
   run.countOutput(text.length);
   return text;
+}
+
+/** Whether the final line break of an expression can only be one that the template asks for, as in `(println a)`. */
+export function hasOwnBreak(source: string): boolean {
+  return /^(@nl$|\(print(f|ln)? )/.test(source);
 }
 
 /** Converts text, a number or a boolean. `source` is the expression, for errors. */

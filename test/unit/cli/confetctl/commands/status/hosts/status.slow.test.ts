@@ -150,9 +150,17 @@ DIFFERENT: the hosts have 2 configurations
       { dest: '/a', reason: { code: 'ListInvalid', message: 'no key is valid' } },
       { dest: '/a', reason: { code: 'KeysSkipped', message: 'skipped' } },
     ];
-    const { ctl } = await fleet([{ name: 'm1' }, { name: 'm2', details: { warnings }, summary: { state: 'failed' } }]);
+    const { ctl } = await fleet([
+      { name: 'm1' },
+      { name: 'm2', details: { warnings }, summary: { state: 'failed' } },
+    ]);
     expect((await ctl('status')).stdout).toContain('/a has a problem on m2\n    no key is valid\n');
-    for (const [args, exitCode] of [[[], 1], [['/a'], 1], [['/b'], 0], [['m1'], 0]] as const)
+    for (const [args, exitCode] of [
+      [[], 1],
+      [['/a'], 1],
+      [['/b'], 0],
+      [['m1'], 0],
+    ] as const)
       expect((await ctl('status', ...args)).exitCode, args.join()).toBe(exitCode);
   });
 
