@@ -1,4 +1,4 @@
-import { type GivenFlags, resolveSettings } from '../../lib/flags/index.js';
+import { type FlagSet, type GivenFlags, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { messageOf } from '../../lib/index.js';
 import { printable } from '../../lib/text/index.js';
 import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../command-set.js';
@@ -24,7 +24,8 @@ const KNOWN_VARIABLES = [
 export async function runConfetctl(argv: readonly string[], rawDeps: CliDeps): Promise<number> {
   const deps = withPrintableMessages(rawDeps);
   try {
-    if (isForApi2(argv, deps.env)) return await (await import('../etcdctl-v2/run.js')).runApi2(argv, deps);
+    if (isForApi2(argv, deps.env) || (await hasFlagOfApi2(argv)))
+      return await (await import('../etcdctl-v2/run.js')).runApi2(argv, deps);
     await run(argv, deps);
     return EXIT.ok;
   } catch (error) {
@@ -52,6 +53,24 @@ function isForApi2(argv: readonly string[], env: CliDeps['env']): boolean {
   const isSelected = (env.CONFETCTL_API ?? env.ETCDCTL_API) === '2';
   if (first === undefined || (isSelected && hasCommandOrGroup(API_2, first.text))) return isSelected;
   return !hasCommandOrGroup(API_3, first.text) && (isSelected || hasCommandOrGroup(API_2, first.text));
+}
+
+/** Whether a command that both APIs have has a flag that only API 2 has, and none that API 2 would refuse. */
+async function hasFlagOfApi2(argv: readonly string[]): Promise<boolean> {
+  const { name = '', rest } = findCommand(API_2, argv);
+  const api3 = await COMMANDS[name]?.load();
+  if (api3 === undefined || accepts({ ...API_3.flags, ...api3.flags }, rest)) return false;
+  const api2 = await API_2.commands[name]?.load();
+  return accepts({ ...API_2.flags, ...api2?.flags }, rest);
+}
+
+function accepts(flags: FlagSet, argv: readonly string[]): boolean {
+  try {
+    parseFlags(flags, argv, { interspersed: true });
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 async function run(argv: readonly string[], deps: CliDeps): Promise<void> {

@@ -5,7 +5,7 @@ import { type Command, outputPattern, parseSessions } from './transcript.js';
 
 export const sessions = parseSessions(readFileSync('docs/reference/compatibility/tutorials.md', 'utf8'));
 
-/** Declares a test for each item of the sessions. Without the path of an `etcdctl`, confetctl takes its place. */
+/** Declares a test for each item of the sessions. Without a command for `etcdctl`, confetctl takes its place. */
 export function testSessions(selected: typeof sessions, etcdctl?: string): void {
   describe.each(selected)('$title', (session) => {
     let printed: ReadonlyMap<Command, string>;

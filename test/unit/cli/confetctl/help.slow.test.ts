@@ -68,8 +68,8 @@ test('--version is the same as version', async () => {
 test.each([
   [['--verison'], 'unknown flag: --verison: did you mean --version?\nTry confetctl --help.'],
   [
-    ['--endpoint', 'a:1', 'get', 'k'],
-    'unknown flag: --endpoint: did you mean --endpoints?\nUsage: confetctl get [flags] <key> [range_end]\nTry confetctl get --help.',
+    ['--endpont', 'a:1', 'get', 'k'],
+    'unknown flag: --endpont: did you mean --endpoints?\nUsage: confetctl get [flags] <key> [range_end]\nTry confetctl get --help.',
   ],
   [['render', '--diff'], 'unknown command "render" for "confetctl": did you mean confetd render?'],
   [['render', 'status'], 'unknown command "render status" for "confetctl": did you mean confetctl status?'],

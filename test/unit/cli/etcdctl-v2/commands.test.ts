@@ -100,6 +100,24 @@ test('ETCDCTL_API=2 selects the commands that both APIs have', async () => {
   });
 });
 
+test('a flag that only API 2 has selects it, unless API 2 lacks the command or another flag', async () => {
+  const server = await serveV2((_request, response) => response.end(event('get', { value: 'two' })));
+  const env = { ETCDCTL_ENDPOINTS: server.url };
+  for (const line of [
+    'get k --quorum',
+    `--peers ${server.url} get k`,
+    '-o simple get k',
+    'watch k --after-index=1',
+  ])
+    expect((await confetctl(line.split(' '), '', env)).stdout, line).toBe('two\n');
+  expect((await confetctl(['watch', '-f', '--help'], '', { ETCDCTL_API: '3' })).stdout).toContain(
+    '--forever',
+  );
+  expect((await confetctl(['watch', '--help', 'k', '--', 'ls', '-r'])).stdout).toContain('--prev-kv');
+  for (const line of ['watch k --prefix --no-sync', 'put k v --no-sync', 'user list --no-sync'])
+    expect((await confetctl(line.split(' '), '', env)).stderr, line).toContain('unknown flag: --no-sync');
+});
+
 test('commands that only etcd has name the alternative', async () => {
   expect(await confetctl(['backup', '--data-dir=x'], '', API_2)).toMatchObject({
     exitCode: 1,
