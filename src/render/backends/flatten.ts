@@ -10,6 +10,8 @@ interface KeySink {
   set(key: string, value: string): void;
   /** Gets each name as it is written, before `..` and repeated slashes are resolved. False skips the entry. */
   readonly acceptsName?: ((name: string) => boolean) | undefined;
+  /** Gets each list, as a directory with a final slash. */
+  readonly setList?: (directory: string, length: number) => void;
 }
 
 /**
@@ -27,6 +29,7 @@ export function flatten(root: unknown, into: KeySink): void {
 
 function walk(value: unknown, key: string, depth: number, into: KeySink): void {
   if (depth > MAX_DEPTH) throw new Error(`nested deeper than ${MAX_DEPTH} levels`);
+  if (Array.isArray(value)) into.setList?.(posix.join(key, '/'), value.length);
   const children = childEntries(value);
   if (children !== undefined) {
     for (const [name, child] of children) {

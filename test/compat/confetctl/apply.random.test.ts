@@ -135,6 +135,53 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     });
   });
 
+  test('an item that has left a list is deleted without --prune', async () => {
+    await apply('shop: {allow: [a, b, c]}');
+    expect(await apply('shop: {allow: [a, b]}', '--dry-run', '--exit-code')).toMatchObject({
+      exitCode: 6,
+      stdout: expect.stringMatching(/^- \/shop\/allow\/2 {2}"c"\n.* 1 deleted, 2 unchanged\n$/s),
+    });
+    await apply('shop: {allow: [a, b]}');
+    expect(await stored()).toEqual({ '/shop/allow/0': 'a', '/shop/allow/1': 'b' });
+  });
+
+  test.each([
+    [JSON.stringify({ l: Array.from({ length: 200 }, String) }), '{"l": []}', {}],
+    ['l: [[a, b], [c]]', 'l: [[c]]', { '/l/0/0': 'c' }],
+    ['l: [{name: a, allow: [x]}, {name: b}]', 'l: [{name: b}]', { '/l/0/name': 'b' }],
+    ['l: [a, b]', 'l: [{name: a}]', { '/l/0/name': 'a' }],
+    ['l: [a, b]', 'l: {0: a}', { '/l/0': 'a', '/l/1': 'b' }],
+    ['l: {0: a, 01: b, 1x: c, 2: d}', 'l: []', { '/l/01': 'b', '/l/1x': 'c', '/l/2': 'd' }],
+  ])(
+    'a list replaces the consecutively numbered items, and nothing else: %#',
+    async (first, second, keys) => {
+      await apply(first);
+      expect(await apply(second)).toMatchObject({ exitCode: 0 });
+      expect(await stored()).toEqual(keys);
+    },
+  );
+
+  test('a leased item stays, and doesn’t end the list', async () => {
+    await put({ '/l/0': 'a', '/l/2': 'c' });
+    await put({ '/l/1': 'b' }, await newLease());
+    expect((await apply('l: []')).stdout).toMatch(/2 deleted, 0 unchanged\n$/);
+    expect(await stored()).toEqual({ '/l/1': 'b' });
+  });
+
+  test.each([
+    ['app: {web: {a: 1}}', [], '1 other key left in /app/web/'],
+    ['app: {web: {a: 1}, new: {a: 1}}', ['--dry-run'], '3 other keys left in /app/'],
+    ['{app: {l: []}, top: 2, else/b: 1}', [], '4 other keys left in /app/, /else/'],
+    ['app: {l: []}', ['--prefix=/app/l'], undefined],
+    ['app: {web: {a: 1}}', ['--prefix=/app', '--prune'], undefined],
+    ['top: 2', [], undefined],
+  ])('the summary of %j with %j counts the other keys', async (text, flags, others) => {
+    await put({ '/app/web/a': '1', '/app/web/b': '1', '/app/db/a': '1', '/app/l/0': '1', '/else/a': '1' });
+    await put({ '/app/web/up': '1' }, await newLease());
+    const end = others === undefined ? '' : `; ${others}, which --prune would delete`;
+    expect((await apply(text, ...flags)).stdout).toMatch(new RegExp(`unchanged${end}\n$`));
+  });
+
   test('--prune never deletes the keys of confetd', async () => {
     await put({ '/_confetd/hosts/a': '{}', '/a': '1' });
     await apply('{}', '--prefix=/', '--prune');
@@ -163,6 +210,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     ['a key that it creates', '/app/new', ['apply', '-']],
     ['a key that already had its value', '/app/same', ['apply', '-']],
     ['such a key, if not all fit into the transaction', '/app/same', ['apply', '-', '--max-txn-ops=2']],
+    ['a new item of a list', '/app/list/0', ['apply', '-']],
     ['a key that it prunes', '/app/old', PRUNE],
     ['a new key under the pruned prefix', '/app/other', PRUNE],
   ])('nothing is written after a concurrent write to %s', async (_name, key, args) => {
@@ -173,7 +221,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
       if (output.includes('nothing was checked')) await put({ [key]: 'theirs' });
     };
     const command = new RunningCommand([`--endpoints=${etcd.endpoint}`, ...args], {}, { stdout });
-    command.write('app: {a: 2, new: 1, same: 1}');
+    command.write('app: {a: 2, new: 1, same: 1, list: []}');
     command.end();
     expect(await command.result).toMatchObject({
       exitCode: 1,

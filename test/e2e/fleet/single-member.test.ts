@@ -114,6 +114,11 @@ test('apply --drain can be repeated, and still waits, but put and del need somet
   );
 });
 
+test('apply --wait --strict of a list that is empty already succeeds', async () => {
+  const { ctl } = await start();
+  expect(await ctl('apply - --wait --strict', 'web: []')).toMatchObject({ exitCode: 0, stderr: '' });
+});
+
 test('apply --drain claims nothing for a server that it can’t observe, or a deleted value that is no address', async () => {
   const { ctl } = await start();
   const apply = (list: string) => ctl('apply - --prefix /web/ --prune --drain --strict', list);

@@ -4,7 +4,7 @@ import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { rangeOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import type { RangeSelector } from '../invocation/arguments.js';
-import { readRanges, splitIntoTransactions, type TransactionLimits } from './bulk.js';
+import { type RangeContents, readRanges, splitIntoTransactions, type TransactionLimits } from './bulk.js';
 
 export interface KeyChange {
   readonly key: Buffer;
@@ -23,6 +23,8 @@ export interface Plan {
   /** The ranges in which all other keys are deleted, and the revision at which they were read. */
   readonly pruned: readonly RangeSelector[];
   readonly revision: number;
+  /** The directories of the lists that are replaced. */
+  readonly lists?: readonly RangeSelector[];
   /** The lease of the keys that are written; 0 for none. */
   readonly lease: bigint;
 }
@@ -51,7 +53,11 @@ export async function planChanges(
   const { pairs, revision } =
     pruned.length > 0
       ? await readRanges(client, pruned)
-      : await readKeys(client, [...desired.keys(), ...removed], limits);
+      : await readInBatches(
+          client,
+          [...desired.keys(), ...removed].map((key) => ({ key: bytesOf(key) })),
+          limits,
+        );
   const current = new Map(pairs.map((pair) => [byteText(pair.key), pair]));
   const changes: KeyChange[] = [];
   const unchanged: KeyValue[] = [];
@@ -67,17 +73,22 @@ export async function planChanges(
   return { changes, unchanged, pruned, revision, lease };
 }
 
-/** Reads single keys, which needs no permission for the keys between them. */
-async function readKeys(client: Pick<Client, 'txn'>, keys: Iterable<string>, limits: TransactionLimits) {
+/** Reads many single keys or small ranges, which needs no permission for the keys between them. */
+export async function readInBatches(
+  client: Pick<Client, 'txn'>,
+  ranges: readonly (Pick<RangeSelector, 'key'> & Partial<RangeSelector>)[],
+  limits: TransactionLimits,
+  atRevision = 0,
+): Promise<RangeContents> {
   const pairs: KeyValue[] = [];
-  let revision = 0;
-  for (const batch of splitIntoTransactions([...keys].map(bytesOf), limits, (key) => 2 * key.length)) {
+  let revision = atRevision;
+  for (const batch of splitIntoTransactions(ranges, limits, ({ key }) => 2 * key.length)) {
     const { header, responses } = await client.txn({
-      success: batch.map((key) => rangeOp({ key, revision })),
+      success: batch.map((range) => rangeOp({ ...range, revision })),
     });
     revision ||= header?.revision ?? 0;
     for (const { response } of responses) {
-      if (response?.$case === 'responseRange') pairs.push(...response.value.kvs);
+      if (response?.$case === 'responseRange') for (const pair of response.value.kvs) pairs.push(pair);
     }
   }
   return { pairs, revision };

@@ -10,6 +10,7 @@ import {
 import { createdAt, deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { goQuote } from '../../output/text.js';
+import type { RangeSelector } from '../invocation/arguments.js';
 import { splitIntoTransactions, type TransactionLimits } from './bulk.js';
 import { type KeyWrite, maxChanges, nestedTransaction } from './nested-transaction.js';
 import type { Plan } from './plan.js';
@@ -55,9 +56,9 @@ export function toTransactions(
   allowsBatches: boolean,
   guards: readonly Compare[] = [],
 ): Transactions {
-  const noneAdded = plan.pruned.map(({ key, rangeEnd }) =>
-    condition({ ...createdAt(key, plan.revision + 1), rangeEnd, result: Compare_CompareResult.Less }),
-  );
+  const noneAddedTo = ({ key, rangeEnd }: RangeSelector) =>
+    condition({ ...createdAt(key, plan.revision + 1), rangeEnd, result: Compare_CompareResult.Less });
+  const noneAdded = plan.pruned.map(noneAddedTo);
   const changes = plan.changes.map(({ key, before, value }): Step & KeyWrite => {
     const { compare, bytes } = condition(modifiedAt(key, before?.modRevision ?? 0));
     const op = value === undefined ? deleteOp({ key }) : putOp({ key, value, lease: plan.lease });
@@ -78,7 +79,10 @@ export function toTransactions(
       flatTransaction([...common, ...batch]),
     );
   const required = [...noneAdded, ...changes];
-  const unchanged = plan.unchanged.map(({ key, modRevision }) => condition(modifiedAt(key, modRevision)));
+  const unchanged = [
+    ...plan.unchanged.map(({ key, modRevision }) => condition(modifiedAt(key, modRevision))),
+    ...(plan.lists ?? []).map(noneAddedTo),
+  ];
   const all = split([...required, ...unchanged]);
   if (all.length === 1) return { preconditions: [], writes: all };
   const writes = split(required);

@@ -8,6 +8,7 @@
 import { messageOf } from '../../../lib/index.js';
 import { byteText, goQuote, isRecord } from '../../../lib/text/index.js';
 import { flatten, formatScalar } from '../flatten.js';
+import type { KeysAndLists } from './lists.js';
 import { parseText } from './parse.js';
 
 /** The limit for a file that is parsed strictly. The parser needs about 100 times the size of a file in memory. */
@@ -28,6 +29,8 @@ export interface KeysFileOptions {
    * then be `{}` or `[]`, because a failed command leaves nothing in a pipe, and jq prints `null` for a missing field.
    */
   readonly isList?: boolean;
+  /** Whether each list in the nested form is one value, even an empty one. Otherwise the result has no `lists`. */
+  readonly wholeLists?: boolean;
   /**
    * For names that others have chosen, of which one must not invalidate the rest. Gets each name or key as it is written,
    * and returns false to skip the entry. A value beside children is then allowed.
@@ -36,17 +39,16 @@ export interface KeysFileOptions {
 }
 
 export type KeysFile =
-  | {
-      /** Keys and values that aren't UTF-8 are represented as by `byteText`. */
-      readonly keys: ReadonlyMap<string, string>;
+  | (KeysAndLists & {
       /** The keys whose values differ from their unquoted text in YAML; undefined if there are none. */
       readonly converted?: ReadonlySet<string>;
       /** False if the text is empty or has only comments, as after a failed download. */
       readonly hasDocument: boolean;
       readonly error?: never;
-    }
+    })
   | {
       readonly keys?: never;
+      readonly lists?: never;
       readonly converted?: never;
       readonly hasDocument?: never;
       readonly error: string;
@@ -55,22 +57,23 @@ export type KeysFile =
 /** Never throws. An error has the form `name:line:column: message` or `name: message`, and never quotes a value. */
 export async function parseKeysFile(
   text: string,
-  { name, isJson, strict = false, isList = false, acceptsName }: KeysFileOptions,
+  { name, isJson, strict = false, isList = false, wholeLists = false, acceptsName }: KeysFileOptions,
 ): Promise<KeysFile> {
   const { value: root, literal, error } = await parseText(text, isJson, strict);
   if (error !== undefined)
     return { error: `${name}${error.line === 0 ? '' : `:${error.line}:${error.column}`}: ${error.message}` };
   try {
-    const keys = keysOf(root, strict, acceptsName);
-    if (isList && keys.size === 0 && !isEmptyCollection(root)) {
+    const lists = new Map<string, number>();
+    const keys = keysOf(root, strict, acceptsName, wholeLists ? lists : undefined);
+    if (isList && keys.size + lists.size === 0 && !isEmptyCollection(root)) {
       if (keysOf(root, false).size > 0) return { error: `${name} has no entry with a valid name` };
       return { error: `${name} has no values: if you mean no keys, write {}` };
     }
     const hasDocument = root !== null && root !== undefined;
-    if (literal === undefined) return { keys, hasDocument };
+    if (literal === undefined) return { keys, lists, hasDocument };
     const written = keysOf(literal, strict);
     const converted = new Set([...keys.keys()].filter((key) => written.get(key) !== keys.get(key)));
-    return { keys, converted, hasDocument };
+    return { keys, lists, converted, hasDocument };
   } catch (error) {
     return { error: `${name}: ${messageOf(error)}` };
   }
@@ -80,6 +83,7 @@ function keysOf(
   root: unknown,
   strict: boolean,
   acceptsName?: KeysFileOptions['acceptsName'],
+  lists?: Map<string, number>,
 ): ReadonlyMap<string, string> {
   const keys = new Map<string, string>();
   const set = (key: string, value: string): void => {
@@ -92,7 +96,7 @@ function keysOf(
       if (acceptsName?.(key) !== false) set(key, value);
     }
   } else {
-    flatten(root, { set, acceptsName });
+    flatten(root, { set, acceptsName, setList: (list, length) => lists?.set(list, length) });
     if (strict && acceptsName === undefined) rejectValueBesideChildren(keys);
   }
   return keys;

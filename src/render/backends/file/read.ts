@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { completeFiles } from '../../../lib/fs/index.js';
 import { compileGlob, type Glob, messageOf, systemCode } from '../../../lib/index.js';
 import { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './keys-file.js';
+import { type KeysAndLists, mergeKeysFiles } from './lists.js';
 
 /** Based on measured parsing time: one second parses 5 MB of YAML or 500 MB of JSON. */
 const MAX_YAML_BYTES = 64 << 20;
@@ -25,15 +26,15 @@ export type ReadKeysResult =
 
 /**
  * Reads the keys of all files, where later files override earlier ones; in directories only files with matching names
- * count. Returns the first error as `file:line:column: message`. With `strict`, the files are selected and
- * parsed as by `confetctl apply`.
+ * count. Returns the first error as `file:line:column: message`. With `strict`, the files are selected,
+ * parsed and merged as by `confetctl apply`.
  */
 export async function readKeys(
   paths: readonly string[],
   names = ANY_NAME,
   strict = false,
 ): Promise<ReadKeysResult> {
-  const keys = new Map<string, string>();
+  const contents: KeysAndLists[] = [];
   const converted = new Set<string>();
   const documents = new Set<string>();
   let hasEmptyFile = false;
@@ -45,12 +46,12 @@ export async function readKeys(
       current = root = path;
       for (const file of await (strict ? listKeyFiles(path) : listFiles(path, names))) {
         current = file;
-        const options = { name: file, isJson: file.endsWith('.json'), strict };
+        const options = { name: file, isJson: file.endsWith('.json'), strict, wholeLists: strict };
         const text = await completeFiles.read(file, () => readText(file, strict));
         const parsed = await parseKeysFile(text, options);
         if (parsed.error !== undefined) return { error: `${parsed.error}${formatHint(file, root, strict)}` };
-        for (const [key, value] of parsed.keys) {
-          keys.set(key, value);
+        contents.push(parsed);
+        for (const key of parsed.keys.keys()) {
           if (parsed.converted?.has(key)) converted.add(key);
           else converted.delete(key);
         }
@@ -58,7 +59,7 @@ export async function readKeys(
         else hasEmptyFile = true;
       }
     }
-    return { keys, converted, documents, hasEmptyFile };
+    return { keys: mergeKeysFiles(contents).keys, converted, documents, hasEmptyFile };
   } catch (error) {
     return { error: `${current}: ${describeError(error)}${formatHint(current, root, strict)}` };
   }

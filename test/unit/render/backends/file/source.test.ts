@@ -33,6 +33,13 @@ const failure = (files: Record<string, string | Buffer>) =>
   );
 
 describe('keys of files', () => {
+  it('have the items of an earlier list in the backend, but not for --mock', async () => {
+    const files = { 'a.yaml': 'l: [a, b]', 'b.json': '{"l": ["c"]}' };
+    expect(await loadKeys(files)).toEqual({ '/l/0': 'c', '/l/1': 'b' });
+    const mock = new FileSource(Object.keys(files).map(at), never, '*', true);
+    expect((await mock.load([''], signal)).pairs).toMatchObject([{ key: '/l/0', value: 'c' }]);
+  });
+
   it('are the paths of nested maps, as confd reads its golden data', async () => {
     const path = fileURLToPath(new URL('../../../../support/fixtures/source/data.yaml', import.meta.url));
     const { pairs, origin, revision } = await new FileSource([path], never).load([''], signal);

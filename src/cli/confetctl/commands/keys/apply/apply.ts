@@ -1,4 +1,4 @@
-import { plural } from '../../../../../lib/text/index.js';
+import { bytesOf, plural } from '../../../../../lib/text/index.js';
 import { EXIT, ExitError } from '../../../../exit-error.js';
 import { textOrJson } from '../../../../output/printer.js';
 import { submitChange } from '../../../change/submit.js';
@@ -8,13 +8,14 @@ import { revisionsText } from '../../../keys/bulk.js';
 import { rejectLeased } from '../../../keys/plan.js';
 import { APPLY_FLAGS } from './flags.js';
 import { readInput } from './input.js';
-import { changeOf, countsText, planList, proposePlan, writeWithProgress } from './steps.js';
+import { otherKeysText, replaceLists } from './other-keys.js';
+import { changeOf, countsText, limitsOf, planList, proposePlan, writeWithProgress } from './steps.js';
 import { undoAdvice } from './undo.js';
 
 export const apply = command({
   synopsis: 'PATH… [--prefix P [--prune]] [--dry-run [--exit-code]] [--wait] [--strict]',
   description:
-    'PATH is a YAML or JSON file of keys, a directory of such files, or - for standard input. apply shows how the keys and the rendered files would change, and runs the services’ checks on the endpoint’s host. Nothing is stored if a check fails, or if somebody changes one of the keys meanwhile.\n\n' +
+    'PATH is a YAML or JSON file of keys, a directory of such files, or - for standard input. apply shows how the keys and the rendered files would change, and runs the services’ checks on the endpoint’s host. Nothing is stored if a check fails or a key changes meanwhile. Lists are replaced as a whole.\n\n' +
     'With --interval or --follow, write `-- COMMAND` instead of PATH. apply then stores each list of keys that COMMAND prints, without checking it first. If COMMAND fails, the keys stay as they are, and COMMAND is run again.',
   examples: [['confetctl apply keys.yaml --wait', 'check and store the keys, and wait for the files']],
   flags: APPLY_FLAGS,
@@ -33,19 +34,25 @@ export const apply = command({
     if (paths.length === 0) throw badArguments('apply needs a file, a directory, or - for standard input');
     // Fails for other formats before anything is written.
     textOrJson(globals['write-out'], 'text', 'json');
-    const desired = await readInput(deps, paths, flags.prefix);
-    const plan = await planList(invocation, flags, desired);
+    const file = await readInput(deps, paths, flags.prefix);
+    const client = await invocation.client();
+    let plan = await planList(invocation, flags, file.keys);
+    if (!flags.prune) plan = await replaceLists(client, file, plan, limitsOf(invocation, flags));
     rejectLeased(plan.changes, 'remove it from the file, or delete it first');
+    const others = flags.prune ? '' : await otherKeysText(client, file, plan, flags.prefix);
     const { changes, unchanged } = plan;
     const isEmpty = changes.length === 0;
-    const nothingToDo = { text: `nothing to do: ${plural(unchanged.length, 'key')} unchanged\n`, json: {} };
+    const nothingToDo = {
+      text: `nothing to do: ${plural(unchanged.length, 'key')} unchanged${others}\n`,
+      json: {},
+    };
     const dryRun = isEmpty
       ? nothingToDo
-      : { text: `dry run, nothing was written: ${countsText(plan)}\n`, json: {} };
+      : { text: `dry run, nothing was written: ${countsText(plan)}${others}\n`, json: {} };
     // The checks run by default, but only an explicit --check insists on them.
     const check = flags.check && origins.check === 'flag';
 
-    await submitChange(invocation, { ...flags, check, list: desired }, origins, {
+    await submitChange(invocation, { ...flags, check, list: file.keys }, origins, {
       puts: changes.flatMap(({ key, value }) => (value === undefined ? [] : { key, value })),
       readPrevious: async () => changes.flatMap(({ before }) => before ?? []),
       defaultJson: { keys: [], unchanged: unchanged.length, check: null, revisions: [] },
@@ -53,11 +60,14 @@ export const apply = command({
       dryRun: flags['dry-run'] ? dryRun : undefined,
       async store(_client, transactions) {
         if (transactions === undefined) {
-          // An earlier run may have stored keys that weren't applied.
+          // An earlier run may have stored keys, or emptied lists, that weren't applied.
           const written = unchanged.map(({ key }) => key);
+          const deleted = [...file.lists].flatMap(([list, length]) =>
+            length > 0 ? [] : bytesOf(`${list}0`),
+          );
           return {
             ...nothingToDo,
-            change: { revision: plan.revision, since: undefined, written, deleted: [] },
+            change: { revision: plan.revision, since: undefined, written, deleted },
           };
         }
         const keys = changes.map(({ key }) => key);
@@ -65,7 +75,7 @@ export const apply = command({
         const revisions = await writeWithProgress(invocation, transactions, keys.length, undo);
         return {
           change: changeOf(plan, revisions),
-          text: `${revisionsText(revisions)}: ${countsText(plan)}\n`,
+          text: `${revisionsText(revisions)}: ${countsText(plan)}${others}\n`,
           json: { revisions },
           undo: () => undo(revisions[0] ?? 0),
         };

@@ -1,48 +1,50 @@
 import { isUtf8 } from 'node:buffer';
 import { messageOf, RESERVED_DIRECTORY, systemCode } from '../../../../../lib/index.js';
 import { goQuote, invalidUtf8Position } from '../../../../../lib/text/index.js';
-import { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from '../../../../../render/backends/index.js';
+import {
+  type KeysAndLists,
+  MAX_STRICT_BYTES,
+  mergeKeysFiles,
+  parseKeysFile,
+  TOO_LARGE,
+} from '../../../../../render/backends/index.js';
 import { failure } from '../../../../exit-error.js';
 import type { CliDeps } from '../../../invocation/deps.js';
 import { isUnder } from '../../../keys/bulk.js';
 
 type InputDeps = Pick<CliDeps, 'stdin' | 'streamFile' | 'listKeyFiles'>;
 
-/**
- * Reads the keys that `apply` is given; the path `-` is standard input. All of them must be under the prefix. As in the
- * file backend, a later file overrides an earlier one.
- */
+/** Reads and merges the files that `apply` is given; the path `-` is standard input. All keys must be under the prefix. */
 export async function readInput(
   deps: InputDeps,
   paths: readonly string[],
   prefix: string,
-): Promise<ReadonlyMap<string, string>> {
-  const keys = new Map<string, string>();
+): Promise<KeysAndLists> {
+  const contents: KeysAndLists[] = [];
   for (const path of paths) {
     const files = path === '-' ? [path] : await deps.listKeyFiles(path).catch(unreadable(path));
     if (files.length === 0) throw failure(`${path} has no files: if you mean no keys, write {} into one`);
-    for (const file of files)
-      for (const [key, value] of await readFile(deps, file, prefix)) keys.set(key, value);
+    for (const file of files) contents.push(await readFile(deps, file, prefix));
   }
-  return keys;
+  return mergeKeysFiles(contents);
 }
 
-async function readFile(deps: InputDeps, path: string, prefix: string): Promise<ReadonlyMap<string, string>> {
+async function readFile(deps: InputDeps, path: string, prefix: string): Promise<KeysAndLists> {
   const name = path === '-' ? 'standard input' : path;
   const text = await readText(path === '-' ? deps.stdin : deps.streamFile(path), name);
-  return await parseKeys(text, prefix, { name, isJson: path.endsWith('.json') });
+  return await parseKeys(text, prefix, { name, isJson: path.endsWith('.json'), wholeLists: true });
 }
 
-/** Parses a keys file, all of whose keys must be under the prefix. */
+/** Parses a keys file, all of whose keys and lists must be under the prefix. */
 export async function parseKeys(
   text: string,
   prefix: string,
   options: Parameters<typeof parseKeysFile>[1],
-): Promise<ReadonlyMap<string, string>> {
+): Promise<KeysAndLists> {
   const { name } = options;
-  const { keys, error } = await parseKeysFile(text, { ...options, strict: true, isList: true });
+  const { keys, lists, error } = await parseKeysFile(text, { ...options, strict: true, isList: true });
   if (error !== undefined) throw failure(error);
-  for (const key of keys.keys()) {
+  for (const key of [...keys.keys(), ...lists.keys()]) {
     if (key.startsWith(RESERVED_DIRECTORY))
       throw failure(`${name}: the key ${goQuote(key)} is reserved for confetd: remove it`);
     if (!isUnder(prefix, key))
@@ -50,7 +52,7 @@ export async function parseKeys(
         `${name}: the key ${goQuote(key)} is not under --prefix ${prefix}: a keys file has whole keys, including the prefix`,
       );
   }
-  return keys;
+  return { keys, lists };
 }
 
 async function readText(stream: AsyncIterable<Buffer | string>, name: string): Promise<string> {

@@ -15,18 +15,23 @@ export function undoAdvice(
 ): string {
   // The advice is often read in the log of a CI job, so it also repeats what that job's environment has set.
   const program = ['confetctl', ...connectionFlags(connection).map(shellQuote)].join(' ');
-  const prefixes = new Map<string, string>();
-  for (const key of keys.map(byteText)) {
-    const directory = /^\/?[^/]*\/?/.exec(key)?.[0] ?? '';
-    prefixes.set(directory, commonDirectory(prefixes.get(directory) ?? key, key));
-  }
-  const commands = [...prefixes.values()].map(
+  const commands = commonPrefixes(keys.map(byteText)).map(
     (prefix) => `${program} rollback --revision ${revision} ${shellOperand(prefix)}`,
   );
   const rest =
     commands.length > MAX_COMMANDS ? [`and so on for ${commands.length - MAX_COMMANDS} more prefixes`] : [];
   const lines = [...commands.slice(0, MAX_COMMANDS), ...rest].map((line) => `    ${line}`);
   return asLines(['To undo the change, and any later one under the same prefix:', ...lines]).trimEnd();
+}
+
+/** For each top-level directory, the deepest directory that has all of its keys, or else its only key. */
+export function commonPrefixes(keys: readonly string[]): string[] {
+  const prefixes = new Map<string, string>();
+  for (const key of keys) {
+    const directory = /^\/?[^/]*\/?/.exec(key)?.[0] ?? '';
+    prefixes.set(directory, commonDirectory(prefixes.get(directory) ?? key, key));
+  }
+  return [...prefixes.values()];
 }
 
 /** Returns the key itself if both are the same. */

@@ -30,7 +30,7 @@ export async function parseList(
     onSkipped(entry);
     return false;
   };
-  return await parseKeys(text, prefix, { name: `its ${name}`, isJson, acceptsName });
+  return (await parseKeys(text, prefix, { name: `its ${name}`, isJson, acceptsName })).keys;
 }
 
 /** Collects the bytes of one list. */
