@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { askHaproxy } from '../../support/ask-haproxy.js';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
+import { expectPasswordsArrive, formsOf } from '../how-to/password-forms.js';
 
 /** Exits at once on a bad file. The unit isn't enabled, which must not prevent a rollback. */
 const APP_UNIT = `[Service]
@@ -59,6 +60,22 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     await host.sh('systemctl restart confetd; confetctl wait --local');
   }, FIRST_BOOT_TIMEOUT_MS);
   afterAll(() => host?.stop());
+
+  it.each(formsOf('systemd'))('the documented form of a password works in $place', async (form) => {
+    await expectPasswordsArrive(form, async (text, password) => {
+      await host.write('/srv/password', `P=${text}\n`);
+      const line =
+        form.place === '`Environment=`' ? `Environment=P=${text}` : 'EnvironmentFile=/srv/password';
+      await host.write(
+        '/etc/systemd/system/password.service',
+        `[Unit]\nStartLimitIntervalSec=0\n[Service]\nType=oneshot\n${line}\nExecStart=/usr/bin/env\nStandardOutput=truncate:/srv/environment\n`,
+      );
+      const environment = await host.sh(
+        'systemctl daemon-reload; systemctl start password; cat /srv/environment',
+      );
+      return environment.split('\n').includes(`P=${password}`);
+    });
+  });
 
   it('a changed ExecReload= runs, and the state that it saves doesn’t undo the change', async () => {
     const ask = (command: string): string => askHaproxy('/run/haproxy-master.sock', command);
