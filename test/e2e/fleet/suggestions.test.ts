@@ -194,7 +194,7 @@ test.skipIf(peer('nginx') === undefined)(
       const config = (answer: string) =>
         NGINX.config(`server { listen 127.0.0.1:${port}; return ${answer}; }`);
       const settings = `service = ${NGINX.service(cwd)}
-probe = { http = "http://127.0.0.1:${port}/", timeout = "2s" }
+probe = { http = "http://127.0.0.1:${port}/", host = "localhost", timeout = "2s" }
 rollout = { name = "nginx", parallel = 1, healthy_for = "100ms" }`;
       const template = config('{{getv "/web/status" "200"}} "{{getv "/web/text" "old"}}"');
       writeFiles(cwd, {

@@ -45,7 +45,7 @@ src = "nginx.hbs"
 dest = "nginx.conf"
 keys = ["/web"]
 service = { ${settings.join(', ')} }
-probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
+probe = { http = "http://127.0.0.1:${port}/", host = "localhost", timeout = "1s" }
 `,
     });
     const config = join(directory, 'nginx.conf');

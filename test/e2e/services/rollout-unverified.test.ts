@@ -16,7 +16,7 @@ async function startHost(name: string) {
       `server { listen 127.0.0.1:${port}; location = / { return 200 "${text}"; } location / { return 404; } }`,
     );
   const settings = `service = ${NGINX.service(directory)}
-probe = { http = "http://127.0.0.1:${port}/health", timeout = "500ms" }
+probe = { http = "http://127.0.0.1:${port}/health", host = "localhost", timeout = "500ms" }
 rollout = { name = "nginx", parallel = 1, healthy_for = "100ms" }`;
   writeFiles(directory, {
     [NGINX.file]: config('old'),

@@ -51,7 +51,7 @@ src = "nginx.tmpl"
 dest = "${directory}/nginx.conf"
 keys = ["/web"]
 service = { name = "nginx", config = "${directory}/nginx.conf", pid_file = "${directory}/nginx.pid", log_file = "${directory}/error.log", options = "-p ${directory}" }
-probe = { http = "http://127.0.0.1:${port}/backend", timeout = "1s" }
+probe = { http = "http://127.0.0.1:${port}/backend", host = "localhost", timeout = "1s" }
 rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
 `,
       });

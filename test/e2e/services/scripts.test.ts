@@ -69,7 +69,11 @@ describe.skipIf(peer('nginx') === undefined || modules === undefined)('a script 
 
   test.each([
     ['check', () => `check_cmd = "grep -q ')$' {{.src}}"`],
-    ['probe', (port: number) => `probe = { http = "http://127.0.0.1:${port}/app", timeout = "2s" }`],
+    [
+      'probe',
+      (port: number) =>
+        `probe = { http = "http://127.0.0.1:${port}/app", host = "localhost", timeout = "2s" }`,
+    ],
   ])('is covered by a %s', async (_title, settings) => {
     const nginx = await startNginx('app.lua', LUA, say('first'), settings);
     expect(await nginx.putStrictly(`user = "b"; ${say('second')}`)).toMatchObject({ code: 0, stderr: '' });

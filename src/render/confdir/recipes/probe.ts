@@ -3,9 +3,12 @@ import { PROBE_ADDRESSES, type Probe } from '../../service/index.js';
 import { type Environment, expandVariables } from '../environment.js';
 import { fillItem } from '../for-each.js';
 import type { Fields } from '../toml/fields.js';
+import type { Recipe } from './types.js';
 
 const DEFAULT_PROBE_TIMEOUT_MS = 5_000;
 const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d+)?$/i;
+/** A URL that names a machine instead of a site. It isn't parsed, because it may have placeholders. */
+const URL_OF_ADDRESS = /^https?:\/\/(?:[^/]*@)?(?:[\d.]+|\[.*\]|localhost)(?:[:/?#]|$)/i;
 const FORMATS = [
   ...PROBE_ADDRESSES,
   ['host', (text: string) => HOST.test(text), 'a name such as "shop.example.com"'],
@@ -61,4 +64,17 @@ export function readProbe(table: Fields, reader: ProbeValueReader): Probe | unde
       return fields.error(key, `${key} is ${JSON.stringify(text)}: expected ${expected}`);
   }
   return probe;
+}
+
+/** nginx chooses the site by its name, so a probe without one can succeed while the changed site is down. */
+export function requireSiteName(
+  table: Fields,
+  { driver }: Pick<Recipe, 'driver'>,
+  probe: Probe | undefined,
+): void {
+  if (driver === 'nginx' && probe?.host === undefined && URL_OF_ADDRESS.test(probe?.http ?? ''))
+    table.error(
+      'probe',
+      `probe needs a host, or nginx's default site may answer instead of yours: add your site's server_name, as in host = "shop.example.com". For the default site, write host = "localhost"`,
+    );
 }

@@ -12,7 +12,7 @@ import { type Fields, openDocument } from '../toml/fields.js';
 import type { Problem } from '../types.js';
 import { readFunctions, type ShellFunctions, withFunctions } from './functions.js';
 import { settingsIn } from './placeholders.js';
-import { readProbe } from './probe.js';
+import { readProbe, requireSiteName } from './probe.js';
 import { FRAGMENT_ROLE, loadingOf, MAIN_ROLE, type Recipe, type Role, type Setting } from './types.js';
 
 const DEFAULT_PROOF_TIMEOUT_MS = 5_000;
@@ -74,6 +74,7 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     probe: readProbe(root, reader) ?? base?.probe,
     settings,
   };
+  requireSiteName(root, recipe, recipe.probe);
   const loading = proof && { ...recipe, proof: proof.proof, proofTimeoutMs: proof.proofTimeoutMs };
   if (loading !== undefined) requireProvable(root, loading);
   const roles = readRoles(root, reader, loading, base?.roles ?? []);

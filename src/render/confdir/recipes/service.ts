@@ -5,7 +5,7 @@ import { type Environment, expandVariables } from '../environment.js';
 import type { Fields } from '../toml/fields.js';
 import { type FilledRecipe, fillRecipe, instanceId } from './fill.js';
 import { fillCommand, fillText, type SettingValues } from './placeholders.js';
-import { environmentReader, readProbe } from './probe.js';
+import { environmentReader, readProbe, requireSiteName } from './probe.js';
 import type { Recipes } from './recipes.js';
 import type { Recipe, ServiceDeclaration } from './types.js';
 
@@ -38,6 +38,7 @@ export function readService(fields: Fields, context: ServiceContext): ServiceDec
   if (name === undefined) return undefined;
   const recipe = context.recipes.find(name);
   if ('error' in recipe) return nameTable.error(key, recipe.error);
+  requireSiteName(fields, recipe, probe);
   const given = new Map<string, string>();
   for (const [setting, { fallback }] of recipe.settings) {
     const value = table && expandVariables(table, setting, table.string(setting), env);

@@ -63,7 +63,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'probe.http':
     'A URL that must return the expected status. Redirects aren’t followed, and certificates aren’t verified.',
   'probe.host':
-    'The name of the site, which is sent in the `Host` header and in the TLS handshake (SNI). The default is the host of the URL.',
+    'The name of the site, which is sent in the `Host` header and in the TLS handshake (SNI). The default is the host of the URL. For nginx, it is required if the URL has an IP address or `localhost`.',
   'probe.status': 'The status that `http` must return. The default is any from 200 to 299.',
   'probe.tcp': 'A `HOST:PORT` that must accept a connection.',
   'probe.command': 'A command that must exit with 0.',

@@ -32,7 +32,7 @@ export default (): Trials => ({
   recipe: 'nginx',
   unit: 'nginx.service',
   version: "nginx -v 2>&1 | sed 's|.*nginx/|nginx |'",
-  probe: '{ http = "http://127.0.0.1:8080/", timeout = "2s" }',
+  probe: '{ http = "http://127.0.0.1:8080/", host = "localhost", timeout = "2s" }',
   setup: 'mkdir /srv/www; echo welcome >/srv/www/index.html',
   files: {
     main: { dest: '/etc/nginx/nginx.conf', content: main(server(8080, 'one')) },

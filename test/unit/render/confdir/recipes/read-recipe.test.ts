@@ -141,6 +141,15 @@ describe('an error in a recipe', () => {
     [['proof = { exit = true, sockets = true }'], /^1:9 proof needs exactly one of exit, workers/],
     [['proof = { exit = false }'], /^1:18 exit = false proves nothing: write exit = true/],
     [['proof = { workers = "(" }'], new RegExp(String.raw`^1:21 "\(" is ${BAD_REGEXP}: `)],
+    [
+      [
+        'driver = "nginx"',
+        'reload_cmd = "a"',
+        'proof = { exit = true }',
+        'probe = { http = "http://127.0.0.1/" }',
+      ],
+      /probe needs a host/,
+    ],
     [['proof = { http = "http://a" }'], /^1:1 changes is missing: write a regular expression/],
     [['proof = { socket = "/s", changes = "a" }'], /^1:1 send is missing: write send = "…"/],
     [['proof = { sockets = true, tiemout = 1 }'], /^1:27 unknown key tiemout: did you mean timeout\?/],

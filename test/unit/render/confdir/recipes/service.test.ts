@@ -149,14 +149,24 @@ describe('service', () => {
 
   it('has a probe', async () => {
     const probe =
-      'probe = { http = "http://127.0.0.1:\x24{PORT}/", tcp = "[::1]:80", command = ["a"], timeout = 2 }';
+      'probe = { http = "http://127.0.0.1:\x24{PORT}/", host = "a", tcp = "[::1]:80", command = ["a"], timeout = 2 }';
     const found = await resource(...MAIN, 'service = "nginx"', probe);
     expect(found.probe).toEqual({
       http: 'http://127.0.0.1:81/',
+      host: 'a',
       tcp: '[::1]:80',
       command: ['a'],
       timeoutMs: 2_000,
     });
+  });
+
+  it.each([
+    ['nginx', 'http://shop.test/'],
+    ['nginx', 'http://10.0.0.1.shop.test/'],
+    ['nginx', 'http://localhost.shop.test/'],
+    ['haproxy', 'http://127.0.0.1/'],
+  ])('%s needs no host for a probe of %s', async (name, http) => {
+    expect(await problems(template(`service = "${name}"\nprobe = { http = "${http}" }`))).toEqual([]);
   });
 
   it('reloads once for a group, whose files can only be checked together', async () => {
@@ -203,6 +213,12 @@ describe('a problem with a service', () => {
       /error host is .*: expected a name/,
     ],
     ['service = "nginx"\nprobe = { http = "http://a/", host = "{{name}}" }', /error host has a placeholder/],
+    ...['http://127.0.0.1:81/health', 'HTTPS://[::1]', 'http://ann:pw@10.0.0.1?a', 'http://localhost/'].map(
+      (http): [string, RegExp] => [
+        `service = "nginx"\nprobe = { http = "${http}" }`,
+        /^5:9 error probe needs a host, or nginx's default site may answer/,
+      ],
+    ),
     ['service = "nginx"\nprobe = {}', /^5:9 error probe is empty: write http = "…"/],
     ['service = "nginx"\nprobe = { http = "a/b" }', /^5:18 error http is "a\/b": expected a URL such as/],
     ['service = "nginx"\nprobe = { tcp = "a:0" }', /^5:17 error tcp is "a:0": expected HOST:PORT/],
