@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { messageOf } from '../../lib/index.js';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
 import { withoutVolatile } from '../../lib/text/index.js';
@@ -8,6 +9,7 @@ import { describeReason } from '../model/index.js';
 import {
   checkFailure,
   firstPosition,
+  isParse,
   lastLines,
   missingProgram,
   type PlannedCheck,
@@ -118,9 +120,11 @@ export async function checkFiles(
     if (result.type === 'ran' && result.ok && prepared !== undefined && 'command' in prepared)
       passed.push({ command: prepared, files: command.files, output: result.output });
     const unread = new Set(result.type === 'ran' && result.ok ? result.unread : []);
-    for (const { dest } of command.files.map(({ resource }) => resource)) {
+    for (const { resource } of command.files) {
+      const { dest, service } = resource;
+      const isNginx = service?.driver === 'nginx' && isParse(command.command, service);
       // Without having read the file, a command that succeeds says nothing about it.
-      const earlier = verdicts.get(dest) ?? UNREAD;
+      const earlier = verdicts.get(dest) ?? (isNginx ? NOT_INCLUDED : UNREAD);
       verdicts.set(dest, unread.has(dest) || severity(earlier) > severity(verdict) ? earlier : verdict);
     }
   }
@@ -195,9 +199,16 @@ async function repeatWithoutSecrets(
 }
 
 const UNREAD: Verdict = { result: 'unchecked', detail: 'its check has succeeded without reading it' };
+const NOT_INCLUDED: Verdict = {
+  result: 'unchecked',
+  detail:
+    "nginx doesn't include it on this machine. If it is configuration, add an include, or a link in sites-enabled",
+};
 
 function severity(verdict: Verdict): number {
-  return verdict === UNREAD ? 0 : { passed: 1, unchecked: 2, failed: 3 }[verdict.result];
+  return verdict === UNREAD || verdict === NOT_INCLUDED
+    ? 0
+    : { passed: 1, unchecked: 2, failed: 3 }[verdict.result];
 }
 
 /** Returns a result in place of a command whose account or variables can't be found: it must not run as root instead. */
@@ -259,7 +270,10 @@ function verdictOf(
     result: 'failed',
     detail: describeFailure(command, result, redact, shown),
     missingProgram: program !== undefined,
-    cause: command.files.length === 1 ? command.files[0]?.resource : locatedIn(command.files, result.output),
+    cause:
+      command.files.length === 1
+        ? command.files[0]?.resource
+        : (locatedIn(command.files, result.output) ?? locatedByName(command.files, result.output)),
   };
 }
 
@@ -269,6 +283,15 @@ function locatedIn(files: readonly Pick<ProposedFile, 'resource'>[], output: str
     for (const { resource } of files)
       if (firstPosition(line, [{ path: resource.dest, dest: resource.dest }]) !== undefined) return resource;
   return undefined;
+}
+
+/** The only file whose name the output has in another directory, as it has for a link in `sites-enabled`. */
+function locatedByName(files: readonly FileContent[], output: string): Resource | undefined {
+  const lines = lastLines(output);
+  const [first, ...others] = files.filter(
+    ({ resource: { dest } }) => firstPosition(lines, [{ path: `/${basename(dest)}`, dest }]) !== undefined,
+  );
+  return others.length === 0 ? first?.resource : undefined;
 }
 
 function describeFailure(

@@ -5,6 +5,7 @@ import { writeFiles } from '../../support/daemon.js';
 import { EtcdCluster } from '../../support/etcd-cluster.js';
 import { peers } from '../../support/peers.js';
 import { eachStore } from '../../support/stores.js';
+import { NGINX } from '../services/proxies.js';
 import { Reader } from './reader.js';
 
 test.skipIf(!peers('nginx')).each(eachStore())(
@@ -50,6 +51,34 @@ test.skipIf(!peers('nginx'))('the command for a container needs no namespaces', 
   });
   expect(existsSync(join(reader.directory, 'nginx.conf'))).toBe(false);
 });
+
+test.skipIf(!peers('nginx'))(
+  'a site in sites-available is checked once the runner has its link',
+  async () => {
+    const reader = await Reader.open('git', [8080], { '/etc/nginx/': '' });
+    const { directory } = reader;
+    const resource = (name: string) =>
+      `[template]\nsrc = "${name}.hbs"\ndest = "sites-available/${name}"\nservice = { name = "nginx", config = "nginx.conf" }\n`;
+    writeFiles(directory, {
+      'nginx.conf': NGINX.config('include sites-enabled/*;'),
+      'run/.keep': '',
+      'sites-available/.keep': '',
+      'sites-enabled/.keep': '',
+      'sites/conf.d/blog.toml': resource('blog'),
+      'sites/conf.d/shop.toml': resource('shop'),
+      'sites/templates/blog.hbs': 'upstream blog { server 127.0.0.1:{{web.port}}; }\n',
+      'sites/templates/shop.hbs': 'upstream shop { server 127.0.0.1:1; keepalive {{web.keepalive}}; }\n',
+    });
+    const validate = async () =>
+      (await reader.run('confetd validate --confdir sites --mock keys.yaml --disposable-host 2>&1')).stdout;
+    expect(await validate()).toMatch(/shop is unchecked: nginx doesn't include it.* sites-enabled/);
+    const link = reader.inline('ln -s');
+    await reader.run(`${link}; ${link.replace('shop', 'blog')}`);
+    expect(await validate()).toMatch(/^\S+shop\.toml:1:1: error: .*"keepalive" directive/);
+    await reader.run('sed -i s/65s/8/ keys.yaml');
+    expect(await validate()).toContain('no problems');
+  },
+);
 
 test.skipIf(!peers('nginx'))('sites with TLS are checked with layers of keys, and one by one', async () => {
   const reader = await Reader.open('git', [8080, 8443]);
