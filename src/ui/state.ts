@@ -48,6 +48,8 @@ export const clusterView = signal<ClusterView | undefined>(undefined);
 export const cluster = signal<Cluster | undefined>(undefined);
 /** The status of the serving host's renderer; undefined if it has none, or if the user isn't signed in. */
 export const localStatus = signal<LocalStatus | undefined>(undefined);
+/** The name of the host that serves the page. Without a renderer's status, only the name of its member is known. */
+export const servingHost = computed(() => localStatus.value?.host ?? cluster.value?.name ?? '');
 /** The records of the hosts and the rollouts. */
 export const fleet = signal<Fleet>(NO_FLEET);
 /** The newest changes of keys; undefined until they are loaded. */
@@ -63,7 +65,7 @@ const reportingHosts = computed(() =>
 export const hosts = computed((): readonly HostView[] => {
   if (reportingHosts.value.length > 0) return reportingHosts.value;
   const { value: status } = localStatus;
-  return status === undefined ? [] : [localHostView(cluster.value?.name ?? '', status)];
+  return status === undefined ? [] : [localHostView(status.host, status)];
 });
 /**
  * Whether a host is the one that serves the page. The page can call only that host; of the others it has only the

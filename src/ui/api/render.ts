@@ -20,6 +20,8 @@ import type { KeyWrite } from './kv.js';
 
 /** The status of the renderer on the host that serves this page. */
 export interface LocalStatus extends ReportedStatus {
+  /** The host's name, as confetctl shows it. */
+  readonly host: string;
   /** The name under which the host writes its reports; '' if it writes none. */
   readonly reportedAs: string;
   /** How often each file has been replaced since the host's start. */
@@ -40,6 +42,7 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
         forEach,
       }),
     ),
+    host: status.host ?? '',
     reportedAs: status.reported_as ?? '',
     swaps: new Map(status.resources?.map(({ dest = '', swaps }) => [dest, toNumber(swaps)])),
     sourceError: status.source_error ?? '',

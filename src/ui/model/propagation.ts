@@ -1,5 +1,4 @@
 import type { ByteString } from '../../lib/index.js';
-import { plural } from '../../lib/text/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
 import type { LocalStatus } from '../api/render.js';
 import { decodeUtf8 } from './bytes.js';
@@ -10,7 +9,7 @@ import { baseName } from './text.js';
 
 /** How far a change has propagated to the hosts. */
 export interface Propagation {
-  /** Number of live hosts that have the files or, if there are none, that may use the key. */
+  /** Number of live hosts that have the files. */
   readonly hosts: number;
   /** How many of those hosts have applied the change. */
   readonly done: number;
@@ -24,14 +23,12 @@ export function candidateFiles(
   status: Pick<LocalStatus, 'resources'> | undefined,
 ): readonly string[] {
   const names = keys.flatMap((key) => decodeUtf8(key) ?? []);
-  return (status?.resources ?? []).filter((file) => mayRead(file, names)).map(({ dest }) => dest);
+  return (status?.resources ?? [])
+    .filter(({ subtrees }) => names.some((name) => inKeyRanges(subtrees, name)))
+    .map(({ dest }) => dest);
 }
 
-function mayRead({ subtrees }: { readonly subtrees: readonly string[] }, names: readonly string[]): boolean {
-  return names.some((name) => inKeyRanges(subtrees, name));
-}
-
-/** `files` are those of the serving host that the change concerns. */
+/** `files` are those of the serving host that the change is known to alter. */
 export function changePropagation(
   { keys, revision }: { readonly keys: readonly ByteString[]; readonly revision: number },
   files: readonly string[],
@@ -44,10 +41,8 @@ export function changePropagation(
   const isAffected = (view: HostView) => {
     const cached =
       isAffectedByFiles.get(view.files) ??
-      (files.length === 0
-        ? readsKey(view, names)
-        : findFile(view.files, paths) !== undefined &&
-          (readsKey(view, names) || view.resources?.truncated === true));
+      (findFile(view.files, paths) !== undefined &&
+        (readsKey(view, names) || view.resources?.truncated === true));
     isAffectedByFiles.set(view.files, cached);
     return cached;
   };
@@ -56,7 +51,7 @@ export function changePropagation(
   const isOutdated = ({ details }: HostView) =>
     details?.files.some(
       (file) =>
-        (files.length === 0 ? mayRead(file, names) : paths.has(file.dest)) &&
+        paths.has(file.dest) &&
         (file.revision < revision || (file.cause !== undefined && file.cause.revision <= revision)),
     );
   const isDone = (view: HostView) =>
@@ -73,15 +68,10 @@ export function changePropagation(
   };
 }
 
-/** `isCertain`: the change is known to alter `files`. Otherwise, their templates merely may read its keys. */
-export function describePropagation(
-  { hosts, done }: Propagation,
-  files: readonly string[],
-  isCertain: boolean,
-): string {
-  if (files.length === 0) return hosts === 0 ? '' : `may affect ${plural(hosts, 'host')}`;
+/** Returns '' if no host is known to have a file that the change alters. */
+export function describePropagation({ hosts, done }: Propagation, files: readonly string[]): string {
+  if (hosts === 0) return '';
   const name = files.length === 1 ? baseName(files[0] ?? '') : `${files.length} files`;
-  if (!isCertain || hosts === 0) return `may affect ${name}`;
   if (done === 0) return `not yet in ${name}`;
   return hosts === 1 ? name : `${name} on ${done < hosts ? `${done} of ` : ''}${hosts} hosts`;
 }

@@ -5,7 +5,7 @@ import { hostsThatSkip } from '../model/host.js';
 import { changePropagation, describePropagation } from '../model/propagation.js';
 import { formatList } from '../model/text.js';
 import { MAX_TXN_KEYS, type Transaction } from '../model/transactions.js';
-import { hosts, localStatus } from '../state.js';
+import { hosts, localStatus, servingHost } from '../state.js';
 import { useAsync } from './hooks.js';
 
 /** A host renders every item of a `for_each` to answer, so one with more files is only asked after a click on Diff. */
@@ -23,7 +23,7 @@ interface ChangeEffectProps {
 export function ChangeEffect({ changes, candidates }: ChangeEffectProps) {
   const [{ revision }] = changes;
   const keys = changes.map(({ key }) => key);
-  const { resources = [], reportedAs = '' } = localStatus.value ?? {};
+  const { resources = [] } = localStatus.value ?? {};
   // A failure that no key has caused may be an error in conf.d, which would hide the file from the host's answer.
   const mayBeHidden = resources.some(
     ({ dest, status, cause }) => stateName(status) === 'failed' && !cause && candidates.includes(dest),
@@ -39,17 +39,16 @@ export function ChangeEffect({ changes, candidates }: ChangeEffectProps) {
     [asks, revision],
     ASK_DELAY_MS,
   );
-  const files = changed ?? candidates;
+  const files = changed ?? [];
   const propagation = changePropagation({ keys, revision }, files, hosts.value);
   const skipping = [...new Set(keys.flatMap((key) => hostsThatSkip(hosts.value, decodeUtf8(key) ?? '')))];
   const on = (names: readonly string[]) => (hosts.value.length > 1 ? ` on ${formatList(names)}` : '');
   if (propagation.failed.length > 0) return <span class="failed">failed{on(propagation.failed)}</span>;
   if (skipping.length > 0) return <span class="warning">a value is skipped{on(skipping)}</span>;
-  if (changed?.length === 0)
-    return <span class="muted">changed no file{on([reportedAs || 'this host'])}</span>;
+  if (changed?.length === 0) return <span class="muted">changed no file{on([servingHost.value])}</span>;
   return (
-    <span class={changed === undefined ? 'muted' : undefined} title={files.slice(0, 20).join('\n')}>
-      {displayOutput(describePropagation(propagation, files, changed !== undefined))}
+    <span title={files.slice(0, 20).join('\n')}>
+      {displayOutput(describePropagation(propagation, files))}
     </span>
   );
 }

@@ -7,7 +7,7 @@ import type { Badge } from '../model/badges.js';
 import { problemCount } from '../model/headline.js';
 import { clockTime } from '../model/time.js';
 import { route } from '../route.js';
-import { cluster, clusterView, connection, hosts, problems, session } from '../state.js';
+import { cluster, clusterView, connection, hosts, problems, servingHost, session } from '../state.js';
 import { StatusBadge } from './badge.js';
 import { hasModifier } from './controls.js';
 import { Rollouts } from './hosts/rollouts.js';
@@ -80,7 +80,7 @@ export function StatusLine() {
   const { length: count } = status.members;
   const offline = clusterView.value?.members.filter(({ isConnected }) => !isConnected).length ?? 0;
   const entries = [
-    ['Served by', status.name],
+    ['Served by', servingHost.value],
     ['Leader', status.leader === '' ? 'none' : status.leader],
     ['Members', offline === 0 ? String(count) : `${count - offline} of ${count}`],
     ['Revision', status.revision.toLocaleString('en')],
@@ -112,7 +112,7 @@ function ConnectionLost() {
     return () => clearInterval(timer);
   }, []);
   const seconds = Math.ceil((retryAt - time.value) / 1_000);
-  const host = cluster.value?.name || location.host;
+  const host = servingHost.value || location.host;
   return (
     <div class="status lost" role="alert">
       <div>

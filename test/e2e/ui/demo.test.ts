@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
@@ -110,10 +111,12 @@ test.skipIf(CHROMIUM === undefined)('the page shows a skipped key, and refuses t
   await daemon.confetctl(...LONG_TIMEOUT_FLAGS, 'put', '--wait', '/ports/bad', 'nope');
   await using opened = await openPage(await linkOf(daemon));
   const { page } = opened;
-  await page.getByRole('heading', { name: '1 file has a problem on default' }).waitFor();
+  await page.getByRole('heading', { name: `1 file has a problem on ${hostname()}` }).waitFor();
   await page.getByRole('article').getByText('no key of "/ports/*" is valid').waitFor();
   await daemon.confetctl('put', '/ports/good', '80');
-  await page.getByRole('heading', { name: 'The file is up to date on default, with warnings' }).waitFor();
+  await page
+    .getByRole('heading', { name: `The file is up to date on ${hostname()}, with warnings` })
+    .waitFor();
   await page
     .getByRole('article')
     .filter({ hasText: 'a.conf has a warning' })
@@ -121,7 +124,7 @@ test.skipIf(CHROMIUM === undefined)('the page shows a skipped key, and refuses t
     .waitFor();
 
   await page.goto(`${daemon.url}/ui#keys=/ports/bad`);
-  await page.getByText('this key is skipped on default').waitFor();
+  await page.getByText(`this key is skipped on ${hostname()}`).waitFor();
   await button(page, 'Edit').click();
   await valueField(page).fill('still no port');
   await page.getByText('skips the new value').waitFor();
@@ -233,11 +236,11 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
     await edit(page, '/nginx/keepalive', '40');
     await page.locator('ins').filter({ hasText: 'keepalive_timeout 40;' }).waitFor({ timeout: 60_000 });
     await button(page, 'Run checks').click();
-    await page.getByText('Checked on default: 1 passed.').waitFor({ timeout: 60_000 });
+    await page.getByText(`Checked on ${hostname()}: 1 passed.`).waitFor({ timeout: 60_000 });
     await valueField(page).fill('banana');
-    await page.getByText('Checked on default').waitFor({ state: 'detached' });
+    await page.getByText(`Checked on ${hostname()}`).waitFor({ state: 'detached' });
     await button(page, 'Save').click();
-    await page.getByText('The check failed on default').waitFor();
+    await page.getByText(`The check failed on ${hostname()}`).waitFor();
     await page.getByText('"keepalive_timeout" directive invalid value').waitFor();
     expect(await get('/nginx/keepalive')).toBe('30');
     await expectAccessible(page, 'check-failed');
@@ -249,7 +252,7 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
       .getByRole('article')
       .getByRole('button', { name: /^Roll back/ })
       .click();
-    await page.getByText('default still has this version of the file').waitFor();
+    await page.getByText(`${hostname()} still has this version of the file`).waitFor();
     await page.getByRole('heading', { name: 'No file changes' }).waitFor();
     await button(page, 'Roll back').click();
     await page.getByRole('dialog').waitFor({ state: 'detached' });

@@ -26,7 +26,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
       'conf.d/all.toml': resource('db', 'mode = "0600"') + resource('shared'),
     });
     // The only reports are those of the test.
-    daemon = await Daemon.start({ args: ['--confdir', directory, '--report=false'] });
+    daemon = await Daemon.start({ args: ['--confdir', directory, '--name=ams-1', '--report=false'] });
     await put(daemon, '/web/port', '8080');
     for (const version of ['old', 'new']) {
       await put(daemon, '/shared/token', `${MARKER}-token-${version}`);
@@ -34,7 +34,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     }
     await writeReports(daemon, [
       {
-        name: 'default',
+        name: 'ams-1',
         files: [`${directory}/db.conf`, `${directory}/shared.conf`],
         subtrees: ['/db', '/shared'],
       },

@@ -11,6 +11,7 @@ import {
   localStatus,
   memberTrouble,
   problems,
+  servingHost,
   session,
 } from '../../state.js';
 import { Changes } from '../changes.js';
@@ -56,7 +57,7 @@ export function OverviewPage() {
         )}
         {!canRead(RESERVED) && (cluster.value?.members.length ?? 0) > 1 && (
           <p class="muted">
-            You see only the files of {cluster.value?.name}. All hosts are shown to users with the permission{' '}
+            You see only the files of {servingHost.value}. All hosts are shown to users with the permission{' '}
             <code>read {RESERVED.key} --prefix</code>.
           </p>
         )}

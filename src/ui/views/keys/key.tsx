@@ -10,7 +10,7 @@ import { formatJson } from '../../model/json.js';
 import { formatList } from '../../model/text.js';
 import { pendingEditOf, pendingEdits, removePendingEdit } from '../../pending-edits.js';
 import { linkTo } from '../../route.js';
-import { changes, cluster, hosts, localStatus, session } from '../../state.js';
+import { changes, hosts, localStatus, servingHost, session } from '../../state.js';
 import { ChangeTable, LoadOlderButton } from '../changes.js';
 import { useAsync } from '../hooks.js';
 import { MaskedValue } from '../masked.js';
@@ -126,7 +126,7 @@ function UsedIn({ name }: { readonly name: ByteString }) {
     ({ subtrees }) => key !== undefined && inKeyRanges(subtrees, key),
   );
   if (files.length === 0) return null;
-  const host = cluster.value?.name ?? '';
+  const host = servingHost.value;
   return (
     <p class="muted">
       May be used in{' '}

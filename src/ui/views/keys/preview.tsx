@@ -12,7 +12,7 @@ import { findFile } from '../../model/paths.js';
 import { formatList } from '../../model/text.js';
 import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.js';
 import { fetchChangesSince } from '../../recent-changes.js';
-import { cluster, hosts, isServingHost, localStatus, session } from '../../state.js';
+import { hosts, isServingHost, servingHost, session } from '../../state.js';
 import { Diff } from '../diff.js';
 import { type AsyncResult, useAsync } from '../hooks.js';
 import { MaskedDiff } from '../masked.js';
@@ -71,7 +71,7 @@ function isStopped({ effect, check }: PreviewedFile): boolean {
 export function CheckSummary({ response }: { readonly response: Preview }) {
   const { files = [], more, more_unchecked: moreUnchecked, hidden } = response;
   // The response has the machine's name for a member without one, which the page calls "default".
-  const host = localStatus.value?.reportedAs || cluster.value?.name;
+  const host = servingHost.value;
   if (isRejectedPreview(response))
     return (
       <p class="alert">
@@ -171,8 +171,8 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
       )}
       {hosts.value.length > 1 && files.length > 0 && (
         <p class="muted">
-          Rendered with the templates of {cluster.value?.name}. Hosts with different templates may get
-          different results.
+          Rendered with the templates of {servingHost.value}. Hosts with different templates may get different
+          results.
         </p>
       )}
     </>
@@ -272,7 +272,7 @@ function hostsWithOtherFiles(
   files: readonly PreviewedFile[],
   writes: ChangePreviewProps['writes'],
 ): readonly string[] {
-  const covered = new Set([...hostsWithFiles(files), cluster.value?.name]);
+  const covered = new Set([...hostsWithFiles(files), servingHost.value]);
   const keys = writes.flatMap(({ key }) => decodeUtf8(key) ?? []);
   return hosts.value
     .filter((view) => !covered.has(view.host.name) && readsKey(view, keys))

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from '../../../e2e/ui/browser.js';
@@ -34,10 +35,10 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
   test('shows a rejected change with its cause, and the recovery, without a reload', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
-    await page.getByRole('heading', { name: 'The file is up to date on default' }).waitFor();
+    await page.getByRole('heading', { name: `The file is up to date on ${hostname()}` }).waitFor();
     await put(daemon, '/web', 'odd');
-    await page.getByRole('heading', { name: '1 file failed on default' }).waitFor();
-    expect(await page.title()).toBe('1 file failed on default · confetd');
+    await page.getByRole('heading', { name: `1 file failed on ${hostname()}` }).waitFor();
+    expect(await page.title()).toBe(`1 file failed on ${hostname()} · confetd`);
     const problem = page.getByRole('article');
     // HTML in the output of a command is text.
     expect(await problem.textContent()).toContain('<b>odd</b> is unknown');
@@ -50,7 +51,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
     await expect.poll(() => problem.getByRole('link', { name: '/note' }).count(), POLL_OPTIONS).toBe(0);
     expect(await problem.getByRole('heading').textContent()).toMatch(/after account \S+ changed \/web$/);
     await put(daemon, '/web', 'even');
-    await page.getByRole('heading', { name: 'The file is up to date on default' }).waitFor();
+    await page.getByRole('heading', { name: `The file is up to date on ${hostname()}` }).waitFor();
   });
 
   test('shows the diff of each change, and loads older changes', async () => {
@@ -84,7 +85,10 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
     const { page } = opened;
     await page.getByRole('heading', { name: 'up to date' }).waitFor();
     await daemon.stop();
-    await page.getByRole('alert').filter({ hasText: 'No connection to default since' }).waitFor();
+    await page
+      .getByRole('alert')
+      .filter({ hasText: `No connection to ${hostname()} since` })
+      .waitFor();
     await page.getByRole('heading', { name: 'up to date' }).waitFor();
     await expectAccessible(page, 'connection-lost');
     await daemon.restart();
@@ -247,7 +251,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await put(daemon, '/web/cert', 'undone');
     await using opened = await openPage(`${daemon.url}/ui`);
     const rows = opened.page.locator('.changes tr');
-    await rows.filter({ hasText: /refused → undone.*may affect 49 hosts/ }).waitFor();
+    await rows.filter({ hasText: /refused → undone/, hasNotText: /superseded|hosts/ }).waitFor();
     await rows.filter({ hasText: /new → refused.*superseded/ }).waitFor();
   });
 

@@ -38,10 +38,10 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
 `,
     });
     // The only reports are those of the test.
-    daemon = await Daemon.start({ args: ['--confdir', directory, '--report=false'] });
+    daemon = await Daemon.start({ args: ['--confdir', directory, '--name=ams-1', '--report=false'] });
     await put(daemon, '/web/port', '80');
     await writeReports(daemon, [
-      { name: 'default', files: [web] },
+      { name: 'ams-1', files: [web] },
       { name: 'fra-1', files: [web], revision: 1 },
       { name: 'fra-2', files: ['/etc/other.conf'], revision: 1 },
     ]);

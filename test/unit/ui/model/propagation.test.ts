@@ -48,11 +48,15 @@ test('a file has applied a change although another file of its host waits for a 
 });
 
 test.each([
-  ['x.conf on 3 hosts', 3, 3, true],
-  ['x.conf on 2 of 3 hosts', 3, 2, true],
-  ['x.conf', 1, 1, true],
-  ['not yet in x.conf', 1, 0, true],
-  ['may affect x.conf', 3, 3, false],
-])('claims only what is known: %s', (text, hosts, done, isCertain) => {
-  expect(describePropagation({ hosts, done, failed: [] }, ['/etc/x.conf'], isCertain)).toBe(text);
+  ['x.conf on 3 hosts', 3, 3],
+  ['x.conf on 2 of 3 hosts', 3, 2],
+  ['x.conf', 1, 1],
+  ['not yet in x.conf', 1, 0],
+  ['', 0, 0],
+])('claims only what is known: %s', (text, hosts, done) => {
+  expect(describePropagation({ hosts, done, failed: [] }, ['/etc/x.conf'])).toBe(text);
+});
+
+test('nothing is said about a change whose files aren’t known', () => {
+  expect(describePropagation(changePropagation(change(3), [], [host('a', ['/x'])]), [])).toBe('');
 });
