@@ -44,7 +44,7 @@ import { writeOutputs } from './render-outputs.js';
 import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
 import type { Subcommand } from './subcommand.js';
 
-const USAGE = `confetd render previews the files that conf.d describes, without writing them.
+const USAGE = `confetd render previews the files that conf.d describes. With --template, it needs no conf.d, and can write the result and start a program.
 
 Usage:
   confetd render [flags] [DEST…]      print the rendered files

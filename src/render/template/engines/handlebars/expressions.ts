@@ -234,7 +234,6 @@ export class Expressions {
 
     const alternatives = (): string[] => [
       ...frame.params.keys(),
-      ...(parts.length === 1 && need === 'value' ? this.#functions.keys() : []),
       ...VARIABLES.map((variable) => `@${variable}`),
     ];
     const start = isNamed ? 'named' : isImplicit ? 'implicit' : 'this';

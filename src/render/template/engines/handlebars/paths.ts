@@ -37,7 +37,7 @@ export interface Path extends Name {
   readonly needsEntries?: () => boolean;
   /** For an argument of a partial: the need of the partial's loops over it, if it has any. */
   readonly needOfLoops?: () => Need | undefined;
-  /** Functions, variables and block parameters that may have been meant. */
+  /** Variables and block parameters that may have been meant. */
   readonly alternatives?: () => readonly string[];
 }
 

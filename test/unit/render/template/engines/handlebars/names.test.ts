@@ -54,6 +54,13 @@ test.each([
   expect(await renderError(source)).toContain(advice);
 });
 
+test('a missing field is compared with the names of data, not with those of functions', async () => {
+  expect(await renderError('{{#with (dict "port" 1)}}{{addr}}{{/with}}')).toContain(
+    'addr is absent (there is port)',
+  );
+  expect(await renderError('{{#with (dict "adr" 1)}}{{addr}}{{/with}}')).toContain('(did you mean adr?)');
+});
+
 test('key inside the block of a map is its field; if it has none, the error leads to the pair', async () => {
   const setup = { keys: { '/a': '{"value":"v"}' } };
   const nested = (body: string): string => `{{#gets "/*"}}{{#with (json value)}}${body}{{/with}}{{/gets}}`;
