@@ -246,7 +246,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     expect(await row.locator('a.badge:visible').count()).toBe(3);
   });
 
-  test('are counted only for the newest change of a key, since an undone one may have reached none', async () => {
+  test('aren’t counted for a change whose files are unknown, nor for one that was undone', async () => {
     await put(daemon, '/web/cert', 'refused');
     await put(daemon, '/web/cert', 'undone');
     await using opened = await openPage(`${daemon.url}/ui`);
