@@ -43,8 +43,7 @@ export const FUTURE_REVISION = 'is in the future: the newest is';
 
 // Templates
 export const UNKNOWN_TEMPLATE = 'there is no template';
-export const OUTSIDE_KEYS = 'lies outside the keys that';
-export const RELATIVE_KEY = 'matches nothing: keys begin with a slash, so write';
+export const OUTSIDE_KEYS = 'lies outside the keys of';
 export const ADD_SLASH = 'begin it with a slash';
 export const NEVER_MATCHES = "can't match any key";
 export const FIELD_AND_FUNCTION = 'is both a field and a function';

@@ -21,6 +21,9 @@ const TEMPLATE_WITHOUT_CONFD = section(
     '`confetd render --template IN:OUT` renders the template IN to the file OUT, without a resource. For example, `confetd render env --template app.hbs:app.conf` writes app.conf from environment variables. Without `:OUT`, the result is printed. If a command follows `--`, it runs in place of confetd once all templates have been rendered.',
   ),
   paragraph(
+    'What causes the warning `TemplateMistake` in a resource, such as printing an unset `.Env.PORT`, is an error here. Only a word such as `off` that a Go condition takes for true remains a warning.',
+  ),
+  paragraph(
     'The template sees all keys, and finds its partials and includes next to IN. If no template reads a key, confetd contacts no backend. If you name no backend, it reads this host’s store, and fails at once if that isn’t running. If you give several templates and one fails, nothing is printed or written.',
   ),
   paragraph(

@@ -117,6 +117,7 @@ function resourceFor(
     src: basename(srcPath),
     srcPath,
     helpersDirectory: options.helpersDirectory,
+    rejectsMistakes: true,
   };
   // Who may read a template says nothing about its output.
   if (dest === undefined) return { ...resource, dest: srcPath, sensitive: defaults.sensitive ?? false };

@@ -208,7 +208,7 @@ export class Evaluator {
     const state = { hasKeyChange, wasRedefined: isRedefined(definition, record.applied) };
     const mayBeEmpty = (directory: string): boolean =>
       !policy.rejectsUnknownLists || hasListed(record.applied, resource.prefix + directory);
-    const { content, stamp, mistakes, invalidLists } = await renderer
+    const { content, stamp, mistakes, hasOnlyFalseWords, invalidLists } = await renderer
       .render({ resource, template, keys, mayBeEmpty }, record.applied, state)
       .catch(async (error: unknown) => {
         found.knownReads = await this.#knownAfterFailure(dest, record);
@@ -223,6 +223,7 @@ export class Evaluator {
     if (mistakes !== undefined) {
       const detail = mistakes.join('; ');
       if (options.strict) throw new ConfetdError('template', `--strict: ${detail}`);
+      if (resource.rejectsMistakes && !hasOnlyFalseWords) throw new ConfetdError('template', detail);
       found.warnings.set('mistakes', { code: 'TemplateMistake', detail });
     }
     const converted = [...(renderer.dependencies?.converted ?? [])].slice(0, MAX_CONVERTED_KEYS);

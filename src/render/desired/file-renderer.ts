@@ -33,6 +33,7 @@ export interface Rendered {
   readonly content: Buffer;
   readonly stamp: Stamp;
   readonly mistakes: RenderResult['mistakes'];
+  readonly hasOnlyFalseWords: boolean;
   readonly invalidLists: RenderResult['invalidLists'];
 }
 
@@ -187,7 +188,8 @@ export class FileRenderer {
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
       this.#skipped = markOverwrites(result.skipped ?? NONE_SKIPPED, this.#validated, keys, resource.prefix);
       this.#validated = { revision: keys.revision, valid: view.validKeys, skipped: this.#skipped };
-      return { content, stamp: this.#stamp, mistakes: result.mistakes, invalidLists: result.invalidLists };
+      const { mistakes, hasOnlyFalseWords = false, invalidLists } = result;
+      return { content, stamp: this.#stamp, mistakes, hasOnlyFalseWords, invalidLists };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;
       const error = sensitivity.redactError(resource, thrown);

@@ -11,6 +11,7 @@ const DIAGNOSTICS: Partial<KeyView> = {
   keysWithValue: () => [],
   bypassedKeys: () => [],
   has: () => false,
+  canExist: () => true,
   variableOf: () => undefined,
 };
 

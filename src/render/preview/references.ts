@@ -1,13 +1,15 @@
 import { basename } from 'node:path';
 import { compileGlob, messageOf } from '../../lib/index.js';
-import { inSubtrees, keyOfVariable } from '../backends/index.js';
+import { inSubtrees, keyOfVariable, textPrefix } from '../backends/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
 import {
   bracesInKey,
+  canMatch,
+  type KeyArgument,
   type KeyPath,
   keyArgument,
   looksLikeVariable,
-  recursivePattern,
+  mistakeInPath,
 } from '../template/index.js';
 
 /** A call that looks up a literal key, glob or directory in the store. Lines and columns start at 1. */
@@ -18,6 +20,8 @@ export interface KeyReference {
   readonly column: number;
 }
 
+type Scope = Pick<Resource, 'prefix' | 'subtrees' | 'name'>;
+
 /** Whether a function reads from the store. */
 export function readsKeys(name: string): boolean {
   return keyArgument(name) !== undefined;
@@ -26,53 +30,38 @@ export function readsKeys(name: string): boolean {
 /** Returns the error in a reference that can be detected without any keys, or undefined if there is none. */
 export function checkReference(
   { name, key }: KeyReference,
-  { prefix, subtrees, name: resource }: Pick<Resource, 'prefix' | 'subtrees' | 'name'>,
+  resource: Scope,
 ): { readonly severity: 'error' | 'warning'; readonly message: string } | undefined {
   const call = `${name} ${JSON.stringify(key)}`;
-  const braces = bracesInKey(key);
-  if (braces !== undefined) return { severity: 'warning', message: `${call}: ${braces}` };
-  const kind = keyArgument(name);
-  let literal = key;
   try {
-    if (kind === 'glob') literal = compileGlob(key).literal;
+    if (keyArgument(name) === 'glob') compileGlob(key);
   } catch (error) {
     return { severity: 'error', message: `${call}: ${messageOf(error)}` };
   }
-  const recursive = kind === 'glob' ? recursivePattern(key) : undefined;
-  if (recursive !== undefined) return { severity: 'warning', message: `${call}: ${recursive}` };
-  // The reference is a listing of the root, or a glob that begins with a wildcard.
-  if (literal === '') return undefined;
-  if (!literal.startsWith('/')) {
-    const message = `${call} matches nothing: keys begin with a slash, so write ${JSON.stringify(`/${key}`)}`;
-    return { severity: 'warning', message };
-  }
-  const fullKey = `${prefix}${literal.length > 1 ? literal.replace(/\/$/, '') : ''}` || '/';
-  if (isVisible(subtrees, fullKey)) return undefined;
-  // The visible keys may begin deeper: below a listed directory, or where a glob continues.
-  const searchPrefix = kind === 'directory' ? prefix + literal.replace(/\/*$/, '/') : prefix + literal;
-  const matchesBelow = kind === 'directory' || literal !== key;
-  if (matchesBelow && subtrees.some((subtree) => subtree.startsWith(searchPrefix))) return undefined;
-  const visible = subtrees.map((subtree) => subtree || '/').join(', ');
-  const message = `${call} finds nothing: ${fullKey} lies outside the keys that ${resource} sees (${visible})`;
-  return { severity: 'warning', message };
+  const keys = { canExist: (path: string, kind: KeyArgument) => canExist(resource, path, kind) };
+  const mistake = bracesInKey(key) ?? mistakeInPath(name, key, keys, describe(resource));
+  return mistake === undefined ? undefined : { severity: 'warning', message: `${call}: ${mistake}` };
 }
 
 /** Warns of a name in a Handlebars template that stands for a key which the resource doesn't see. */
 export function checkKeyPath(
   { file, line, column, text, key }: KeyPath,
-  { prefix, subtrees, name }: Pick<Resource, 'prefix' | 'subtrees' | 'name'>,
+  resource: Scope,
 ): readonly Problem[] {
-  const fullKey = prefix + key;
-  if (isVisible(subtrees, fullKey) || subtrees.some((subtree) => subtree.startsWith(`${fullKey}/`)))
-    return [];
-  const message = `${text} can't match any key: ${fullKey} lies outside the keys that ${name} sees (${subtrees.join(', ')})`;
+  if (canExist(resource, key, 'directory')) return [];
+  const message = `${text} can't match any key: ${resource.prefix}${key} lies outside the keys of ${describe(resource)}`;
   return [{ severity: 'warning', file, line, column, message }];
 }
 
-/** The variable `APP_PORT` is visible wherever the key `/app/port` is. */
-function isVisible(subtrees: Resource['subtrees'], key: string): boolean {
+/** The backend isn't known, so the variable `APP_PORT` counts as visible wherever the key `/app/port` is. */
+function canExist(resource: Scope, path: string, kind: KeyArgument): boolean {
   return (
-    inSubtrees(subtrees, key) ||
-    (looksLikeVariable(basename(key)) && inSubtrees(subtrees, keyOfVariable(key)))
+    canMatch(resource, path, kind) ||
+    (looksLikeVariable(basename(path)) &&
+      inSubtrees(resource.subtrees, keyOfVariable(resource.prefix + path)))
   );
+}
+
+function describe({ name, subtrees }: Scope): string {
+  return `${name} (${subtrees.map((subtree) => textPrefix(subtree) ?? subtree).join(', ')})`;
 }

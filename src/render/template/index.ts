@@ -14,7 +14,7 @@
 export { allNodes, type CommandNode, type Statements } from './engines/gotemplate/parse/nodes.js';
 export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';
 export { Handlebars, parseHandlebars } from './engines/handlebars/parse.js';
-export { bracesInKey, keyArgument, recursivePattern } from './functions/key-arguments.js';
+export { bracesInKey, canMatch, keyArgument, mistakeInPath } from './functions/key-arguments.js';
 export { pathBase } from './functions/paths.js';
 export type { Helpers, HelperTexts } from './helpers/helpers.js';
 export { importGoTemplateEngine, importHandlebarsEngine, importHelpers } from './lazy.js';
@@ -38,6 +38,7 @@ export type { CompileOptions, TemplateEngine } from './template-engine.js';
 export type {
   Delimiters,
   Dependencies,
+  KeyArgument,
   KeyEntry,
   KeyPath,
   KeyView,

@@ -2,6 +2,9 @@ import type { Memory, ReadOnlyDisk } from '../../lib/io/index.js';
 import type { Pair } from '../backends/index.js';
 import type { Lookup, LookupCache } from './lookups.js';
 
+/** What the first argument of a function that reads the store names. */
+export type KeyArgument = 'key' | 'glob' | 'directory';
+
 /** The keys that a template sees, at one revision and without the prefix. Every lookup is recorded as a dependency. */
 export interface KeyView {
   readonly revision: number;
@@ -39,8 +42,8 @@ export interface KeyView {
   isVariableGroup(directory: string): boolean;
   /** The variables that were read by a name such as `APP_PORT`, although another layer decides the value of their key. */
   bypassedKeys?(): readonly { readonly variable: string; readonly key: string }[];
-  /** Whether the template would see this key or one below it, if that existed. */
-  canExist(key: string): boolean;
+  /** Whether the template would see a key that matches the path, if one existed. It isn't recorded. */
+  canExist(path: string, kind: KeyArgument): boolean;
   /**
    * Returns the revision of the last put of a key or, for a path with a trailing slash, of any key below it; 0 if there
    * is none. It is only for messages, so it isn't recorded.
@@ -138,6 +141,8 @@ export interface RenderResult {
   readonly invalidLists?: readonly string[];
   /** The first few mistakes that didn't stop the render, each with its position and without values; absent if there are none. */
   readonly mistakes?: readonly string[];
+  /** Whether all mistakes are words such as `off` that a Go condition has taken for true, which may be what was meant. */
+  readonly hasOnlyFalseWords?: boolean;
 }
 
 /** A key that a function such as `validGets` has left out. */

@@ -86,15 +86,6 @@ describe('output recorded from the fork of confd and from consul-template', () =
   );
 });
 
-test('the migration page is right about the functions whose arguments consul-template takes in another order', async () => {
-  const page = readFileSync('docs/reference/compatibility/confd.md', 'utf8');
-  const rows = [...page.matchAll(/^\| `(\{\{.+)` \| `(.+)` \| `(.+)` \| `(\{\{.+)` \|$/gm)];
-  expect(rows).toHaveLength(4);
-  const render = async (tmpl = '') => (await renderTemplate(tmpl.replace('\\|', '|'), {}, 'x.tmpl')).out;
-  for (const [, original, theirs, ours, rewritten] of rows)
-    expect([await render(original), await render(rewritten)]).toEqual([ours, theirs]);
-});
-
 test('files with .tmpl and the other extensions of confd’s users are Go templates', async () => {
   const ports = renderDeps(new NodeClock(), silentLog);
   for (const extension of ['.tmpl', '.cfg', '.conf', ''])

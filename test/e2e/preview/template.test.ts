@@ -123,6 +123,34 @@ test('a directory is rendered without its partials, with the umask, and then the
   expect(await sh('render env --template missing.tmpl -- echo ran')).toMatchObject({ code: 1, stdout: '' });
 });
 
+test('a mistake in a template starts no program, but a false word in a Go condition only warns', async () => {
+  const { cwd, sh, out } = workspace();
+  const conditions = '{{if "off"}}x{{end}}'.repeat(6);
+  writeFiles(cwd, {
+    'words.tmpl': conditions,
+    'order.tmpl': '{{default .Env.OTHER "none"}}',
+    'unset.tmpl': `${conditions}{{.Env.NONE}}`,
+    'block.hbs': '{{#each (list 1)}}{{default 1 app.port}}{{/each}}',
+  });
+  for (const [argument, advice] of [
+    ['order.tmpl:out', 'write (default "none" .Env.OTHER)'],
+    ['unset.tmpl', 'set the variable NONE'],
+    ['block.hbs:out', '@root.app.port'],
+  ] as const)
+    expect(await sh(`render env --template ${argument} -- echo ran`)).toMatchObject({
+      code: 1,
+      stdout: '',
+      stderr: expect.stringContaining(advice),
+    });
+  expect(out()).toBe('old\n');
+  expect(await sh('render env --template words.tmpl:out -- cat out')).toMatchObject({
+    code: 0,
+    stdout: 'xxxxxx',
+    stderr: expect.stringContaining('counts as true'),
+  });
+  expect((await sh('render env --strict --template words.tmpl')).code).toBe(1);
+});
+
 test('a directory can be rendered into itself repeatedly', async () => {
   const { sh } = workspace();
   const script = 'render env --template a:a; APP_PORT=81 render env --template a:a -- cat a/in';

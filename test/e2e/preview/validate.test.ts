@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Result } from '../../support/child.js';
 import { eventually, runConfetd, scratch, spawnConfetd } from '../../support/daemon.js';
-import { DUPLICATE_IN_LINE, OUTSIDE_KEYS, RELATIVE_KEY, UNKNOWN_TEMPLATE } from '../../support/messages.js';
+import { ADD_SLASH, DUPLICATE_IN_LINE, OUTSIDE_KEYS, UNKNOWN_TEMPLATE } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 import { confdir } from './confdir.js';
 
@@ -88,7 +88,7 @@ describe('confetd validate', () => {
     expect(stdout.replaceAll(`${directory}/`, '').trimEnd().split('\n')).toEqual([
       expect.stringMatching(/^conf\.d\/d\.toml:.* delimiters are only for Go templates/),
       expect.stringMatching(/^templates\/a\.tmpl:1:0: error: .*undefined variable "\$value"$/),
-      expect.stringMatching(/^templates\/part\.tmpl:1:16: warning: getv "\/other" finds nothing/),
+      expect.stringMatching(/^templates\/part\.tmpl:1:16: warning: getv "\/other": the path lies outside/),
       expect.stringMatching(/2 errors, 1 warning$/),
     ]);
   });
@@ -106,12 +106,12 @@ describe('confetd validate', () => {
     const { code, stdout } = await validate(directory, '--resource', 'a.toml');
     expect(code).toBe(0);
     const at = `${directory}/templates/a.hbs`;
-    const outside = `${OUTSIDE_KEYS} a sees (/p/app, /p/sites)`;
+    const outside = `the path ${OUTSIDE_KEYS} a (/p/app, /p/sites): add it to keys, or correct it`;
     expect(stdout.trimEnd().split('\n')).toEqual([
-      `${at}:1:23: warning: getv "/other/x" finds nothing: /p/other/x ${outside}`,
-      `${at}:2:40: warning: gets "/nowhere/*" finds nothing: /p/nowhere ${outside}`,
-      `${at}:3:45: warning: lsdir "/site" finds nothing: /p/site ${outside}`,
-      `${at}:3:80: warning: getv "app/port" ${RELATIVE_KEY} "/app/port"`,
+      `${at}:1:23: warning: getv "/other/x": ${outside}`,
+      `${at}:2:40: warning: gets "/nowhere/*": ${outside}`,
+      `${at}:3:45: warning: lsdir "/site": ${outside}`,
+      `${at}:3:80: warning: getv "app/port": the path can't match any key: ${ADD_SLASH}`,
       '1 file from 1 template: 0 errors, 4 warnings',
     ]);
     expect((await validate(directory, '--resource', 'a.toml', '--strict')).code).toBe(1);

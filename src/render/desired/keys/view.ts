@@ -15,7 +15,9 @@ import {
   variableOfKey,
 } from '../../backends/index.js';
 import {
+  canMatch,
   type Dependencies,
+  type KeyArgument,
   type KeyEntry,
   type KeyView,
   type ListLookup,
@@ -221,10 +223,9 @@ export class MirrorView implements KeyView {
     return undefined;
   }
 
-  canExist(key: string): boolean {
-    const name = this.#prefix + key;
-    const isAbove = this.#subtrees.some((subtree) => subtree.startsWith(`${name}/`));
-    return isAbove || this.#isVisible(name) || this.#environmentFor(name) !== undefined;
+  canExist(path: string, kind: KeyArgument): boolean {
+    if (this.#whole || canMatch({ prefix: this.#prefix, subtrees: this.#subtrees }, path, kind)) return true;
+    return this.#environmentFor(this.#prefix + path) !== undefined;
   }
 
   modRevision(path: string): number {

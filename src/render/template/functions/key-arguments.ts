@@ -1,7 +1,7 @@
-import { doubleStarMistake } from '../../../lib/index.js';
-import type { FunctionContext } from '../function.js';
-
-type KeyArgument = 'key' | 'glob' | 'directory';
+import { compileGlob, doubleStarMistake } from '../../../lib/index.js';
+import { inSubtrees } from '../../backends/index.js';
+import type { TemplateFunction } from '../function.js';
+import type { KeyArgument, KeyView } from '../types.js';
 
 /** The template functions that read the store, and the kind of their first argument. */
 const ARGUMENT_KINDS: Readonly<Record<string, KeyArgument>> = {
@@ -22,6 +22,9 @@ const ARGUMENT_KINDS: Readonly<Record<string, KeyArgument>> = {
   validLsdir: 'directory',
 };
 
+/** consul-template's functions, whose path may omit its leading slash. */
+const ADDS_SLASH = /^(keyOrDefault|safeLs|tree|safeTree)$/;
+
 /** Returns the kind of a function's first argument; undefined if the function doesn't read the store. */
 export function keyArgument(name: string): KeyArgument | undefined {
   return Object.hasOwn(ARGUMENT_KINDS, name) ? ARGUMENT_KINDS[name] : undefined;
@@ -38,27 +41,63 @@ export function bracesInKey(key: string): string | undefined {
   return `{{…}} is not replaced inside quotes: write (printf ${JSON.stringify(format)} ${expressions.join(' ')})`;
 }
 
-/** Returns the error for a pattern that is meant to match keys at any depth; undefined for any other. */
-export function recursivePattern(pattern: string): string | undefined {
-  const mistake = doubleStarMistake(pattern);
-  return mistake && `${mistake}: use tree for all keys below a directory, or write one * for each level`;
+/** Whether a path can match a key that a resource sees. A `directory` stands for its own key, and for all below it. */
+export function canMatch(
+  { prefix, subtrees }: { readonly prefix: string; readonly subtrees: readonly string[] },
+  path: string,
+  kind: KeyArgument,
+): boolean {
+  const literal = kind === 'glob' ? compileGlob(path).literal : path;
+  if (inSubtrees(subtrees, prefix + literal)) return true;
+  // The visible keys may begin deeper: below a directory, or where a pattern continues.
+  if (kind !== 'directory' && literal === path) return false;
+  const start = prefix + (kind === 'directory' ? path.replace(/\/*$/, '/') : literal);
+  return subtrees.some((subtree) => subtree.startsWith(start));
 }
 
-/** Reports a path that can't match the keys that are meant, so that a default or a short list doesn't hide it. */
-export function checkKeyPath(context: FunctionContext, path: string, kind: KeyArgument): void {
-  // A directory may end with slashes, and a pattern may begin with what matches a slash or nothing.
+/**
+ * Returns why the path of a function that reads the store can't match the keys that are meant; undefined if it can. A
+ * pattern must be valid.
+ */
+export function mistakeInPath(
+  name: string,
+  written: string,
+  keys: Pick<KeyView, 'canExist'>,
+  resource = 'this resource',
+): string | undefined {
+  const kind = keyArgument(name) ?? 'key';
+  const path = ADDS_SLASH.test(name) ? written.replace(/^\/?/, '/') : written;
   const isRoot = kind === 'directory' ? /^\/*$/.test(path) : path === '/';
-  if (isRoot) return;
-  const recursive = kind === 'glob' ? recursivePattern(path) : undefined;
-  if (recursive !== undefined) context.reportMistake(recursive);
-  else if (!(kind === 'glob' ? /^[/*[\\]/ : /^\//).test(path))
-    context.reportMistake("the path can't match any key: begin it with a slash");
-  else if (kind === 'glob' && /[^*/]\/$/.test(path))
-    context.reportMistake(
-      "the pattern can't match any key, because it ends with a slash: add * to list the keys in that directory",
-    );
-  else if (kind === 'directory' ? /\/\/[^/]/.test(path) : path.endsWith('/') || path.includes('//'))
-    context.reportMistake(
-      "the path can't match any key, because a part of it is empty: remove the extra slash, or check what is inserted there",
-    );
+  const malformed = isRoot ? undefined : mistakeInForm(path, kind);
+  if (malformed !== undefined || keys.canExist(path, kind)) return malformed;
+  return `the path lies outside the keys of ${resource}: add it to keys, or correct it`;
+}
+
+/** A directory may end with slashes, and a pattern may begin with what matches a slash or nothing. */
+function mistakeInForm(path: string, kind: KeyArgument): string | undefined {
+  const recursive = kind === 'glob' ? doubleStarMistake(path) : undefined;
+  if (recursive !== undefined)
+    return `${recursive}: use tree for all keys below a directory, or write one * for each level`;
+  if (!(kind === 'glob' ? /^[/*[\\]/ : /^\//).test(path))
+    return "the path can't match any key: begin it with a slash";
+  if (kind === 'glob' && /[^*/]\/$/.test(path))
+    return "the pattern can't match any key, because it ends with a slash: add * to list the keys in that directory";
+  if (kind === 'directory' ? /\/\/[^/]/.test(path) : path.endsWith('/') || path.includes('//'))
+    return "the path can't match any key, because a part of it is empty: remove the extra slash, or check what is inserted there";
+  return undefined;
+}
+
+/** Makes a function that reads the store report a mistake in its path, so that a default or a short list doesn't hide it. */
+export function checkingPath(fn: TemplateFunction): TemplateFunction {
+  if (keyArgument(fn.name) === undefined) return fn;
+  const run: TemplateFunction['run'] = (context, args) => {
+    // The function's own errors take precedence.
+    const result = fn.run(context, args);
+    const path = args[0] as string;
+    const braces = path.includes('{{') && context.literals.includes(path) ? bracesInKey(path) : undefined;
+    const mistake = braces ?? mistakeInPath(fn.name, path, context.keys);
+    if (mistake !== undefined) context.reportMistake(mistake);
+    return result;
+  };
+  return { ...fn, run };
 }

@@ -32,6 +32,16 @@ export const regexFunctions = [
   ),
 ];
 
+/** Whether a pattern is valid, and its first match is neither empty nor the whole text. */
+export function matchesPartOf(pattern: string, text: string): boolean {
+  try {
+    const matcher = loadRe2().compile(pattern).matcher(text);
+    return matcher.find() && !['', text].includes(matcher.group() ?? '');
+  } catch {
+    return false;
+  }
+}
+
 function replaceAll(context: FunctionContext, pattern: string, text: string, replacement: string): string {
   const expression = compile(context, pattern);
   const parts = parseReplacement(replacement, expression);

@@ -4,6 +4,7 @@ import { collectionFunctions } from './collections.js';
 import { acceptingParsed } from './conversions.js';
 import { encodingFunctions } from './encoding.js';
 import { environmentFunctions } from './environment.js';
+import { checkingPath } from './key-arguments.js';
 import { treeFunctions } from './key-trees.js';
 import { listFunctions } from './lists.js';
 import { logicFunctions } from './logic.js';
@@ -36,5 +37,5 @@ export const functions: ReadonlyMap<string, TemplateFunction> = new Map(
     ...encodingFunctions,
     ...regexFunctions,
     ...treeFunctions,
-  ].map((entry) => [entry.name, acceptingParsed(entry)]),
+  ].map((entry) => [entry.name, checkingPath(acceptingParsed(entry))]),
 );

@@ -5,7 +5,6 @@ import { variableAdvice, variableToSet } from '../error-keys.js';
 import { argument, define, type FunctionContext, FunctionError, hint } from '../function.js';
 import { phrase } from '../phrase.js';
 import { KeyValue } from '../values.js';
-import { checkKeyPath } from './key-arguments.js';
 
 /**
  * Functions that read the store. `context.keys` records each lookup as a dependency, including those that find nothing.
@@ -16,10 +15,7 @@ export const storeFunctions = [
    * `exists KEY`: Whether the key exists; a directory isn't a key.
    * @example exists "/app"
    */
-  define('exists', ['string'], 'boolean', (context, key) => {
-    checkKeyPath(context, key, 'key');
-    return context.keys.get(key) !== undefined;
-  }),
+  define('exists', ['string'], 'boolean', ({ keys }, key) => keys.get(key) !== undefined),
   /**
    * `get KEY`: Returns the key and its value as a pair. The fields are `key` and `value` in Handlebars, and `.Key`
    * and `.Value` in Go. For Sprig's `get`, use `index`.
@@ -30,7 +26,6 @@ export const storeFunctions = [
     const pair = keys.get(key);
     if (pair !== undefined) return new KeyValue(pair.key, pair.value);
     if (keys.missingKey !== 'zero') throw missingKeyError(context, key);
-    checkKeyPath(context, key, 'key');
     return new KeyValue(key, '');
   }),
   /**
@@ -49,7 +44,6 @@ export const storeFunctions = [
     const { keys } = context;
     const value = keys.get(key)?.value ?? fallback ?? (keys.missingKey === 'zero' ? '' : undefined);
     if (value === undefined) throw missingKeyError(context, key);
-    checkKeyPath(context, key, 'key');
     return value;
   }),
   /**
@@ -67,7 +61,6 @@ export const storeFunctions = [
    */
   define('ls', ['string'], 'strings', (context, path) => {
     const { keys, language } = context;
-    checkKeyPath(context, path, 'directory');
     if (language === 'handlebars' || !/^\/*$/.test(path)) return keys.ls(path);
     return path === '' ? [] : keys.ls('/').filter((name) => keys.get(`/${name}`) !== undefined);
   }),
@@ -76,7 +69,6 @@ export const storeFunctions = [
    * @example lsdir "/services"
    */
   define('lsdir', ['string'], 'strings', (context, path) => {
-    checkKeyPath(context, path, 'directory');
     return context.language === 'handlebars' || !/^\/?$|\/\//.test(path) ? context.keys.lsdir(path) : [];
   }),
 ];
@@ -91,7 +83,6 @@ export function globPairs(context: FunctionContext, pattern: string): readonly P
       cause: error,
     });
   }
-  checkKeyPath(context, pattern, 'glob');
   return keys.glob(pattern);
 }
 

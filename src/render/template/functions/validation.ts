@@ -3,7 +3,6 @@ import { define, type FunctionContext, FunctionError } from '../function.js';
 import { plain } from '../phrase.js';
 import { NAME, parseDataType, parseValueType } from '../value-types.js';
 import { isList, KeyValue, type Value } from '../values.js';
-import { checkKeyPath } from './key-arguments.js';
 import { globPairs, missingKeyError } from './store.js';
 
 /**
@@ -46,7 +45,6 @@ export const validationFunctions = [
     const value = keys.get(key)?.value.trim();
     if (value === undefined || (value === '' && keys.variableOf?.(key) !== undefined)) {
       if (fallback === undefined) throw missingKeyError(context, key);
-      checkKeyPath(context, key, 'key');
       return fallback;
     }
     const error = check(value);
@@ -108,7 +106,6 @@ function validateKey(key: string, literals: readonly (string | undefined)[]): st
  */
 function validNames(context: FunctionContext, path: string, names: readonly string[]): readonly string[] {
   const { keys, skipped } = context;
-  checkKeyPath(context, path, 'directory');
   const directory = path.replace(/\/*$/, '/');
   const canonicalNames = new Map<string, string>();
   for (const name of names) {

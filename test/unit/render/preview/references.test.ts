@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { goReferences } from '../../../../src/render/preview/go-references.js';
 import { handlebarsReferences } from '../../../../src/render/preview/handlebars-references.js';
 import { checkKeyPath, checkReference } from '../../../../src/render/preview/references.js';
-import { NEVER_MATCHES, OUTSIDE_KEYS, RELATIVE_KEY } from '../../../support/messages.js';
+import { ADD_SLASH, NEVER_MATCHES, OUTSIDE_KEYS } from '../../../support/messages.js';
 
 describe('literal keys of a template', () => {
   it('.tmpl: as an argument of a function, or piped into it, at any depth', () => {
@@ -67,26 +67,27 @@ describe('a literal key', () => {
     ['lsdir', '/sites'],
     ['lsdir', '/sites/'],
     ['tree', '/sites/main/deep'],
+    ['keyOrDefault', 'app/x'],
   ])('within the resource’s keys is accepted: %s %s', (name, key) => {
     expect(check(name, key)).toBeUndefined();
   });
 
   it.each([
-    ['getv', '/application', '/p/application'],
-    ['getv', '/', '/p'],
-    ['get', '/sites', '/p/sites'],
-    ['gets', '/sites/other/*', '/p/sites/other'],
-    ['gets', '/sites', '/p/sites'],
-    ['ls', '/site', '/p/site'],
-  ])('outside of the resource’s keys is a warning: %s %s', (name, key, full) => {
+    ['getv', '/application'],
+    ['getv', '/'],
+    ['get', '/sites'],
+    ['gets', '/sites/other/*'],
+    ['gets', '/sites'],
+    ['ls', '/site'],
+  ])('outside of the resource’s keys is a warning: %s %s', (name, key) => {
     expect(check(name, key)).toEqual({
       severity: 'warning',
-      message: `${name} "${key}" finds nothing: ${full} ${OUTSIDE_KEYS} r sees (/p/app, /p/sites/main)`,
+      message: `${name} "${key}": the path ${OUTSIDE_KEYS} r (/p/app, /p/sites/main): add it to keys, or correct it`,
     });
   });
 
   it('without a leading slash is a warning, and an invalid pattern is an error', () => {
-    expect(check('getv', 'app/x')?.message).toBe(`getv "app/x" ${RELATIVE_KEY} "/app/x"`);
+    expect(check('getv', 'app/x')?.message).toContain(ADD_SLASH);
     expect(check('gets', '/app/[')).toMatchObject({
       severity: 'error',
       message: expect.stringContaining('syntax error in pattern'),

@@ -5,7 +5,7 @@ import { type Call, compileCall, compileShortCircuit, untypedConstant } from './
 import { argumentsError, evaluateField, orTopLevel, timeMethods } from './fields.js';
 import { type Command, type Evaluate, type Frame, UNSET } from './frame.js';
 import { findFunction } from './functions.js';
-import { isReversedDefault, isTrue } from './mistakes.js';
+import { checkingOrder, isTrue } from './mistakes.js';
 import { type CommandNode, formatNode, type Node, type OperandNode, type PipeNode } from './parse/nodes.js';
 import type { VariableScope } from './scope.js';
 
@@ -30,7 +30,9 @@ export class PipelineCompiler {
 
   /** Compiles a pipeline. Variables that it declares stay in scope. */
   pipeline(node: PipeNode): Evaluate {
-    const commands = node.commands.map((command, index) => this.#command(command, index > 0));
+    const commands = node.commands.map((command, index) =>
+      checkingOrder(this.#command(command, index > 0), command, node.commands[index - 1]),
+    );
     const [first, ...rest] = commands;
     const assign = this.#compileAssignment(node);
     if (first === undefined) throw new Error('a pipeline without a command was parsed');
@@ -171,15 +173,7 @@ export class PipelineCompiler {
     const fn = findFunction(name, this.#functions);
     if (fn === undefined)
       return (frame) => frame.run.fail(phrase`"${plain(name)}" is not a defined function`);
-    const call = compileCall(fn, errorNode, args, hasPiped, this.#operand);
-    if (!isReversedDefault(name, args)) return call;
-    return (frame, piped) => {
-      frame.run.reportMistake(
-        'this ignores its first argument: default takes the fallback first, and then the value',
-        errorNode,
-      );
-      return call(frame, piped);
-    };
+    return compileCall(fn, errorNode, args, hasPiped, this.#operand);
   }
 
   #variable(name: string): Evaluate {

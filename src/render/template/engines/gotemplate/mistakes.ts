@@ -1,21 +1,20 @@
 // What Go accepts and confd renders, but nobody means. See `FunctionContext.reportMistake`.
 
-import { didYouMean } from '../../../../lib/text/index.js';
+import { didYouMean, truncated } from '../../../../lib/text/index.js';
+import { type WrittenArgument, wrongOrder } from '../../functions/argument-order.js';
 import { isFalseWord } from '../../switches.js';
 import { isTruthy, type Value } from '../../values.js';
-import type { Node, OperandNode } from './parse/nodes.js';
-import type { GoRun } from './run.js';
+import { untypedConstant } from './calls.js';
+import type { Command } from './frame.js';
+import { type CommandNode, formatNode, type Node, type OperandNode } from './parse/nodes.js';
+import { type GoRun, MAX_MISTAKE_CODE } from './run.js';
 
 export const NO_DATA =
   'the top-level value has no field but .Env: read a key with getv, or use the field inside range or with';
 
 /** Whether a condition holds. */
 export function isTrue(run: GoRun, value: Value, node?: Node): boolean {
-  if (isFalseWord(value))
-    run.reportMistake(
-      'a text such as "false", "off" or "0" counts as true: use parseBool, or compare it with eq or ne',
-      node,
-    );
+  if (isFalseWord(value)) run.reportFalseWord(node);
   return isTruthy(value);
 }
 
@@ -32,8 +31,37 @@ export function reportNoValue(run: GoRun, node: Node): void {
   }, node);
 }
 
-/** Whether a call has the order of dockerize, as in `default .Env.PORT "80"`, which here always gives the literal. */
-export function isReversedDefault(name: string, [first, second, ...more]: readonly OperandNode[]): boolean {
-  const isLiteral = (node?: OperandNode): boolean => node?.type === 'string' || node?.type === 'number';
-  return name === 'default' && more.length === 0 && !isLiteral(first) && isLiteral(second);
+/** Makes a command report arguments in a wrong order. The `previous` command of a pipeline gives the last argument. */
+export function checkingOrder(
+  command: Command,
+  node: CommandNode,
+  previous: CommandNode | undefined,
+): Command {
+  const [callee, ...operands] = node.operands;
+  if (callee.type !== 'identifier') return command;
+  const args = operands.map(writtenArgument);
+  if (previous !== undefined) {
+    const [piped] = previous.operands;
+    const isCall = piped.type === 'identifier' || previous.operands.length > 1;
+    args.push(isCall ? { text: '…', literal: undefined } : writtenArgument(piped));
+  }
+  const mistake = wrongOrder(callee.name, args, 'go');
+  if (mistake === undefined) return command;
+  return (frame, piped) => {
+    frame.run.reportMistake(mistake, node);
+    return command(frame, piped);
+  };
+}
+
+function writtenArgument(node: OperandNode): WrittenArgument {
+  const constant =
+    (node.type === 'string' || node.type === 'number' || node.type === 'bool') && untypedConstant(node);
+  return {
+    literal: constant && 'value' in constant ? constant.value : undefined,
+    // Only a mistake needs it. Formatting each of many nested calls would take quadratic time.
+    get text() {
+      const code = truncated(formatNode(node), MAX_MISTAKE_CODE);
+      return node.type === 'pipe' ? `(${code})` : code;
+    },
+  };
 }

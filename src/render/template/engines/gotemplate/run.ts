@@ -19,7 +19,10 @@ const MAX_SHOWN_LENGTH = 8192;
 
 /** Maximum number of mistakes that one render reports, and the length of the code that each quotes. */
 const MAX_MISTAKES = 5;
-const MAX_MISTAKE_CODE = 80;
+export const MAX_MISTAKE_CODE = 80;
+
+const FALSE_WORD =
+  'a text such as "false", "off" or "0" counts as true: use parseBool, or compare it with eq or ne';
 
 /** A render error with Go's message and position. */
 export class ExecError extends Error {
@@ -62,6 +65,8 @@ export class GoRun extends RenderRun {
   /** The field that was last found to be missing in a map. */
   missingField: { readonly name: string; readonly map: ValueMap } | undefined;
   readonly #mistakes = new Map<string, string>();
+  /** Kept apart, so that they never take the place of a graver mistake. */
+  readonly #falseWords = new Map<string, string>();
   #variables: ValueMap | undefined;
   #text = '';
 
@@ -77,7 +82,12 @@ export class GoRun extends RenderRun {
   }
 
   get mistakes(): readonly string[] {
-    return [...this.#mistakes.values()];
+    return [...this.#mistakes.values(), ...this.#falseWords.values()].slice(0, MAX_MISTAKES);
+  }
+
+  /** See `RenderResult`. */
+  get hasOnlyFalseWords(): boolean {
+    return this.#mistakes.size === 0;
   }
 
   /** `.Env`. It is no copy, because the variables that a render reads are recorded. */
@@ -90,12 +100,21 @@ export class GoRun extends RenderRun {
 
   /** Each position is reported once, even in a loop. A message that takes long to build can be a function. */
   override reportMistake(message: string | (() => string), node = this.call): void {
+    this.#report(this.#mistakes, message, node);
+  }
+
+  /** Must be called when a condition takes a text such as `off` for true. */
+  reportFalseWord(node = this.call): void {
+    this.#report(this.#falseWords, FALSE_WORD, node);
+  }
+
+  #report(found: Map<string, string>, message: string | (() => string), node: Node | undefined): void {
     const { name, text } = this.activeTemplate.source;
     const id = `${name}:${node?.offset}`;
-    if (this.#mistakes.has(id) || this.#mistakes.size >= MAX_MISTAKES) return;
+    if (found.has(id) || found.size >= MAX_MISTAKES) return;
     const place =
       node && `${name}:${lineAt(text, node.offset)}: at <${truncated(formatNode(node), MAX_MISTAKE_CODE)}>`;
-    this.#mistakes.set(id, `${place ?? name}: ${typeof message === 'string' ? message : message()}`);
+    found.set(id, `${place ?? name}: ${typeof message === 'string' ? message : message()}`);
   }
 
   include(name: string, data: Value): string {

@@ -31,8 +31,8 @@ export function goTemplate(
       },
       (error) => toRenderError(run, error),
     );
-    const { mistakes } = run;
-    return mistakes.length === 0 ? result : { ...result, mistakes };
+    const { mistakes, hasOnlyFalseWords } = run;
+    return mistakes.length === 0 ? result : { ...result, mistakes, hasOnlyFalseWords };
   }
 
   function include(run: GoRun, name: string, data: Value): string {

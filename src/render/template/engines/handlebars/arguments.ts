@@ -2,7 +2,6 @@
 
 import type { TemplateFunction } from '../../function.js';
 import { keyArgument } from '../../functions/key-arguments.js';
-import { isTrueOperand } from '../../switches.js';
 import { acceptsGroup, type Need } from './paths.js';
 import type { Expression } from './sites.js';
 
@@ -67,19 +66,4 @@ export function idOfCall(name: string, args: readonly Expression[]): string {
 export function argumentsInResult(fn: TemplateFunction, args: readonly Expression[]): readonly Expression[] {
   if (fn.resultType === 'boolean') return [];
   return keyArgument(fn.name) ? args.slice(1) : args.filter((_, index) => fn.param(index) !== 'bool');
-}
-
-/** Returns the error for a call whose arguments are in such an order that it ignores the one that varies. */
-export function wrongOrder(name: string, args: readonly Expression[]): string | undefined {
-  const literals = args.map(({ literal }) => literalOf(literal));
-  const [first, second, third] = literals;
-  const isWrong =
-    (/^(default|required)$/.test(name) && first === undefined && Boolean(second)) ||
-    (name === 'ifAbsent' && first === undefined && second !== undefined) ||
-    (name === 'ternary' && typeof third === 'string') ||
-    (name === 'coalesce' && Boolean(first) && literals.includes(undefined)) ||
-    (name === 'or' && isTrueOperand(first) && literals.includes(undefined));
-  if (!isWrong) return undefined;
-  const [head, ...rest] = args.map(({ text }) => text);
-  return `the arguments of ${name} are in the wrong order, so it always makes the same choice: write (${name} ${rest.join(' ')} ${head})`;
 }

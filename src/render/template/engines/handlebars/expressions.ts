@@ -1,4 +1,5 @@
 import type { PlainCall, TemplateFunction } from '../../function.js';
+import { wrongOrder } from '../../functions/argument-order.js';
 import { bracesInKey, keyArgument } from '../../functions/key-arguments.js';
 import { suggestFunction } from '../../functions/suggestions.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
@@ -11,7 +12,6 @@ import {
   literalOf,
   needOfArgument,
   READS_VARIABLE,
-  wrongOrder,
 } from './arguments.js';
 import { callFunction, PARAM_DESCRIPTIONS, rejectAmbiguousName } from './calls.js';
 import { checkPrintedChoice } from './conditions.js';
@@ -107,7 +107,8 @@ export class Expressions {
     const lines = args.map(
       ({ text }, index) => !hasOwnBreak(text) && ignoresFinalBreak(fn, index, frame.isLine),
     );
-    const mistake = wrongOrder(fn.name, args);
+    const written = args.map(({ text, literal }) => ({ text, literal: literalOf(literal) }));
+    const mistake = wrongOrder(fn.name, written, 'handlebars');
     if (mistake !== undefined) this.#sites.fail(name, mistake);
     if (fn.name === 'include') {
       this.#sites.addInclude(node.params[0] ?? name);

@@ -105,7 +105,7 @@ function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directo
     throw new FunctionError(plain(`${path.text} doesn't read the variable ${variable}: write ${variable}`));
   // A single name in a partial may be an argument that this call leaves out.
   const mayBeArgument = run.isInPartial && path.fields.length === 1;
-  if (!mayBeArgument && path.start !== 'lookup' && !keys.canExist(absent.path)) {
+  if (!mayBeArgument && path.start !== 'lookup' && !keys.canExist(absent.path, 'directory')) {
     const reason = phrase`can't match any key: ${key} lies outside the keys of this resource`;
     const meant = suggestion(run.scope, start, path);
     const advice =

@@ -273,7 +273,8 @@ describe('logic', () => {
     expect(() => callWith(strict, 'eq', [1], [1])).toThrow("a list can't be compared");
   });
   test('the texts false and 0 are true in Go templates, and false in Handlebars', () => {
-    expect(goFunctions.get('not')?.run(contextFor('go') as GoRun, ['false'])).toBe(false);
+    const run = { ...contextFor('go'), reportFalseWord: () => {} };
+    expect(goFunctions.get('not')?.run(run as GoRun, ['false'])).toBe(false);
     expect(callWith(contextFor('handlebars'), 'not', 'false')).toBe(true);
   });
 });
