@@ -29,6 +29,7 @@ import {
 } from '../proto/generated/etcd_rpc.js';
 import type {
   ProposedKey,
+  RejectedValue,
   RenderHostResponse,
   RenderPreviewResponse,
   RenderRefreshResponse,
@@ -259,6 +260,13 @@ export class Client {
     const timeoutMs = Math.ceil(Math.max(waitMs, requestTimeoutMs));
     const options = { timeoutMs: timeoutMs + requestTimeoutMs };
     return await connection.unary(RenderService.refresh, { timeoutMs }, options);
+  }
+
+  /** Asks the daemon at the current endpoint which of its templates would reject a value. Never retried. */
+  async renderValidate(key: Buffer, value: Buffer, timeoutMs: number): Promise<readonly RejectedValue[]> {
+    const { RenderService } = await import('../proto/generated/render.js');
+    const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
+    return (await connection.unary(RenderService.validate, { key, value }, { timeoutMs })).rejections;
   }
 
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */

@@ -1,4 +1,4 @@
-import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
+import type { RejectedValue, RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
 import type { BriefStatus } from '../proto/index.js';
 import { cleanKey, Mirror, type Source } from './backends/index.js';
 import {
@@ -13,9 +13,11 @@ import {
   currentRange,
   type DaemonParts,
   FileControls,
+  findRejections,
   PeriodicWork,
   ServiceChecks,
   scheduleKeysTimeout,
+  seemsInvalid,
   Timers,
   waitForFiles,
 } from './daemon/index.js';
@@ -75,6 +77,8 @@ export interface RendererSettings {
 
 /** Number of templates compiled in one iteration of the event loop. */
 const TEMPLATE_SLICE = 16;
+/** How long the rejection of a value waits for the files that read its key. A reload or a rollout may take much longer. */
+const REJECTION_WAIT_MS = 2_000;
 
 /**
  * The renderer of a daemon. It connects the keys and conf.d to the controller: a change only marks files dirty, and the
@@ -383,6 +387,17 @@ export class Renderer {
     const parts = { ...this.#parts, serviceChecks: this.#serviceChecks, periodicWork: this.#periodicWork };
     const waited = await waitForFiles(revision, timeoutMs, options, parts);
     return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
+  }
+
+  /** See {@link seemsInvalid}. */
+  seemsInvalid(key: string, value: string): boolean {
+    return seemsInvalid(key, value, this.#parts);
+  }
+
+  /** See {@link findRejections}. The files that read the key are first given time to reach `revision`. */
+  async rejections(key: string, value: string, revision: number): Promise<readonly RejectedValue[]> {
+    await this.wait(revision, REJECTION_WAIT_MS, { keys: [key], since: revision + 1 });
+    return await findRejections(key, value, this.#parts);
   }
 
   /** Observes once whether this host's load balancers are done with some servers. Call it after a `wait` for their removal. */

@@ -1,6 +1,7 @@
 import { ConfetdError, messageOf } from '../lib/index.js';
 import { unlessAborted, withDeadline } from '../lib/io/index.js';
 import {
+  type RejectedValue,
   type RenderAcceptResponse,
   type RenderRefreshResponse,
   type RenderStatusResponse,
@@ -31,6 +32,8 @@ import type { RenderDeps } from './wiring.js';
 export const HOOK_GRACE_MS = 200;
 /** How long a retry waits for polled inputs. It has to answer within a client's timeout for requests. */
 const REREAD_WAIT_MS = 2_000;
+/** How long the rejection of a value waits for an edited configuration. */
+const LOAD_WAIT_MS = 10_000;
 
 export interface SessionDeps
   extends RenderDeps,
@@ -175,6 +178,21 @@ export class RendererSession {
       this.hooks.reports().map((report) => ({ outcome: 'aborted', report })),
       options,
     );
+  }
+
+  /**
+   * Says which templates would reject a value for a key of the store. A value that seems valid costs no render. Any other is
+   * judged with the configuration on disk and the present keys, and passes if those aren't known.
+   */
+  async validate(key: string, value: string): Promise<readonly RejectedValue[]> {
+    if (!this.renderer.seemsInvalid(key, value)) return [];
+    const position = await this.#deps.storePosition();
+    if (position === undefined) return [];
+    const loadedAt = await withDeadline(this.#deps.clock, LOAD_WAIT_MS, this.#closing.signal, (signal) =>
+      this.#reloader.catchUpWithDisk(signal),
+    );
+    if (loadedAt === undefined) return [];
+    return await this.renderer.rejections(key, value, Math.max(position.revision, loadedAt));
   }
 
   async status({ skipsScan }: StatusOptions = {}): Promise<RenderStatusResponse> {

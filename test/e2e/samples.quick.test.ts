@@ -100,7 +100,13 @@ describe('the samples', () => {
     const warning = `skipped "/services/web/d": ${BAD_VALUE} IP:PORT`;
     const status = async (): Promise<string> =>
       (await daemon.confetctl('status', '--local', '-w', 'fields')).stdout;
-    const bad = await daemon.confetctl('put', '--wait', '/services/web/d', '1.2.3.4:1;\nevil on;');
+    const bad = await daemon.confetctl(
+      'put',
+      '--wait',
+      '--check=false',
+      '/services/web/d',
+      '1.2.3.4:1;\nevil on;',
+    );
     expect(bad.code).toBe(1);
     expect(bad.stderr).toContain(`nginx.conf: ${warning}`);
     expect(bad.stderr).toContain('haproxy.cfg, ');

@@ -608,6 +608,18 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"timeout_ms","jsonName":"timeoutMs","number":5,"type":"double"},
     {"name":"program","number":6,"type":"string"},
   ],
+  "confetdpb.RenderValidateRequest": [
+    {"name":"key","number":1,"type":"bytes"},
+    {"name":"value","number":2,"type":"bytes"},
+  ],
+  "confetdpb.RenderValidateResponse": [
+    {"name":"rejections","number":1,"type":"message","typeName":"confetdpb.RejectedValue","repeated":true},
+  ],
+  "confetdpb.RejectedValue": [
+    {"name":"dest","number":1,"type":"string"},
+    {"name":"template","number":2,"type":"string"},
+    {"name":"problem","number":3,"type":"string"},
+  ],
   "confetdpb.RenderPreviewRequest": [
     {"name":"keys","number":1,"type":"message","typeName":"confetdpb.ProposedKey","repeated":true},
     {"name":"revision","number":2,"type":"int64"},
@@ -1053,6 +1065,7 @@ export const METHODS: Readonly<Record<string, { readonly request: string; readon
   "/confetdpb.Render/Accept": {"request":"confetdpb.RenderAcceptRequest","response":"confetdpb.RenderAcceptResponse"},
   "/confetdpb.Render/Retry": {"request":"confetdpb.RenderRetryRequest","response":"confetdpb.RenderRetryResponse"},
   "/confetdpb.Render/Why": {"request":"confetdpb.RenderWhyRequest","response":"confetdpb.RenderWhyResponse"},
+  "/confetdpb.Render/Validate": {"request":"confetdpb.RenderValidateRequest","response":"confetdpb.RenderValidateResponse"},
   "/confetdpb.Render/Preview": {"request":"confetdpb.RenderPreviewRequest","response":"confetdpb.RenderPreviewResponse"},
   "/confetdpb.Render/Check": {"request":"confetdpb.RenderPreviewRequest","response":"confetdpb.RenderPreviewResponse"},
 };

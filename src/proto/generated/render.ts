@@ -148,6 +148,24 @@ export enum Exit_Type {
   NOT_STARTED = 7,
 }
 
+export interface RenderValidateRequest {
+  key: Buffer;
+  value: Buffer;
+}
+
+export interface RenderValidateResponse {
+  /** The first few that the caller may see. Empty if any validation accepts the value, or if the daemon can't tell. */
+  rejections: RejectedValue[];
+}
+
+export interface RejectedValue {
+  dest: string;
+  /** The resource's `src`. */
+  template: string;
+  /** What was expected. It never quotes the value. */
+  problem: string;
+}
+
 export interface RenderPreviewRequest {
   keys: ProposedKey[];
   /**
@@ -1496,6 +1514,189 @@ export const Exit: MessageFns<Exit> = {
     message.signal = object.signal ?? "";
     message.timeoutMs = object.timeoutMs ?? 0;
     message.program = object.program ?? "";
+    return message;
+  },
+};
+
+function createBaseRenderValidateRequest(): RenderValidateRequest {
+  return { key: EMPTY, value: EMPTY };
+}
+
+export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
+  encode(message: RenderValidateRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.key.length !== 0) {
+      writer.uint32(10).bytes(message.key);
+    }
+    if (message.value.length !== 0) {
+      writer.uint32(18).bytes(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderValidateRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenderValidateRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.key = reader.bytes();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.value = reader.bytes();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenderValidateRequest>, I>>(base?: I): RenderValidateRequest {
+    return RenderValidateRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenderValidateRequest>, I>>(object: I): RenderValidateRequest {
+    const message = createBaseRenderValidateRequest();
+    message.key = object.key ?? EMPTY;
+    message.value = object.value ?? EMPTY;
+    return message;
+  },
+};
+
+function createBaseRenderValidateResponse(): RenderValidateResponse {
+  return { rejections: [] };
+}
+
+export const RenderValidateResponse: MessageFns<RenderValidateResponse> = {
+  encode(message: RenderValidateResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    for (const v of message.rejections) {
+      RejectedValue.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderValidateResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenderValidateResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.rejections.push(RejectedValue.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenderValidateResponse>, I>>(base?: I): RenderValidateResponse {
+    return RenderValidateResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenderValidateResponse>, I>>(object: I): RenderValidateResponse {
+    const message = createBaseRenderValidateResponse();
+    message.rejections = object.rejections?.map((e) => RejectedValue.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRejectedValue(): RejectedValue {
+  return { dest: "", template: "", problem: "" };
+}
+
+export const RejectedValue: MessageFns<RejectedValue> = {
+  encode(message: RejectedValue, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.dest !== "") {
+      writer.uint32(10).string(message.dest);
+    }
+    if (message.template !== "") {
+      writer.uint32(18).string(message.template);
+    }
+    if (message.problem !== "") {
+      writer.uint32(26).string(message.problem);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RejectedValue {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRejectedValue();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.dest = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.template = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.problem = reader.string();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RejectedValue>, I>>(base?: I): RejectedValue {
+    return RejectedValue.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RejectedValue>, I>>(object: I): RejectedValue {
+    const message = createBaseRejectedValue();
+    message.dest = object.dest ?? "";
+    message.template = object.template ?? "";
+    message.problem = object.problem ?? "";
     return message;
   },
 };
@@ -6429,6 +6630,18 @@ export const RenderService = {
     responseSerialize: (value: RenderWhyResponse): Buffer => RenderWhyResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderWhyResponse => RenderWhyResponse.decode(value),
   },
+  /** Whether the validating functions of the templates would reject a value for a key. Stores nothing. */
+  validate: {
+    path: "/confetdpb.Render/Validate" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RenderValidateRequest): Buffer =>
+      RenderValidateRequest.encode(value).finish(),
+    requestDeserialize: (value: Buffer): RenderValidateRequest => RenderValidateRequest.decode(new BinaryReader(value, true)),
+    responseSerialize: (value: RenderValidateResponse): Buffer =>
+      RenderValidateResponse.encode(value).finish(),
+    responseDeserialize: (value: Buffer): RenderValidateResponse => RenderValidateResponse.decode(value),
+  },
   /**
    * How the files would change if keys had other values, or how an earlier change has changed them. Writes nothing, and
    * runs no command.
@@ -6477,6 +6690,8 @@ export interface RenderServer extends UntypedServiceImplementation {
   retry: handleUnaryCall<RenderRetryRequest, RenderRetryResponse>;
   /** What a file is made from, and which change caused its last render. */
   why: handleUnaryCall<RenderWhyRequest, RenderWhyResponse>;
+  /** Whether the validating functions of the templates would reject a value for a key. Stores nothing. */
+  validate: handleUnaryCall<RenderValidateRequest, RenderValidateResponse>;
   /**
    * How the files would change if keys had other values, or how an earlier change has changed them. Writes nothing, and
    * runs no command.

@@ -3,6 +3,7 @@
  *
  * - `periodic-work.ts` looks for the changes that nothing reports, and `service-checks.ts` asks the services how they are.
  * - `controls.ts` has the operator's commands, and `wait.ts` the steps of a wait for files.
+ * - `rejections.ts` says whether the templates would reject a value.
  * - `keys-timeout.ts` lets a supervised command start although no keys have arrived.
  */
 
@@ -10,6 +11,7 @@ export { FileControls } from './controls.js';
 export { scheduleKeysTimeout } from './keys-timeout.js';
 export { currentRange, type DaemonParts } from './parts.js';
 export { PeriodicWork } from './periodic-work.js';
+export { findRejections, seemsInvalid } from './rejections.js';
 export { ServiceChecks } from './service-checks.js';
 export { Timers } from './timers.js';
 export { waitForFiles } from './wait.js';

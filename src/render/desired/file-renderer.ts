@@ -59,6 +59,8 @@ export class FileRenderer {
   readonly #deps: FileRendererDeps;
   readonly lookups = new LookupCache();
   #dependencies: Dependencies | undefined;
+  /** The lookups of the last render that didn't fail, and its template. */
+  #complete: { readonly lookups: Dependencies; readonly template: Template } | undefined;
   #inputs = new Inputs();
   #stamp: Stamp | undefined;
   #lacksKey = false;
@@ -79,6 +81,11 @@ export class FileRenderer {
   /** The keys that the last render looked up, even if it failed; undefined before the first. */
   get dependencies(): Dependencies | undefined {
     return this.#dependencies;
+  }
+
+  /** What the last render looked up. If it failed, also what its template looked up when it last ran to its end. */
+  get recentLookups(): ReadonlySet<Dependencies> {
+    return new Set([this.#dependencies, this.#complete?.lookups].filter((lookups) => lookups !== undefined));
   }
 
   /** The keys that the last render has left out; none if it failed. */
@@ -145,12 +152,26 @@ export class FileRenderer {
     return this.#renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });
   }
 
+  /** Returns what {@link recentLookups} would be after a render with other keys. Changes nothing, and asks no DNS. */
+  tryKeys(input: RenderInput): ReadonlySet<Dependencies> {
+    if (this.hasTimedOut) return this.recentLookups;
+    const { resource, template, keys } = input;
+    const view = new MirrorView(keys, resource);
+    try {
+      template.render(this.#contextOf(input, view, this.#deps.clock.wallMs(), new Inputs()));
+    } catch {
+      if (this.#complete?.template === template) return new Set([view.dependencies, this.#complete.lookups]);
+    }
+    return new Set([view.dependencies]);
+  }
+
   /** Renders with the given revision and time. */
   async #renderAt(input: RenderInput, { revision, nowMs }: Omit<Stamp, 'sha256'>): Promise<Rendered> {
     const { clock, resolver, lastAnswers, sensitivity, stopping: signal, onRendered } = this.#deps;
     const { resource, template, keys } = input;
     const view = new MirrorView(keys, resource, revision);
     this.#dependencies = view.dependencies;
+    if (this.#complete?.template !== template) this.#complete = undefined;
     this.#inputs = new Inputs(keys.layers.length > 1);
     const inputs = this.#inputs;
     let hasTimedOut = false;
@@ -186,6 +207,7 @@ export class FileRenderer {
       }
       const content = bytesOf(result.text);
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
+      this.#complete = { lookups: view.dependencies, template };
       this.#skipped = markOverwrites(result.skipped ?? NONE_SKIPPED, this.#validated, keys, resource.prefix);
       this.#validated = { revision: keys.revision, valid: view.validKeys, skipped: this.#skipped };
       const { mistakes, hasOnlyFalseWords = false, invalidLists } = result;
@@ -210,10 +232,14 @@ export class FileRenderer {
     return time === '' ? undefined : { code: 'Nondeterministic', src, clock: time };
   }
 
-  #contextOf({ resource, mayBeEmpty }: RenderInput, keys: MirrorView, nowMs: number): RenderContext {
+  #contextOf(
+    { resource, mayBeEmpty }: RenderInput,
+    keys: MirrorView,
+    nowMs: number,
+    inputs = this.#inputs,
+  ): RenderContext {
     const { clock, memory, env, sensitivity } = this.#deps;
     const { src, dest, item, renderTimeoutMs, maxOutputBytes } = resource;
-    const inputs = this.#inputs;
     return {
       keys,
       mayBeEmpty,

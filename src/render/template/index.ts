@@ -48,5 +48,6 @@ export type {
   SkippedKey,
   Template,
   TemplateDisk,
+  Validation,
 } from './types.js';
 export { looksLikeVariable } from './variable-names.js';

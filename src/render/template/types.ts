@@ -15,6 +15,8 @@ export interface KeyView {
   get(key: string): Pair | undefined;
   /** Called with the keys of a list whose values have passed a validation. */
   onValid?(pattern: string, keys: readonly string[]): void;
+  /** Called for each key or pattern whose values are validated, whether or not such keys exist. */
+  onValidation?(validation: Validation): void;
   /** Whether all keys come from the environment, so that nobody can write one. */
   readonly isEnvironment?: boolean;
   /** Called when the render is about to fail because a key doesn't exist. */
@@ -53,6 +55,15 @@ export interface KeyView {
   keysWithValue(value: string): readonly string[];
 }
 
+/** A call of `validGetv` or `validGets`. Its key or pattern has no prefix. */
+export interface Validation {
+  readonly kind: 'key' | 'glob';
+  readonly path: string;
+  readonly type: string;
+  /** Returns why a pair is invalid, without quoting its value; undefined if it is valid. */
+  readonly check: (value: string, key: string) => string | undefined;
+}
+
 /** A name in a directory. It can be a key, a directory, both or neither. */
 export interface KeyEntry {
   readonly name: string;
@@ -79,6 +90,8 @@ export interface Dependencies {
   reads(key: string): boolean;
   /** Whether the render has listed keys, by patterns or directories, and this key is in none of those lists. */
   isOutsideLists(key: string): boolean;
+  /** For each of the render's validations that covers a key, why it would reject a value, or undefined. */
+  validate(key: string, value: string): readonly (string | undefined)[];
   /** `keys` and `directories` include the prefix; `patterns` are globs that match keys without it. */
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;

@@ -17,6 +17,7 @@ import { Redactor, redactPreview } from './render-redaction.js';
 
 /** As many keys as etcd allows in a transaction by default. */
 const MAX_PREVIEW_KEYS = 128;
+const MAX_REJECTIONS = 20;
 /** The maximum and default duration of one call of `wait`. */
 const MAX_WAIT_MS = 10 * 60 * 1000;
 const DEFAULT_WAIT_MS = 60 * 1000;
@@ -165,6 +166,21 @@ export function renderMethods(
       run: async (request, principal) => {
         const dest = await authorizedDest(principal, request);
         return { dests: [...(await render.retry(dest))] };
+      },
+    }),
+    validate: authorizer.method({
+      permission: 'user',
+      run: async ({ key, value }, principal, caller) => {
+        if (!authorizer.mayWrite(principal, [key])) throw etcdError('permissionDenied');
+        const rejections = await render.validate(byteText(key), byteText(value));
+        if (rejections.length === 0) return { rejections: [] };
+        const [viewer, { files }] = await Promise.all([identify(principal, caller), render.origins()]);
+        // A type is a part of its template, and may be computed from whatever that reads.
+        const shown = rejections.filter(({ dest }) => {
+          const origin = files.get(dest);
+          return origin !== undefined && maySee(viewer, 'quote', origin);
+        });
+        return { rejections: shown.slice(0, MAX_REJECTIONS) };
       },
     }),
     preview: authorizer.method({

@@ -13,7 +13,7 @@ const ROOT = resolve(import.meta.dirname, '../../..');
 const IMAGE = join(ROOT, 'docs/images/put.svg');
 const TITLES = ['npm start', 'a second terminal'];
 const LABEL =
-  'Terminal recording: confetctl puts a key, and confetd adds the server to nginx.conf. A wrong port is skipped, and a mistake in the template is refused by nginx.';
+  'Terminal recording: confetctl puts a key, and confetd adds the server to nginx.conf. confetctl refuses a wrong port, and nginx a mistake in the template.';
 
 test.skipIf(!hasTerminals || peer('nginx') === undefined)(
   'the recording in README.md matches confetd’s current output',
@@ -34,22 +34,22 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
     const npx = `npx() { shift; ${inShell(CONFETCTL)} "$@"; }`;
     const steps: Step[] = [];
 
-    /** Runs a command in the second terminal, until the first one has shown the line that contains `last`. */
-    const type = async (command: string, last: string): Promise<void> => {
+    /** Runs a command in the second terminal, until the first one has shown the line that contains `last`, if any. */
+    const type = async (command: string, last?: string): Promise<void> => {
       const shownBefore = daemon.stdout.length;
       const terminal = onTerminal(`${npx}; ${command}`, {
         cwd: directory,
         env: { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_DIAL_TIMEOUT: '30s', ETCDCTL_COMMAND_TIMEOUT: '30s' },
       });
       await terminal.exited;
-      const endOfOutput = (): number => daemon.stdout.indexOf('\r', daemon.stdout.indexOf(last, shownBefore));
-      await daemon.until(() => endOfOutput() > shownBefore, `${last} after ${terminal.output}`, 100_000);
-      const newOutput = daemon.stdout.slice(shownBefore, endOfOutput());
-      steps.push(
-        { pane: 1, lines: [PROMPT + command], isTyped: true },
-        { pane: 0, lines: remainingLines(newOutput) },
-        { pane: 1, lines: remainingLines(terminal.stdout).slice(1, -1) },
-      );
+      steps.push({ pane: 1, lines: [PROMPT + command], isTyped: true });
+      if (last !== undefined) {
+        const endOfOutput = (): number =>
+          daemon.stdout.indexOf('\r', daemon.stdout.indexOf(last, shownBefore));
+        await daemon.until(() => endOfOutput() > shownBefore, `${last} after ${terminal.output}`, 100_000);
+        steps.push({ pane: 0, lines: remainingLines(daemon.stdout.slice(shownBefore, endOfOutput())) });
+      }
+      steps.push({ pane: 1, lines: remainingLines(terminal.stdout).slice(1, -1) });
     };
 
     await daemon.printed('Now type', 200_000);
@@ -61,7 +61,7 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
       // The recording starts with one server already registered.
       steps.length = 0;
       await type('npx confetctl put --wait /services/web/b 127.0.0.1:8002', ' server {');
-      await type('npx confetctl put --wait /services/web/c 127.0.0.1:80003', 'such as');
+      await type('npx confetctl put --wait /services/web/c 127.0.0.1:80003');
       const checked = readFileSync(join(directory, 'out/nginx.conf'), 'utf8');
       await type(`echo 'gzip on;' >> ${template}`, '| gzip on;');
       expect(readFileSync(join(directory, 'out/nginx.conf'), 'utf8')).toBe(checked);

@@ -46,11 +46,10 @@ test.runIf(peers('nginx'))(
     await tutorial.type('status');
 
     await tutorial.type('bad value', { failures: 1 });
-    await tutorial.type('delete');
     await tutorial.type('bad template', { failures: 1, normalize: (output) => output.replace(LISTING, '') });
     // A retry of the broken template may be under way during these two steps.
     await eventually(() => tutorial.type('intact'));
-    const unchanged = `${NOTHING_CHANGED} 5\n`;
+    const unchanged = `${NOTHING_CHANGED} 3\n`;
     await tutorial.type('repair', { normalize: (output) => output.replace(LISTING, unchanged) });
 
     // If the drain ended early, `a` would be killed before it has answered.

@@ -42,7 +42,10 @@ test.skipIf(!peers('haproxy'))('servers get requests by their weights, and none 
   expect(await processes(), 'HAProxy was reloaded').toBe(workers);
 
   const invalid = await daemon.confetctl('put', '--wait', '/weighted/c', '{"address": "nowhere"}');
-  expect(invalid).toMatchObject({ code: 1, stderr: expect.stringContaining('skipped "/weighted/c"') });
+  expect(invalid).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('"/weighted/c" would be invalid'),
+  });
 });
 
 test.skipIf(!peers('haproxy'))(

@@ -98,7 +98,8 @@ test.skipIf(!nginx)('the site stays as it is while an upstream has no valid serv
   const noKeys = reasonPattern({ code: 'KeysMissing', kind: 'emptyList', keys: [`/shop/api/*${ANY}`] });
   const blocked = { code: 1, stderr: expect.stringMatching(noKeys) };
   expect(await run(first)).toMatchObject(blocked);
-  expect(await daemon.confetctl('put', '--wait', '/shop/api/a', 'no address')).toMatchObject(blocked);
+  const invalid = await daemon.confetctl('put', '--wait', '--check=false', '/shop/api/a', 'no address');
+  expect(invalid).toMatchObject(blocked);
   expect([content(), await get('/api/')]).toEqual([before, 'api']);
 
   expect(await run(reader.inline('confetctl accept'))).toMatchObject({ code: 0 });

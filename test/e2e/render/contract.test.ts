@@ -83,7 +83,10 @@ describe('a daemon', () => {
     expect(await run('put --check /web/servers/a http')).toMatchObject({ code: 1, stdout: skipped });
     expect(await apply({ web: { servers: { a: 'http' } } }, '')).toMatchObject({ code: 1, stdout: skipped });
     expect(await stored('/web/servers/a')).toBe('');
-    expect(await run('put --wait /web/servers/a http')).toMatchObject({ code: 1, stderr: skipped });
+    expect(await run('put --wait --check=false /web/servers/a http')).toMatchObject({
+      code: 1,
+      stderr: skipped,
+    });
     // Repeating a change doesn't make it a success.
     expect(await apply({ web: { servers: { a: 'http' } } }, '--wait')).toMatchObject({
       code: 1,

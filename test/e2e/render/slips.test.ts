@@ -17,8 +17,8 @@ test('the commands explain an overwritten entry, and an edit that would lose a l
   };
 
   await confetctl('put --wait /web/a 80');
-  expect(await confetctl('put --wait /web/new 8O')).toMatch(/left out\nError.*exit 1$/s);
-  const overwritten = await confetctl('put --wait /web/a 8O');
+  expect(await confetctl('put --wait --check=false /web/new 8O')).toMatch(/left out\nError.*exit 1$/s);
+  const overwritten = await confetctl('put --wait --check=false /web/a 8O');
   expect(overwritten).toMatch(/so the file loses the previous, valid value too.*exit 1$/s);
   const [rollback] = /rollback \/web\/a --revision \d+/.exec(overwritten) ?? [];
   expect(await confetctl(`${rollback} --wait`)).toMatch(/exit 0$/);
@@ -61,4 +61,33 @@ test('a list without a valid key fails status, also after a restart, but holds b
 
   expect([await exitCode('put --wait /web/b 80\n'), await exitCode('status')]).toEqual([0, 0]);
   expect(readFileSync(join(cwd, 'web.conf'), 'utf8')).toBe('80 on');
+});
+
+test('a wait or a drain stores no value that the templates on disk reject', async () => {
+  const cwd = scratch();
+  const site = (type: string) => ({
+    'templates/site.hbs': `{{#each (validGets (printf "%s/*" @item) "${type}")}}{{value}}{{/each}}`,
+  });
+  writeFiles(cwd, {
+    'conf.d/site.toml': '[template]\nsrc = "site.hbs"\nfor_each = "/sites/*"\ndest = "{{name}}.conf"\n',
+    ...site('ip:port'),
+  });
+  const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
+  onTestFinished(async () => void (await daemon.stop()));
+  const run = (line: string) => daemon.confetctl(...line.split(' '));
+
+  await run('put --wait /sites/shop/a 10.0.0.2:80');
+  expect(await run('put --wait /sites/shop/a 10.0.0.1:80\n')).toMatchObject({ code: 0 });
+  for (const flag of ['--wait', '--drain'])
+    expect(await run(`put ${flag} /sites/shop/a 10.0.0.9`)).toMatchObject({
+      code: 1,
+      stdout: '',
+      stderr: expect.stringMatching(/nothing was stored.*site\.hbs: .*IP:PORT.*--check=false/s),
+    });
+  expect((await run('get --print-value-only /sites/shop/a')).stdout).toBe('10.0.0.1:80\n\n');
+  expect(await run('put --wait --ignore-value /sites/shop/a')).toMatchObject({ code: 0 });
+
+  writeFiles(cwd, site('host:port'));
+  expect(await run('put --wait /sites/shop/a db:80')).toMatchObject({ code: 0 });
+  expect(readFileSync(join(cwd, 'shop.conf'), 'utf8')).toBe('db:80');
 });

@@ -123,6 +123,10 @@ const REQUESTS: Readonly<Record<string, readonly Body[]>> = {
   '/render/host': [{}, { records: true }],
   '/render/wait': [{ timeout_ms: '1' }, { timeout_ms: '1', revision: '1', ...KEY }],
   '/render/why': [{ resource: 'private', limit: 10 }],
+  '/render/validate': [
+    { ...KEY, value: b64('x') },
+    { key: b64('/web/a'), value: b64('ault/key') },
+  ],
   '/render/check': [
     { keys: [{ ...KEY, value: b64('x') }] },
     { keys: [{ key: b64('/web/a'), value: b64('ault/key') }] },

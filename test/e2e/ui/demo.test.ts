@@ -108,7 +108,7 @@ test.skipIf(CHROMIUM === undefined)('the page shows a skipped key, and refuses t
     'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a.conf"\nkeys = ["/ports"]\n',
   });
   const daemon = await Daemon.start({ cwd, args: ['--demo', '--confdir', '.'] });
-  await daemon.confetctl(...LONG_TIMEOUT_FLAGS, 'put', '--wait', '/ports/bad', 'nope');
+  await daemon.confetctl(...LONG_TIMEOUT_FLAGS, 'put', '--wait', '--check=false', '/ports/bad', 'nope');
   await using opened = await openPage(await linkOf(daemon));
   const { page } = opened;
   await page.getByRole('heading', { name: `1 file has a problem on ${hostname()}` }).waitFor();

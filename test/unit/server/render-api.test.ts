@@ -66,6 +66,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
         return { dests: [dest], effect: '' };
       },
       refresh: async () => ({ revision: 0, beganAt: 0 }),
+      validate: async () => [],
       retry: async (dest = 'all') => {
         commands.push(`retry ${dest}`);
         return [dest];

@@ -13,7 +13,13 @@ import type { RangeSelector } from '../invocation/arguments.js';
 import type { Invocation } from '../invocation/command.js';
 import { withReport } from '../invocation/report.js';
 import { warnOfMissingSlash } from '../keys/other-spelling.js';
-import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.js';
+import type {
+  PlannedChange,
+  PlannedPut,
+  ReadPrevious,
+  RequestedChange,
+  WaitForChange,
+} from '../wait/change.js';
 import type { WaitResult } from '../wait/report.js';
 import type { Proposal } from './review.js';
 import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './wait-flags.js';
@@ -24,6 +30,8 @@ export interface Change<Reviewed extends Proposal> extends PlannedChange {
   readonly isMeantToLast?: boolean;
   /** Set if the keys were typed one by one, so that a leading slash may have been forgotten. */
   readonly hasTypedKeys?: boolean;
+  /** A put that a wait or a drain refuses if the templates reject its value. */
+  readonly validated?: PlannedPut | undefined;
   /** Fields that the JSON document has even if the review or the write fails. */
   readonly defaultJson?: GoJsonObject;
   /** Says what to show and check before the write; undefined for nothing. */
@@ -57,12 +65,16 @@ export async function submitChange<Reviewed extends Proposal>(
 ): Promise<void> {
   const client = await invocation.client();
 
-  // Examine: can the hosts be asked afterwards, would the change last, and do the files pass their checks?
+  // Examine: can the hosts be asked afterwards, would the change last, is the value valid, and do the files pass their checks?
   let wait: WaitForChange | undefined;
   if ((flags.wait || flags.drain !== '') && change.dryRun === undefined) {
     try {
       wait = await prepareWait(invocation, flags, origins, change.readPrevious);
       await checkListSyncs(invocation, flags, change);
+      if (change.validated !== undefined) {
+        const { refuseInvalidValue } = await import('./invalid-value.js');
+        await refuseInvalidValue(client, change.validated, flags.timeout);
+      }
     } catch (error) {
       throw new ExitError(exitCodeOf(error), `nothing was stored: ${messageOf(error)}`);
     }

@@ -97,6 +97,8 @@ export class RendererClient implements RenderControl {
   };
   readonly why: RenderControl['why'] = async (...args) =>
     await this.#requireConnection().call('why', ...args);
+  readonly validate: RenderControl['validate'] = async (...args) =>
+    await this.#requireConnection().call('validate', ...args);
   readonly origins: RenderControl['origins'] = async () => await this.#requireConnection().call('origins');
   readonly pause: RenderControl['pause'] = async (...args) =>
     await this.#requireConnection().call('pause', ...args);

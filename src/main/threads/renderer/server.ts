@@ -46,6 +46,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     reload: async () => (await session()).reload(),
     wait: async (...args) => (await session()).wait(...args),
     refresh: async (...args) => (await session()).refresh(...args),
+    validate: async (...args) => (await session()).validate(...args),
     why: async (...args) => (await session()).why(...args),
     accept: async (...args) => (await session()).accept(...args),
     retry: async (...args) => (await session()).retry(...args),

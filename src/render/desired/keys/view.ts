@@ -23,6 +23,7 @@ import {
   type ListLookup,
   looksLikeVariable,
   pathBase,
+  type Validation,
 } from '../../template/index.js';
 
 /** The part of the mirror that a resource's template may see. */
@@ -92,6 +93,11 @@ export class MirrorView implements KeyView {
 
   onValid(pattern: string, keys: readonly string[]): void {
     this.validKeys.set(pattern, keys);
+  }
+
+  onValidation(validation: Validation): void {
+    const { kind, type, path } = validation;
+    this.#lookups.validations.set(`${kind} ${type} ${path}`, validation);
   }
 
   get isEnvironment(): boolean {
@@ -390,6 +396,7 @@ class RecordedLookups implements Dependencies {
   readonly markers = new Set<string>();
   readonly foundDirectories = new Set<string>();
   readonly relative = new Set<string>();
+  readonly validations = new Map<string, Validation>();
   converted: Set<string> | undefined;
   found = false;
   newest = 0;
@@ -437,6 +444,14 @@ class RecordedLookups implements Dependencies {
     const parent = name.slice(0, name.lastIndexOf('/'));
     if (!this.records.has(parent) || this.directories.has(parent) || this.keys.has(name)) return true;
     return [...this.globs.values()].some((glob) => glob.matches(this.#trim(name) ?? ''));
+  }
+
+  validate(name: string, value: string): readonly (string | undefined)[] {
+    const key = this.#trim(name);
+    if (key === undefined || !this.isAffectedBy(name)) return [];
+    return [...this.validations.values()]
+      .filter(({ kind, path }) => (kind === 'key' ? path === key : this.globs.get(path)?.matches(key)))
+      .map(({ check }) => check(value, key));
   }
 
   #isListed(name: string): boolean {

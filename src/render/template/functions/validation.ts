@@ -19,15 +19,17 @@ export const validationFunctions = [
   define('validGets', ['string', 'string'], 'pairs', (context, pattern, type) => {
     const check = parseValueType(type);
     const literals = pattern.split('/').map((part) => (/[*?[\\]/.test(part) ? undefined : part));
+    const checkPair = (value: string, key: string) => validateKey(key, literals) ?? check(value);
     const pairs: KeyValue[] = [];
     const all = globPairs(context, pattern);
     for (const { key, value } of all) {
       context.tick();
-      const error = validateKey(key, literals) ?? check(value);
+      const error = checkPair(value, key);
       if (error === undefined) pairs.push(new KeyValue(key, value.trim()));
       else context.skipped.add(key, error);
     }
     context.skipped.addList(pattern, all.length, pairs.length);
+    context.keys.onValidation?.({ kind: 'glob', path: pattern, type, check: checkPair });
     context.keys.onValid?.(
       pattern,
       pairs.map(({ key }) => key),
@@ -42,6 +44,7 @@ export const validationFunctions = [
   define('validGetv', ['string', 'string', 'string?'], 'string', (context, key, type, fallback) => {
     const check = parseValueType(type);
     const { keys } = context;
+    keys.onValidation?.({ kind: 'key', path: key, type, check });
     const value = keys.get(key)?.value.trim();
     if (value === undefined || (value === '' && keys.variableOf?.(key) !== undefined)) {
       if (fallback === undefined) throw missingKeyError(context, key);

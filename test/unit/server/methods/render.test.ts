@@ -66,6 +66,8 @@ const render: RenderControl = {
   },
   async resume() {},
   refresh: async () => ({ revision: 0, beganAt: 0 }),
+  validate: async () =>
+    [...Object.keys(FILES), '/etc/removed'].map((dest) => ({ dest, template: 't', problem: 'p' })),
   accept: async (dest = 'all') => ({ dests: [dest], effect: '' }),
   retry: async (dest = 'all') => [dest],
   async check({ mayRead, requester }) {
@@ -125,6 +127,13 @@ describe('in a cluster with users', () => {
     const response = await status({ brief: true }, as('web'));
     expect(response).toMatchObject({ resources: [{ dest: '/etc/web' }], hidden: 1 });
     expect(JSON.stringify(response)).not.toContain('db');
+  });
+
+  test('a user who may write a key learns which of the files that they may see reject a value', async () => {
+    const validate = (key: string) =>
+      methods.validate({ key: Buffer.from(key), value: Buffer.from('x') }, as('web'));
+    expect(await validate('/web/a')).toMatchObject({ rejections: [{ dest: '/etc/web' }] });
+    await expect(validate('/db/a')).rejects.toThrow(DENIED);
   });
 
   test('users see the files whose keys they may read', async () => {

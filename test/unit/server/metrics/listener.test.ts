@@ -34,6 +34,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
     resume: unused,
     accept: unused,
     refresh: async () => ({ revision: 0, beganAt: 0 }),
+    validate: async () => [],
     retry: unused,
     preview: unused,
     check: unused,

@@ -48,7 +48,7 @@ const MISSING_VALUE = 'put command needs 1 argument and input from stdin or 2 ar
 export const put = command({
   synopsis: '[flags] <key> <value>   (reads standard input if <value> is omitted)',
   description:
-    'Without --wait, put returns as soon as the key is stored, which may be before any file has changed. With --wait, the exit code also says whether the files and hooks have applied the change. If they haven’t, the key is still stored: use --check to test a value before storing it.\n\n' +
+    'Without --wait, put returns as soon as the key is stored, which may be before any file has changed. With --wait, the exit code also says whether the files and hooks have applied the change. If they haven’t, the key is still stored: use --check to test a value before storing it. However, --wait and --drain don’t store a value that validGets or validGetv rejects.\n\n' +
     'A value that begins with "-" goes after "--": put <key> -- <value>.',
   examples: [
     ['confetctl put /web/a 10.0.0.1:80 --wait', 'add a server, and wait until the services have it'],
@@ -59,7 +59,7 @@ export const put = command({
     ...PUT_FLAGS,
     ttl: flag.seconds('delete the key after this time, by attaching it to a new lease; 0: never'),
     check: flag.boolean(
-      'first show how files would change, and store the key only if their checks run and pass',
+      'first show how files would change, and store the key only if their checks run and pass; with --check=false, --wait stores even an invalid value',
     ),
     ...WAIT_FLAGS,
   },
@@ -77,6 +77,8 @@ export const put = command({
       puts: [{ ...request, hasNewLease: flags.ttl > 0 }],
       readPrevious: previousIn(invocation, [{ key: request.key, rangeEnd: Buffer.alloc(0) }]),
       hasTypedKeys: true,
+      // --check finds an invalid value itself.
+      validated: origins.check === 'default' && !request.ignoreValue ? request : undefined,
       async propose() {
         if (!flags.check) return undefined;
         const { proposePut } = await import('./checked-put.js');

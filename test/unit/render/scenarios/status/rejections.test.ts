@@ -1,0 +1,89 @@
+import { expect, test } from 'vitest';
+import type { Resource } from '../../../../../src/render/confdir/index.js';
+import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
+import { readOnlyDisk } from '../../template/support.js';
+import { Rig, resource, sourceOf } from '../support/rig.js';
+
+const SERVERS = '{{range validGets "/web/*" "ip:port"}}{{.Value}}{{end}}';
+const PORT = '{{validGetv "/port" "port" "80"}}';
+
+/** Starts a renderer with a file for each template. `rejecting` names the templates that reject a value. */
+async function setUp(templates: Record<string, string>, keys = {}, more: Partial<Resource> = {}) {
+  const texts: Record<string, string> = {};
+  const deps = { engine: async () => new GoTemplateEngine(readOnlyDisk(texts)) };
+  const rig = new Rig({ source: sourceOf({ '/other': '1', ...keys }), deps });
+  const write = (name: string, text: string): void => {
+    texts[resource(name).srcPath] = text;
+    rig.template(name, text);
+  };
+  for (const [name, text] of Object.entries(templates)) write(name, text);
+  const resources = Object.keys(templates).map((name) => resource(name, more));
+  await rig.start(...resources);
+  const { renderer, source } = rig;
+  const rejecting = async (key: string, value: string): Promise<string> => {
+    if (!renderer.seemsInvalid(key, value)) return '';
+    const rejections = await renderer.rejections(key, value, source.revision);
+    return [...new Set(rejections.map(({ template }) => template))].join();
+  };
+  return { rig, write, resources, rejecting };
+}
+
+test.each([
+  ['the first key of a list', { a: SERVERS }, '/web/a', '10.0.0.1', 'a.hbs'],
+  ['a key with a default', { a: PORT }, '/port', '', 'a.hbs'],
+  ['an invalid name', { a: SERVERS }, '/web/a b', '10.0.0.1:80', 'a.hbs'],
+  ['a key without its slash', { a: SERVERS }, 'web/a', 'x', 'a.hbs'],
+  [
+    'each template that rejects it',
+    { a: PORT, b: PORT, c: '{{getv "/port" ""}}' },
+    '/port',
+    'x',
+    'a.hbs,b.hbs',
+  ],
+  ['a valid value', { a: SERVERS }, '/web/a', '10.0.0.1:80', ''],
+  ['a key beside the pattern', { a: SERVERS }, '/web/a/b', 'x', ''],
+  ['a key that templates never see', { a: SERVERS }, '/web/..', 'x', ''],
+  ['the type of another file', { a: SERVERS, b: '{{validGets "/*/a" "ip"}}' }, '/web/a', '10.0.0.1', ''],
+  ['another type of the same file', { a: `${PORT}{{validGetv "/port" "name" "a"}}` }, '/port', 'http', ''],
+  [
+    'a value that a condition exempts',
+    { a: `{{if ne (getv "/port" "") "off"}}${PORT}{{end}}` },
+    '/port',
+    'off',
+    '',
+  ],
+])('the verdict on %s', async (_, templates, key, value, expected) => {
+  const { rig, rejecting } = await setUp(templates);
+  const before = rig.renderer.status().resources;
+  expect(await rejecting(key, value)).toBe(expected);
+  expect(rig.renderer.status().resources).toEqual(before);
+});
+
+test('a validation covers only the keys that its resource sees', async () => {
+  const { rejecting } = await setUp({ a: SERVERS }, {}, { prefix: '/lb', subtrees: ['/lb/web/a'] });
+  expect(await rejecting('/lb/web/a', 'x')).toBe('a.hbs');
+  for (const key of ['/web/a', '/lb/web/b']) expect(await rejecting(key, 'x')).toBe('');
+});
+
+test('a template that fails early keeps the validations of its last complete render, until it is edited', async () => {
+  const { rig, write, resources, rejecting } = await setUp({ a: PORT + SERVERS });
+  await rig.put({ '/port': 'x' });
+  expect(await rejecting('/web/a', 'x')).toBe('a.hbs');
+  write('a', `${PORT}{{gets "/web/*"}}`);
+  await rig.configure(...resources);
+  await rig.renderer.idle();
+  expect(await rejecting('/web/a', 'x')).toBe('');
+});
+
+test('a reload that hangs delays the verdict only briefly, and the edits behind it count', async () => {
+  const { rig, write, resources, rejecting } = await setUp({ a: SERVERS }, {}, { reloadCmd: 'reload' });
+  await new Promise<void>((onReload) => {
+    rig.onRun = () => new Promise(() => onReload());
+    rig.source.put({ '/web/a': '10.0.0.1:80' });
+  });
+  write('a', SERVERS.replace('ip:port', 'ip'));
+  await rig.configure(...resources);
+  const verdicts = Promise.all([rejecting('/web/b', '10.0.0.2'), rejecting('/web/b', 'x')]);
+  rig.clock.advance(2_000);
+  expect(await verdicts).toEqual(['', 'a.hbs']);
+});
