@@ -153,6 +153,8 @@ test.skipIf(!peers('nginx'))('nginx gets the server, and survives the mistake an
     const shown = adapt(readme.outputOf(label)).replace(/confetd \(process \d+/, '… (process …');
     expectShown(output.replace(/ --endpoints[ =]\S+/g, ''), shown);
     expect(await get()).toBe('a');
+    const slip = await daemon.confetctl('put', '--wait', '/services/web/a', '127.0.0.1');
+    expect(slip).toMatchObject({ code: 1, stderr: expect.stringContaining('nothing was stored') });
   }
   await nginx.end('SIGTERM');
   await startNginx();
