@@ -15,8 +15,8 @@ export class WaitCheck {
   readonly #violations: Violations;
   readonly #model: Model;
   readonly #valuesAt: (revision: number) => string;
-  /** By the revision of the request, and the name of the host. A host may answer again after a restart. */
-  readonly #answers = new Map<number, Map<string, HostTruth[]>>();
+  /** The contents that answers vouch for, by the revision of the request and the name of the host. A host may answer again. */
+  readonly #answers = new Map<number, Map<string, (string | undefined)[]>>();
 
   constructor(violations: Violations, model: Model, valuesAt: (revision: number) => string) {
     this.#violations = violations;
@@ -27,8 +27,9 @@ export class WaitCheck {
   /** Called when a host has an answer, before it is written. */
   answered(requestRevision: number, host: string, answer: FleetAnswer<'wait'>, truth: HostTruth): void {
     if (answer.state !== 'up_to_date') return;
-    const byHost = this.#answers.get(requestRevision) ?? new Map<string, HostTruth[]>();
-    this.#answers.set(requestRevision, byHost.set(host, [...(byHost.get(host) ?? []), truth]));
+    const byHost = this.#answers.get(requestRevision) ?? new Map<string, (string | undefined)[]>();
+    const content = answer.findings?.includes('unconfirmed') === true ? truth.file : truth.loaded;
+    this.#answers.set(requestRevision, byHost.set(host, [...(byHost.get(host) ?? []), content]));
   }
 
   /**
@@ -39,10 +40,8 @@ export class WaitCheck {
     const { answered, silent, outage } = replies;
     const confirmed = answered.filter(({ answer }) => answer.state === 'up_to_date');
     // This holds for each answer, also if the wait fails because of another host.
-    for (const { name, answer } of confirmed) {
-      const truths = this.#answers.get(replies.revision)?.get(name) ?? [];
-      const isUnconfirmed = answer.findings?.includes('unconfirmed') === true;
-      const contents = truths.map(({ file, loaded }) => (isUnconfirmed ? file : loaded));
+    for (const { name } of confirmed) {
+      const contents = this.#answers.get(replies.revision)?.get(name) ?? [];
       if (contents.length === 0 || !contents.every((content) => this.#hasRevision(content, revision)))
         this.#violations.add(
           'a wait is true on every host that it counts',
