@@ -14,6 +14,8 @@ import { serverName } from './server-name.js';
 
 const DEFAULT_MAX_RESPONSE_BYTES = 1 << 20;
 const MAX_REDIRECTS = 10;
+/** Shorter than the time after which firewalls silently drop an idle connection. */
+const BURST_IDLE_MS = 1_000;
 
 /** The TLS settings of an outgoing connection. Certificates and keys are in PEM format. */
 export interface ClientTlsOptions
@@ -36,7 +38,9 @@ export interface HttpTransportOptions {
   /** The URL of an HTTP proxy, which may contain credentials. Connections through it aren't reused. */
   readonly proxy?: URL | undefined;
   /** If set, connections are reused, and closed after this much idle time; 0 keeps them open. */
-  readonly idleTimeoutMs?: number;
+  readonly idleTimeoutMs?: number | undefined;
+  /** Whether requests may arrive twice. If one fails on a reused connection, it is then repeated once, on a new one. */
+  readonly isIdempotent?: boolean;
   /** 1 MiB by default. */
   readonly maxResponseBytes?: number;
 }
@@ -74,7 +78,8 @@ export class HttpTransport {
     const { idleTimeoutMs: timeout } = options;
     this.#options = options;
     if (timeout === undefined) return;
-    const pooling = { keepAlive: true, timeout };
+    // A resumed TLS session would skip the check of the server's certificate, which may have expired or been replaced.
+    const pooling = { keepAlive: true, timeout, maxCachedSessions: 0 };
     this.#agents = { http: new http.Agent(pooling), https: new https.Agent(pooling) };
   }
 
@@ -100,12 +105,18 @@ export class HttpTransport {
       else clearTimeout(connectTimer);
     });
     outgoing.once('response', () => clearTimeout(headersTimer));
+    // A server may close a kept connection just as the request is sent. Some announce that with the status 408.
+    const mayRepeat = this.#options.isIdempotent === true && outgoing.reusedSocket;
     try {
-      return await exchange(outgoing, request, maxResponseBytes);
+      const response = await exchange(outgoing, request, maxResponseBytes);
+      if (!mayRepeat || response.status !== 408) return response;
+    } catch (error) {
+      if (!mayRepeat || signal?.aborted) throw error;
     } finally {
       clearTimeout(connectTimer);
       clearTimeout(headersTimer);
     }
+    return await new HttpTransport({ ...this.#options, idleTimeoutMs: undefined }).roundTrip(request, signal);
   }
 
   /** Closes the connections that are kept for reuse, including those with a request in flight. */
@@ -156,14 +167,27 @@ export class HttpTransport {
 
 /** Returns a client for infrequent requests: each has its own connection, and its response may have up to 1 MiB. */
 export function httpClient(proxy?: URL, tls?: () => Promise<ClientTlsOptions>): SendHttp {
-  const transport = new HttpTransport({ proxy, tls });
+  return clientOf(new HttpTransport({ proxy, tls }));
+}
+
+/** Returns a client for requests that come in bursts and may arrive twice. A burst shares its connections. */
+export function burstClient(tls?: () => Promise<ClientTlsOptions>): SendHttp {
+  return clientOf(new HttpTransport({ tls, idleTimeoutMs: BURST_IDLE_MS, isIdempotent: true }));
+}
+
+function clientOf(transport: HttpTransport): SendHttp {
   return async (request, signal) => {
-    const timeout = AbortSignal.timeout(request.timeoutMs);
+    // AbortSignal.timeout can't be cancelled, so each finished request would wake the thread later.
+    const expiry = new AbortController();
+    const timer = setTimeout(() => expiry.abort(), request.timeoutMs);
+    const timeout = expiry.signal;
     try {
       return await followRedirects(transport, withEncodedForm(request), AbortSignal.any([signal, timeout]));
     } catch (error) {
       if (timeout.aborted && !signal.aborted) return undefined;
       throw error;
+    } finally {
+      clearTimeout(timer);
     }
   };
 }

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -92,4 +93,39 @@ describe.each(STORES)('a receiver that was down, with $name', { timeout: TIMEOUT
     expect(received).toContain(2_999);
     expect(received.at(-1)).toBe('compacted');
   });
+});
+
+test('a burst shares its connections, and a receiver that resets them fails no wait', async () => {
+  const port = await claimPort();
+  const cwd = directoryWith({
+    'conf.d/audit.toml': `[[hook]]\nkeys = ["/h"]\nurl = "http://127.0.0.1:${port}"\n`,
+    'templates/.keep': '',
+    'keys.yaml': Array.from({ length: 50 }, (_, index) => `/h/${index}: v\n`).join(''),
+  });
+  const requests = new Map<Socket, number>();
+  const [accepted, dropped]: [unknown[], unknown[]] = [[], []];
+  const receiver = createServer(({ socket, headers }, response) => {
+    const count = (requests.get(socket) ?? 0) + 1;
+    requests.set(socket, count);
+    (count === 10 ? dropped : accepted).push(headers['idempotency-key']);
+    if (count === 10) socket.resetAndDestroy();
+    else response.end();
+  });
+  await once(receiver.listen(port, '127.0.0.1'), 'listening');
+  const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd] });
+  onTestFinished(async () => {
+    await daemon.kill();
+    receiver.close();
+  });
+  const applied = await confetctl([
+    '--endpoints',
+    daemon.endpoint,
+    'apply',
+    '--wait',
+    join(cwd, 'keys.yaml'),
+  ]);
+  expect(applied).toMatchObject({ exitCode: 0 });
+  expect(dropped).not.toEqual([]);
+  expect(accepted).toEqual(expect.arrayContaining(dropped));
+  expect(accepted).toHaveLength(50);
 });

@@ -2,9 +2,10 @@ import { createPublicKey } from 'node:crypto';
 import { once } from 'node:events';
 import http, { type RequestListener } from 'node:http';
 import https from 'node:https';
-import type { AddressInfo } from 'node:net';
-import { afterEach, expect, test } from 'vitest';
-import { HttpTransport, httpClient } from '../../../../src/lib/net/http.js';
+import type { AddressInfo, Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterEach, describe, expect, test } from 'vitest';
+import { burstClient, HttpTransport, httpClient } from '../../../../src/lib/net/http.js';
 import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../../src/lib/net/x509.js';
 
 const servers: http.Server[] = [];
@@ -20,6 +21,20 @@ async function serve(listener: (...call: Parameters<RequestListener>) => unknown
   servers.push(server);
   await once(server, 'listening');
   return new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
+}
+
+async function selfSigned(host: string) {
+  const key = generatePrivateKey();
+  const cert = await createCertificate({
+    subject: 'far',
+    issuer: 'far',
+    hosts: [host],
+    publicKey: createPublicKey(key),
+    signer: key,
+    validFromMs: 0,
+    validToMs: Date.now() + 3_600_000,
+  });
+  return { cert: Buffer.from(cert), key: privateKeyPem(key) };
 }
 
 const get = (url: URL, timeoutMs = 30_000) => ({ method: 'GET', url, timeoutMs }) as const;
@@ -96,21 +111,8 @@ test('a request for the headers alone follows no redirect and reads no body', as
 });
 
 test('a request for an https URL goes through the tunnel of the proxy', async () => {
-  const key = generatePrivateKey();
-  const cert = Buffer.from(
-    await createCertificate({
-      subject: 'far',
-      issuer: 'far',
-      hosts: ['far.invalid'],
-      publicKey: createPublicKey(key),
-      signer: key,
-      validFromMs: 0,
-      validToMs: Date.now() + 3_600_000,
-    }),
-  );
-  const far = https.createServer({ cert, key: privateKeyPem(key) }, ({ headers }, response) =>
-    response.end(headers.host),
-  );
+  const { cert, key } = await selfSigned('far.invalid');
+  const far = https.createServer({ cert, key }, ({ headers }, response) => response.end(headers.host));
   const proxy = await serve(() => {});
   servers[0]?.on('connect', (_request, socket) => {
     socket.write('HTTP/1.1 200 OK\r\n\r\n', () => far.emit('connection', socket));
@@ -140,4 +142,94 @@ test('the timeouts for connecting and for the headers don’t apply to the body'
   expect(await transport.roundTrip(slowBody)).toMatchObject({ text: 'late' });
   const silent = { method: 'GET', url: new URL('/silent', url), headersTimeoutMs: 1 };
   await expect(transport.roundTrip(silent)).rejects.toMatchObject({ code: 'ETIMEDOUT', phase: 'headers' });
+});
+
+describe.each(['http', 'https'])('a client for bursts, with %s', (scheme) => {
+  type Answer = (response: http.ServerResponse, socket: Socket) => unknown;
+  const ok: Answer = (response) => response.end();
+  const reset: Answer = (_, socket) => socket.resetAndDestroy();
+
+  /** A server that gives these answers in turn, and then succeeds. It never closes an idle connection by itself. */
+  async function setUp(...answers: readonly Answer[]) {
+    const identity = await selfSigned('127.0.0.1');
+    const secure = https.createServer(identity);
+    const server = scheme === 'https' ? secure : http.createServer();
+    server.keepAliveTimeout = 0;
+    const sockets: Socket[] = [];
+    /** For each request, the number of its connection and its body. */
+    const seen: string[] = [];
+    server.on('connection', (socket: Socket) => sockets.push(socket));
+    server.on('request', (request: http.IncomingMessage, response: http.ServerResponse) => {
+      const index = sockets.findIndex(({ remotePort }) => remotePort === request.socket.remotePort);
+      void request.toArray().then((body) => {
+        const answer = answers[seen.length] ?? ok;
+        seen.push(`${index}${body.join('')}`);
+        return answer(response, sockets[index] as Socket);
+      });
+    });
+    servers.push(server.listen(0, '127.0.0.1'));
+    await once(server, 'listening');
+    const url = new URL(`${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}/`);
+    const send = burstClient(async () => ({ ca: identity.cert }));
+    const post = async (body: string, signal = forever, timeoutMs = 30_000) =>
+      (await send({ method: 'POST', url, body, timeoutMs, excerptBytes: 100 }, signal))?.status;
+    return { post, seen, secure, closed: () => once(sockets[0] as Socket, 'close'), sockets };
+  }
+
+  test('keeps one connection, also for a slow response, and closes it when it is idle', async () => {
+    const { post, seen, closed } = await setUp(ok, (response) => sleep(1_100).then(() => response.end()));
+    const finished = new AbortController();
+    await post('a', finished.signal);
+    finished.abort();
+    expect(await post('b')).toBe(200);
+    expect(seen).toEqual(['0a', '0b']);
+    await closed();
+  });
+
+  test.each<[string, Answer]>([
+    ['resets it', reset],
+    ['closes it', (response) => response.socket?.end()],
+    ['answers with 408', (response) => response.writeHead(408, { Connection: 'close' }).end()],
+  ])('repeats a request on a new connection if the server of a reused one %s', async (_, answer) => {
+    const { post, seen } = await setUp(ok, answer);
+    expect([await post('a'), await post('b')]).toEqual([200, 200]);
+    expect(seen).toEqual(['0a', '0b', '1b']);
+  });
+
+  test.each<[string, Answer]>([
+    ['says so', (response) => response.writeHead(200, { Connection: 'close' }).end()],
+    ['doesn’t say so', (response, socket) => response.end(() => socket.destroy())],
+  ])('sends each request once to a server that closes each connection and %s', async (_, answer) => {
+    const { post, seen } = await setUp(answer, answer, answer);
+    expect([await post('a'), await post('b'), await post('c')]).toEqual([200, 200, 200]);
+    expect(seen).toEqual(['0a', '1b', '2c']);
+  });
+
+  test.each(['destroy', 'resetAndDestroy'] as const)('replaces an idle connection after %s', async (end) => {
+    const { post, seen, sockets } = await setUp();
+    await post('a');
+    sockets[0]?.[end]();
+    expect(await post('b')).toBe(200);
+    expect(seen).toEqual(['0a', '1b']);
+  });
+
+  test('repeats neither a request on a new connection, nor an error status, nor a timeout', async () => {
+    const unavailable: Answer = (response) => response.writeHead(503).end();
+    const { post, seen } = await setUp(reset, ok, reset, reset, ok, unavailable, () => {});
+    await expect(post('a')).rejects.toMatchObject({ code: 'ECONNRESET' });
+    await post('b');
+    await expect(post('c')).rejects.toMatchObject({ code: 'ECONNRESET' });
+    expect([await post('d'), await post('e'), await post('f', forever, 200)]).toEqual([200, 503, undefined]);
+    await expect.poll(() => seen).toEqual(['0a', '1b', '1c', '2c', '3d', '3e', '3f']);
+  });
+
+  if (scheme === 'https')
+    test('checks the certificate of each new connection', async () => {
+      const { post, secure } = await setUp((response) =>
+        response.writeHead(200, { Connection: 'close' }).end(),
+      );
+      await post('a');
+      secure.setSecureContext({ ...(await selfSigned('127.0.0.1')), ticketKeys: secure.getTicketKeys() });
+      await expect(post('b')).rejects.toThrow(/self.signed/);
+    });
 });

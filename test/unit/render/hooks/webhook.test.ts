@@ -3,7 +3,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { HttpRequest } from '../../../../src/lib/io/http.js';
-import { httpClient } from '../../../../src/lib/net/http.js';
+import { burstClient } from '../../../../src/lib/net/http.js';
 import type { Hook, Webhook } from '../../../../src/render/confdir/types.js';
 import { BAD_HEADER } from '../../../support/messages.js';
 import { HistorySource, Host, hook } from './rig.js';
@@ -126,7 +126,7 @@ describe('the real client', () => {
     await once(server, 'listening');
     const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
     const request = { method: 'POST', url, body: '{}', timeoutMs, excerptBytes: 4 } as const;
-    return await httpClient()(request, new AbortController().signal);
+    return await burstClient()(request, new AbortController().signal);
   }
 
   test('follows no redirect', async () => {
