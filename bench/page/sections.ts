@@ -117,7 +117,9 @@ The last rows are from a cluster of three, without nginx. All members render the
     title: 'Hooks',
     about: `A hook is a command that confetd runs when keys change. We compare a hook on confetd’s own store with \`etcdctl watch -- sh -c …\` on etcd. The first row measures from writing a key until the command has written the value to a file, with 20 ms between the puts.
 
-For the second row, 20 clients put 500 values, and we measure until the last value is in a file. etcdctl starts a shell for each change. With \`batch = true\`, confetd passes all waiting changes to one run, and saves its position after each run. Nearly all of confetd’s time is spent on the puts themselves.`,
+For the second row, 20 clients put 500 values, and we measure until the last value is in a file. etcdctl starts a shell for each change. With \`batch = true\`, confetd passes all waiting changes to one run, and saves its position after each run. Nearly all of confetd’s time is spent on the puts themselves.
+
+In the other rows, two transactions change 100 keys each, and each change is delivered on its own, which is the default. We count the processor time of etcdctl, \`confetctl exec-watch\` or the daemon, including their shells. The daemon’s time also includes its store, and a synced write of the hook’s position after each change. etcdctl has no webhooks, so it starts a shell in that row too. The webhook’s receiver isn’t counted, and our target for its ratio is at most 4.`,
   },
   fleet: {
     title: 'A thousand hosts',
