@@ -38,6 +38,7 @@ export function readHook(fields: Fields, number: number, context: FileContext): 
   const settings = {
     minEntries: fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER),
     onUnchanged: fields.choice('on_unchanged', ['skip', 'run']) ?? 'skip',
+    onStart: fields.choice('on_start', ['skip', 'run']) ?? 'skip',
     timeoutMs: fields.duration('timeout') ?? DEFAULT_TIMEOUT_MS,
     sensitive: readSensitive(fields, context),
     once: fields.choice('once', ['host', 'cluster']) ?? 'host',
@@ -46,6 +47,7 @@ export function readHook(fields: Fields, number: number, context: FileContext): 
     wait: readWait(fields, undefined),
   };
   if (command !== undefined) checkBatch(fields, command, settings);
+  if (settings.onStart === 'run') checkOnStart(fields, settings);
   fields.rejectUnknown();
   const target = command ?? webhook;
   if (target === undefined) return undefined;
@@ -78,6 +80,21 @@ function checkBatch(
       'command',
       `command uses ${variable}, which describes a single change and isn't set for a batch: write batch = false, or read the changes from standard input`,
     );
+}
+
+/** The keys that exist restore the state of one host, which neither a receiver nor the other hosts lose with it. */
+function checkOnStart(fields: Fields, { afterFiles, once }: Pick<Hook, 'afterFiles' | 'once'>): void {
+  const conflicts = [
+    [fields.has('url'), 'url', 'use a command, such as curl'],
+    [afterFiles, 'after_files', 'remove after_files'],
+    [once === 'cluster', 'once = "cluster"', 'remove once, so that each host runs the hook'],
+  ] as const;
+  for (const [isSet, setting, remedy] of conflicts)
+    if (isSet)
+      fields.error(
+        'on_start',
+        `on_start = "run" can't be used with ${setting}: remove on_start, or ${remedy}`,
+      );
 }
 
 export function isWebhook(target: Hook['target']): target is Webhook {

@@ -250,6 +250,8 @@ export interface Hook {
   readonly minEntries?: number | undefined;
   /** What happens at a put of the value that a key already has; `skip` by default. */
   readonly onUnchanged?: 'skip' | 'run' | undefined;
+  /** Whether it gets the keys that exist at its start; `skip` by default. */
+  readonly onStart?: 'skip' | 'run' | undefined;
   readonly target: CommandSpec | Webhook;
   readonly timeoutMs: number;
   /** Whether one run gets all changes that are waiting, or only one. */

@@ -106,6 +106,11 @@ export class EventQueue {
     for (const event of input.events) {
       this.#events.push(event);
       this.#bytes += estimateBytes(event);
+      // The keys that exist are in memory anyway, so they don't count against the limits.
+      if (event.change === 'existing') {
+        this.#compactAt++;
+        this.#compactAtBytes += estimateBytes(event);
+      }
       if (this.#overflow === 'keep') continue;
       if (this.#events.length > this.#compactAt || this.#bytes > this.#compactAtBytes) this.#compact();
     }

@@ -6,9 +6,9 @@ export interface HookEvent {
   readonly type: 'put' | 'delete';
   /**
    * What has happened to the key: `created`, `changed` or `unchanged` for a put, `deleted` or `expired` for a delete.
-   * Undefined if the source doesn't reveal it.
+   * Undefined if the source doesn't reveal it. `existing` is no change, but a key that `on_start` gives the hook.
    */
-  readonly change?: 'created' | 'changed' | 'unchanged' | 'deleted' | 'expired' | undefined;
+  readonly change?: 'created' | 'changed' | 'unchanged' | 'existing' | 'deleted' | 'expired' | undefined;
   readonly key: string;
   /** Empty for a delete. */
   readonly value: string;

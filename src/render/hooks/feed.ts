@@ -1,3 +1,4 @@
+import { compareBytes } from '../../lib/text/index.js';
 import {
   type ChangeBatch,
   inSubtrees,
@@ -41,6 +42,8 @@ export class HookFeed {
   #startedAt = 0;
   /** The checkpoint's revision at the last snapshot. If the snapshot was older, the source repeats the changes up to here. */
   #seenUntil = 0;
+  /** See `SourceListener.newest`. A member that has just started reaches it only after the changes that it has missed. */
+  #newest = Number.POSITIVE_INFINITY;
   #restoredAt: number | undefined;
 
   constructor(options: HookFeedOptions) {
@@ -56,6 +59,16 @@ export class HookFeed {
   /** The revision after which keys count that are new to the hook; undefined before the first snapshot. */
   get startedAt(): number | undefined {
     return this.#known && this.#startedAt;
+  }
+
+  /** One event for each key of the hook; undefined until the feed has caught up with the store. */
+  existingKeys(): readonly HookEvent[] | undefined {
+    const { keys, canResume } = this.#options;
+    if (this.#known === undefined || (canResume && this.#sourceRevision < this.#newest)) return undefined;
+    return [...this.#known.values()]
+      .filter(({ key }) => isHookKey(keys, key))
+      .sort((a, b) => compareBytes(a.key, b.key))
+      .map((pair) => ({ ...putEvent(pair, undefined), change: 'existing' }));
   }
 
   resumeFrom(): Checkpoint | undefined {
@@ -116,6 +129,7 @@ export class HookFeed {
   /** Returns a gap if the store turns out to be behind the checkpoint. */
   newest(revision: number): HookBatch | undefined {
     const isBehind = revision < this.#unconfirmed;
+    this.#newest = revision;
     this.#unconfirmed = 0;
     return isBehind ? this.#checkpoint && this.#restart(this.#checkpoint.origin, 'replaced') : undefined;
   }

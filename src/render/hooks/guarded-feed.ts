@@ -38,13 +38,15 @@ export interface GuardedFeedOptions {
   readonly onChanges: (batch: HookBatch) => void;
   /** Called with what the hook gets, whenever the checkpoint has changed, possibly without events. */
   readonly onBatch: (batch: HookBatch) => void;
-  readonly onBlockChange: () => void;
+  /** Called when `block` or `owesKeys` has changed. */
+  readonly onChange: () => void;
 }
 
 /**
  * A {@link HookFeed} that leaves out puts that change nothing, and blocks the hook while its keys seem lost. A blocked
  * hook gets no events, and its checkpoint doesn't move. When the keys are back, or an operator accepts their loss, the
- * hook resumes with a gap. The block is part of the checkpoint, so it survives a restart.
+ * hook resumes with a gap. The block is part of the checkpoint, so it survives a restart. With `on_start`, the feed
+ * also passes on the keys that exist, as soon as it has caught up with the store and isn't blocked.
  */
 export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconnected'> {
   readonly #options: GuardedFeedOptions;
@@ -56,6 +58,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   #emptied: readonly EmptiedEntry[] = [];
   #checkpoint: Checkpoint | undefined;
   #block: HookBlock | undefined;
+  #hasGivenKeys = false;
 
   constructor(options: GuardedFeedOptions) {
     const { start, declaredAt, source } = options;
@@ -83,6 +86,11 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
 
   get block(): HookBlock | undefined {
     return this.#block;
+  }
+
+  /** Whether the keys that exist have yet to be passed on. */
+  get owesKeys(): boolean {
+    return this.#options.hook().onStart === 'run' && !this.#hasGivenKeys;
   }
 
   resumeFrom(): Checkpoint | undefined {
@@ -124,6 +132,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   newest(revision: number): void {
     const batch = this.#feed.newest(revision);
     if (batch !== undefined) this.#deliver(batch);
+    else this.#giveKeys();
   }
 
   changes(changes: ChangeBatch): void {
@@ -151,9 +160,11 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     return true;
   }
 
-  /** Applies settings that have changed. */
-  refresh(): void {
+  /** Applies settings that have changed. `isNew`: the hook counts as one that hasn't had the keys that exist. */
+  refresh(isNew = false): void {
+    if (isNew) this.#hasGivenKeys = false;
     if (this.#isBlocked) this.#deliver({ revision: this.#feed.checkpoint?.revision ?? 0, events: [] });
+    else this.#giveKeys();
   }
 
   get #isBlocked(): boolean {
@@ -205,6 +216,15 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     if (hasWork(batch)) onChanges(batch);
     onBatch(isLost ? { revision, events: [] } : batch);
     this.#updateBlock();
+    this.#giveKeys();
+  }
+
+  #giveKeys(): void {
+    const events = this.owesKeys && !this.#isBlocked ? this.#feed.existingKeys() : undefined;
+    if (events === undefined) return;
+    this.#hasGivenKeys = true;
+    this.#options.onBatch({ revision: this.#feed.checkpoint?.revision ?? 0, events });
+    this.#options.onChange();
   }
 
   /** Adds a batch to the blockage, or begins one if the batch loses keys. Returns undefined if there is no blockage. */
@@ -251,7 +271,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   }
 
   #updateBlock(): void {
-    const { hook, log, onBlockChange } = this.#options;
+    const { hook, log, onChange } = this.#options;
     const [before, block] = [this.#block, this.#currentBlock()];
     if (JSON.stringify(block) === JSON.stringify(before)) return;
     this.#block = block;
@@ -260,7 +280,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
         { hook: hook().name, guard: block.kind, keys: block.paths.join(', ') },
         `a hook is blocked: ${explain(reasonOfBlock(block, hook()), situationOf(hook().name))}`,
       );
-    onBlockChange();
+    onChange();
   }
 
   #currentBlock(): HookBlock | undefined {

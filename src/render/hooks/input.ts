@@ -37,11 +37,15 @@ export function hasWork({ events, gap }: HookBatch): boolean {
   return events.length > 0 || gap !== undefined;
 }
 
-/** Whether there is a gap, or a change of a layer beside the store. No revision shows whether these were delivered. */
+/**
+ * Whether there is a gap, an existing key, or a change of a layer beside the store. No revision shows whether these were
+ * delivered.
+ */
 export function lacksRevision(input: Pick<HookBatch, 'events' | 'gap'> | undefined): boolean {
   return (
     input !== undefined &&
-    (input.gap !== undefined || input.events.some(({ modRevision }) => modRevision === 0))
+    (input.gap !== undefined ||
+      input.events.some(({ modRevision, change }) => modRevision === 0 || change === 'existing'))
   );
 }
 

@@ -30,7 +30,7 @@ export interface IntakeDeps {
   readonly onLookahead: () => void;
   /** Called whenever the checkpoint has moved, possibly without events. */
   readonly onBatch: (batch: HookBatch) => void;
-  /** Called when an outage or a block begins or ends, and when the hook is no longer behind. */
+  /** Called when an outage or a block begins or ends, and when the hook is no longer behind or owed its keys. */
   readonly onChange: () => void;
 }
 
@@ -104,7 +104,12 @@ export class Intake {
   }
 
   get hasWorkWithoutRevision(): boolean {
-    return this.#lookahead?.hasWorkWithoutRevision === true;
+    return this.#lookahead?.hasWorkWithoutRevision === true || this.owesKeys;
+  }
+
+  /** See `GuardedFeed.owesKeys`. */
+  get owesKeys(): boolean {
+    return this.#feed?.owesKeys === true;
   }
 
   /** Whether the hook gets no changes, because its keys seem lost. */
@@ -129,7 +134,12 @@ export class Intake {
 
   /** The revision of the newest event or gap; 0 if there has been none. */
   get newestEventRevision(): number {
-    return this.#eventRanges.at(-1)?.to ?? 0;
+    return Math.max(this.#eventRanges.at(-1)?.to ?? 0, this.#keysRevision ?? 0);
+  }
+
+  /** With `on_start`, the keys that exist stand for all changes up to this revision. */
+  get #keysRevision(): number | undefined {
+    return this.#deps.hook().onStart === 'run' ? this.startedAt : undefined;
   }
 
   /** Subscribes to the changes after `start`, or without it, to those from now on. See `HookFeedOptions`. */
@@ -147,7 +157,7 @@ export class Intake {
         this.#lastBatchRevision = batch.revision;
         onBatch(batch);
       },
-      onBlockChange: onChange,
+      onChange,
     });
     this.#feed = feed;
     this.#live = { closed: new AbortController() };
@@ -163,7 +173,11 @@ export class Intake {
 
   /** Whether there may have been an event of one of these revisions. */
   hasEventsIn(from: number, to: number): boolean {
-    return from <= to && this.#eventRanges.some((range) => range.from <= to && from <= range.to);
+    if (from > to) return false;
+    return (
+      from <= (this.#keysRevision ?? -1) ||
+      this.#eventRanges.some((range) => range.from <= to && from <= range.to)
+    );
   }
 
   /** See `SourceSubscription.catchUp`. */
@@ -201,7 +215,11 @@ export class Intake {
         receive(true, () => target().snapshot(snapshot));
       },
       changes: (batch) => receive(canDefer(batch, feed.resumeFrom()), () => target().changes(batch)),
-      newest: (revision) => receive(false, () => target().newest(revision)),
+      newest: (revision) => {
+        receive(false, () => target().newest(revision));
+        // `on_start` waits for this revision, which a watch doesn't report unless it has changed one of the keys.
+        void this.catchUp(revision, reader.closed.signal);
+      },
       connected: () => setError(undefined),
       disconnected: setError,
     });

@@ -41,13 +41,19 @@ export function splitDelivery(
 
 /** Whether the source would repeat the events after a restart. A blocked hook resumes reading after them. */
 function isReplayable({ events }: HookInput, { guard }: Checkpoint): boolean {
-  return guard?.blockage === undefined && events.every(({ modRevision }) => modRevision > 0);
+  return (
+    guard?.blockage === undefined &&
+    events.every(({ modRevision, change }) => modRevision > 0 || change === 'existing')
+  );
 }
 
 /** The checkpoint after each event but the last. */
 function checkpointsBetween({ events }: HookInput, last: Checkpoint): readonly Checkpoint[] {
   // No checkpoint may pass an undelivered event, and events aren't always in the order of revisions: see `ChangeBatch`.
-  const oldestFrom = events.map((event) => (event.first ?? event).modRevision);
+  // Existing keys hold back no checkpoint, because each start repeats them.
+  const oldestFrom = events.map((event) =>
+    event.change === 'existing' ? last.revision + 1 : (event.first ?? event).modRevision,
+  );
   for (let index = events.length - 2; index >= 0; index--)
     oldestFrom[index] = Math.min(oldestFrom[index] ?? 0, oldestFrom[index + 1] ?? 0);
   let partial: PartialRevision | undefined;

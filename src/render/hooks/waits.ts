@@ -10,7 +10,7 @@ export type WaitOutcome = 'delivered' | 'failed' | 'failedEarlier' | 'aborted';
 export interface WaitedHook {
   readonly checkpoint: Checkpoint | undefined;
   readonly activity: HookActivity;
-  /** Whether a gap, or a change of a layer beside the store, is waiting. The checkpoint doesn't tell that. */
+  /** Whether something is waiting of which the checkpoint tells nothing: see `lacksRevision`. */
   hasWorkWithoutRevision(): boolean;
   /** Set after a failed run: no change up to this revision is a reason to try again early. */
   readonly failedThrough: number | undefined;

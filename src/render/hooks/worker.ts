@@ -172,8 +172,10 @@ export class HookWorker {
   /** Applies settings with the same keys and {@link sharedId} to later runs. A new command or URL is tried at once. */
   update(hook: Hook): void {
     const isNewTarget = identityOf(hook).command !== identityOf(this.#hook).command;
+    // With another name and another command, it has only taken over the position of a hook with the same keys.
+    const isNew = hook.onStart !== this.#hook.onStart || (isNewTarget && hook.name !== this.#hook.name);
     this.#hook = hook;
-    this.guard?.refresh();
+    this.guard?.refresh(isNew);
     this.refreshPause();
     if (isNewTarget) this.retry();
     this.#gate.recheck();
@@ -241,11 +243,12 @@ export class HookWorker {
     return this.#intake.hasEventsIn(from, to);
   }
 
-  /** Whether the hook has started too late for a change. A run for a gap stands for all earlier changes. */
+  /** Whether the hook has started too late for a change. A gap, or the keys of `on_start`, stand for all earlier ones. */
   async hasMissed(change: RevisionsOfChange, signal: AbortSignal): Promise<boolean> {
     const { history } = this.#deps.source;
     const { startedAt } = this.#intake;
-    if (startedAt === undefined || history === undefined || this.#totals.gaps > 0) return false;
+    const isCovered = this.#totals.gaps > 0 || this.#hook.onStart === 'run';
+    if (startedAt === undefined || history === undefined || isCovered) return false;
     const own = { revision: startedAt, subtrees: this.#earlierSubtrees };
     const start = this.#sharedStart === undefined ? own : { revision: this.#sharedStart, subtrees: [] };
     return await precedesStart(change, this.#hook, start, history, signal);
@@ -295,7 +298,8 @@ export class HookWorker {
     if (gate.is === 'Held') return { is: 'Held', by: gate.by };
     if (activity.is !== 'Idle') return activity;
     if (this.#backlog.isEmpty && gate.is !== 'Open') return { is: 'AwaitingFiles' };
-    if (this.#backlog.isEmpty) return this.#intake.isBehind ? { is: 'Running' } : activity;
+    if (this.#backlog.isEmpty)
+      return this.#intake.isBehind || this.#intake.owesKeys ? { is: 'Running' } : activity;
     if (dueInMs <= 0) return { is: 'Running' };
     if (this.#pacer.loopKey !== undefined) return { is: 'Looping' };
     return { is: this.#hook.wait === undefined ? 'Running' : 'Debouncing' };

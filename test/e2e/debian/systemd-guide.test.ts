@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
 import { expectShown } from '../../support/shown-output.js';
+import { Page } from '../operations/lan.js';
 import { guideSteps, page } from './systemd-guide.js';
 
 /** Fails if its file is missing, as it is after each boot. */
@@ -42,6 +43,22 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
     expect(await reboot()).not.toMatch(/Failed to start (?:nginx|app)|timed out/);
     expect(await host.sh('curl -sS localhost:8080; systemctl is-active app')).toBe('helloactive\n');
     await expect.poll(status, { timeout: 30_000 }).toBe('files: 2 up to date\n');
+  });
+
+  test('the hook of the guide to hooks restores its routes after a reboot', async () => {
+    const guide = new Page('how-to/hook.md');
+    const routes = () => host.sh('ip route show type blackhole');
+    await host.sh('confetctl put /blocked/192.0.2.1 earlier');
+    await host.write('/etc/confetd/conf.d/routes.toml', guide.block('routes'));
+    await expect.poll(routes, { timeout: 30_000 }).toContain('192.0.2.1');
+    await host.sh('confetctl del --wait /blocked/192.0.2.1');
+    expectShown(await host.sh(guide.block('block')), guide.outputOf('block'));
+    // The network of this host outlives its reboot.
+    await host.sh('ip route flush type blackhole');
+    await reboot();
+    await host.sh('confetctl wait --strict');
+    expect((await routes()).trim()).toBe('blackhole 192.0.2.7');
+    await host.sh('rm /etc/confetd/conf.d/routes.toml');
   });
 
   test('the status line and the journal show a failure', async () => {

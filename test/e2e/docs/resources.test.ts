@@ -288,6 +288,7 @@ describe('defaults', () => {
       ['template.prune', '`true`'],
       ['hook.prefix', '`""`'],
       ['hook.on_unchanged', '`"skip"`'],
+      ['hook.on_start', '`"skip"`'],
       ['hook.timeout', '`"60s"`'],
       ['hook.once', '`"host"`'],
       ['hook.batch', '`false`'],

@@ -117,6 +117,25 @@ test('a hook gets the first put of a member that has joined, and no earlier one'
   expect(delivered()).toEqual(['/h/first']);
 }, 60_000);
 
+test('on_start gives the keys after the changes that a stopped member has missed', async () => {
+  const { args, declare, delivered } = confdir();
+  declare('on_start = "run"');
+  const withoutHook = confdir().args;
+  const argsOf = (name: string) => (name === 'm1' ? args : withoutHook);
+  const cluster = await Cluster.start({ kind: 'confetd', size: 3, renders: true, args: argsOf });
+  onTestFinished(() => cluster.close());
+  const [member, other] = [cluster.member('m1'), cluster.member('m2')];
+  await put(member.endpoint, '/h/a');
+  await settled(member.endpoint);
+  await member.stop();
+  const before = delivered();
+  await put(other.endpoint, '/h/b');
+  await put(other.endpoint, '/other');
+  await member.restart();
+  await settled(member.endpoint);
+  expect(delivered()).toEqual([...before, '/h/b', '/h/a', '/h/b']);
+}, 60_000);
+
 test.each([
   ['', []],
   ['once = "cluster"', []],
@@ -219,5 +238,24 @@ describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
     );
     await settled(endpoint);
     expect(delivered()).toEqual(['/h/first', '/i/first']);
+  });
+
+  test('on_start gives the keys after the missed changes, although the last change is unrelated', async () => {
+    const { directory, args, declare, delivered } = confdir();
+    const etcd = await startEtcdProgram(program);
+    onTestFinished(() => etcd.stop());
+    declare('on_start = "run"');
+    const flags = ['--backend', 'etcdv3', '--watch', '--node', etcd.endpoint, '--state-dir', 'state'];
+    for (const [key, expected] of [
+      ['/h/a', ['/h/a']],
+      ['/h/b', ['/h/a', '/h/b', '/h/a', '/h/b']],
+    ] as const) {
+      await put(etcd.endpoint, key);
+      await put(etcd.endpoint, '/other');
+      const daemon = spawnConfetd([...args, ...flags], { cwd: directory });
+      onTestFinished(async () => void (await daemon.end('SIGTERM')));
+      await eventually(async () => expect(delivered()).toEqual(expected));
+      await daemon.end('SIGTERM');
+    }
   });
 });

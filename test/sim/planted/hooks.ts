@@ -1,5 +1,6 @@
 import { Backlog } from '../../../src/render/hooks/backlog.js';
 import { CheckpointFile } from '../../../src/render/hooks/checkpoints.js';
+import { HookFeed } from '../../../src/render/hooks/feed.js';
 import { FileGate } from '../../../src/render/hooks/file-gate.js';
 import type { HookBatch } from '../../../src/render/hooks/input.js';
 import { RendererSession } from '../../../src/render/session.js';
@@ -64,10 +65,17 @@ const waitOnlyForFiles: PlantedBug = {
     ),
 };
 
+const omitExistingKeys: PlantedBug = {
+  ...OF_HOOKS,
+  name: 'start a hook with on_start without its keys',
+  plant: () => wrap(HookFeed.prototype, 'existingKeys', () => () => []),
+};
+
 export const HOOK_BUGS: readonly PlantedBug[] = [
   dropFailedRun,
   forgetPosition,
   ignoreFiles,
   resumeWithoutGap,
   waitOnlyForFiles,
+  omitExistingKeys,
 ];

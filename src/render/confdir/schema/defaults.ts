@@ -30,6 +30,7 @@ const DEFAULTS: Readonly<Record<string, Default>> = {
   'rollout.healthy_for': '10s',
   'hook.timeout': '60s',
   'hook.on_unchanged': 'skip',
+  'hook.on_start': 'skip',
   'hook.once': 'host',
   'hook.batch': false,
   'hook.after_files': false,

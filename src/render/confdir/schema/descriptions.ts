@@ -93,6 +93,8 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'hook.min_entries':
     'Blocks the hook if a deletion or an expiry leaves fewer keys than this. If unset, only keys that seem to be lost block the hook. Set it to 0 if it is normal for all keys to disappear at once.',
   'hook.on_unchanged': 'Whether the hook runs when a key is written with the value that it already has.',
+  'hook.on_start':
+    'Whether the command also gets the keys that exist, when the daemon starts and when the hook or its `keys` are new.',
   'hook.prefix': 'A directory that is put in front of each entry of `keys`.',
   'hook.command':
     'The command to run. It gets each change in environment variables, and as a line of JSON on standard input.',

@@ -50,6 +50,9 @@ export class HookCheck {
   /** The value of `#attempted` when a run last failed. */
   #failed: Received | undefined;
   #isRunning = false;
+  /** With `on_start`: the revision at which this process began, and the keys that it has yet to give the receiver. */
+  #startedAt = 0;
+  #owed = new Set<string>();
   /** The contents of each file that count as applied, besides those that its program has loaded. */
   readonly #applied = new Map<ManagedFile, Set<Text>>();
 
@@ -67,6 +70,11 @@ export class HookCheck {
     this.#attempted = undefined;
     this.#isRunning = false;
     this.#received = 0;
+    const { keys } = this.#world;
+    this.#startedAt = keys.revision;
+    this.#owed = new Set(
+      this.#keys().filter((key) => this.hook.runsOnStart && keys.value(key) !== undefined),
+    );
   }
 
   /** The source gives the hook a snapshot, because it has no position, or because its position is of no use. */
@@ -113,8 +121,12 @@ export class HookCheck {
     // With one run for each change, the gap comes last. The changes that it covers count as missing until then.
     const mayFollowBlock = this.#mayBlock && (gapRevision !== undefined || events.length === 1);
     for (const event of events) {
-      this.#checkTruth(event);
-      this.#checkOrder(event, last.get(event.key), earlier, mayFollowBlock);
+      if (event.change === 'existing')
+        this.#checkExisting(event, last.get(event.key), earlier, mayFollowBlock);
+      else {
+        this.#checkTruth(event);
+        this.#checkOrder(event, last.get(event.key), earlier, mayFollowBlock);
+      }
       if (this.hook.afterFiles) this.#checkFiles(event);
       last.set(event.key, event);
       earlier.add(idOf(event.key, event.modRevision));
@@ -130,9 +142,10 @@ export class HookCheck {
 
   /** The receiver has done its work, whether or not confetd learns of it. */
   onProcessed({ events, gapRevision }: Received): void {
-    for (const { key, value, modRevision } of events) {
+    for (const { key, value, change, modRevision } of events) {
       this.#picture.set(key, value);
-      this.#settle(key, modRevision);
+      if (change === 'existing') this.#owed.delete(key);
+      else this.#settle(key, modRevision);
     }
     if (gapRevision === undefined) return;
     this.#world.count('gaps');
@@ -152,6 +165,7 @@ export class HookCheck {
       const { events = [], gapRevision = 0 } = this.#attempted ?? {};
       this.#attempted = undefined;
       for (const { key, modRevision } of events) skip(key, modRevision);
+      for (const { key, change } of events) if (change === 'existing') this.#owed.delete(key);
       this.#floor = Math.max(this.#floor, gapRevision);
       if (gapRevision > 0) this.#reread();
     } else if (this.hook.afterFiles && (is === 'Held' || is === 'Disconnected'))
@@ -163,9 +177,11 @@ export class HookCheck {
     const missing = this.#missing(from, to);
     const detail = `lacks ${missing.join(' ')} after a wait for revision ${to}`;
     this.#check('a successful wait means that the hook has run', missing.length === 0, detail);
+    if (from === 0) this.#checkOwed();
   }
 
   onUpToDate(): void {
+    this.#checkOwed();
     const missing = this.#missing(0, this.#received);
     this.#check(
       'an up-to-date hook has got every change',
@@ -183,6 +199,45 @@ export class HookCheck {
     );
     const detail = wrong.map((key) => `knows ${key} as ${this.#picture.get(key)}`).join(', ');
     this.#check("a hook's picture equals the keys", wrong.length === 0, detail);
+  }
+
+  #checkOwed(): void {
+    if (!this.hook.runsOnStart) return;
+    const { keys } = this.#world;
+    // A key that was deleted meanwhile may have been gone when the hook read its keys.
+    const deleted = keys
+      .changes(this.#startedAt + 1, keys.revision)
+      .filter(({ key, revision }) => keys.value(key, revision) === undefined);
+    const owed = [...this.#owed].filter((key) => !deleted.some((one) => one.key === key));
+    this.#check(
+      'a hook with on_start has got the keys that exist',
+      owed.length === 0,
+      `lacks ${owed.join(' ')}`,
+    );
+  }
+
+  #checkExisting(
+    event: ReceivedEvent,
+    last: ReceivedEvent | undefined,
+    earlier: ReadonlySet<string>,
+    mayFollowBlock: boolean,
+  ): void {
+    const { keys } = this.#world;
+    const { key, value, modRevision } = event;
+    const until = Math.max(this.#startedAt, modRevision);
+    const isPut =
+      this.hook.reads(key) && keys.isPut(key, modRevision) && keys.value(key, modRevision) === value;
+    const isLatest =
+      modRevision >= (last?.modRevision ?? 0) &&
+      !keys.changes(modRevision + 1, until).some((one) => one.key === key);
+    const passed = mayFollowBlock
+      ? []
+      : this.#missing(this.#lostThrough + 1, until).filter((id) => !earlier.has(id));
+    this.#check(
+      'existing keys come after the missed changes, with their latest values',
+      this.hook.runsOnStart && isPut && isLatest && passed.length === 0,
+      `gets ${describeEvent(event)}, without ${passed.join(' ')}`,
+    );
   }
 
   #checkTruth(event: ReceivedEvent): void {

@@ -58,6 +58,8 @@ export const HOOK_INVARIANTS = [
   'a hook gets the changes of a key in order',
   'after_files gets only what the files have applied',
   'a hook keeps its position',
+  'existing keys come after the missed changes, with their latest values',
+  'a hook with on_start has got the keys that exist',
   'an up-to-date hook has got every change',
   'a successful wait means that the hook has run',
   'a hook recovers',

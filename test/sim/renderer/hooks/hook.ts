@@ -23,6 +23,7 @@ export class SimulatedHook {
   readonly directory: string;
   readonly afterFiles: boolean;
   readonly runsOnUnchanged: boolean;
+  readonly runsOnStart: boolean;
   readonly minEntries: number | undefined;
   fault: (typeof RECEIVER_FAULTS)[number] | undefined;
   readonly #selection: (typeof SELECTIONS)[number];
@@ -33,6 +34,7 @@ export class SimulatedHook {
     this.directory = `/jobs/${kind}`;
     this.afterFiles = dice.chance(0.4);
     this.runsOnUnchanged = dice.chance(0.3);
+    this.runsOnStart = kind === 'command' && !this.afterFiles && dice.chance(0.6);
     this.minEntries = dice.pick([undefined, undefined, undefined, 0, 2, 4]);
     this.#selection = dice.pick(SELECTIONS);
     this.#definition = this.#draw(dice);
@@ -58,6 +60,7 @@ export class SimulatedHook {
       `keys = ${JSON.stringify([this.directory, ...this.#selection[0]])}`,
       `after_files = ${this.afterFiles}`,
       `on_unchanged = "${this.runsOnUnchanged ? 'run' : 'skip'}"`,
+      `on_start = "${this.runsOnStart ? 'run' : 'skip'}"`,
       ...(this.minEntries === undefined ? [] : [`min_entries = ${this.minEntries}`]),
       `batch = ${dice.chance(0.5)}`,
       `timeout = "${dice.pick(['2s', '60s'])}"`,

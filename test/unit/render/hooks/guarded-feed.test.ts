@@ -25,7 +25,7 @@ function setup(origin: string, pairs: readonly Pair[], settings: Partial<Hook> =
         ...events.map(({ type, change = type, key, previous }) => `${change} ${key} ${previous ?? '-'}`),
       ),
     onChanges: () => {},
-    onBlockChange: () => {},
+    onChange: () => {},
   });
   let revision = (start?.guard?.blockage?.received ?? start)?.revision ?? 1;
   const apply = (changes: readonly KeyUpdate[], more: Partial<ChangeBatch> = {}) =>

@@ -41,6 +41,8 @@ export class HistorySource implements Source {
   origin = 'c';
   /** For hosts that are created later. If set, the history is also replayed one revision at a time. */
   maxQueuedEvents: number | undefined;
+  /** The newest revision of the cluster, if this source lags behind it. */
+  newest: number | undefined;
   #revision = 1;
   #compacted = 0;
   readonly #log: { readonly revision: number; readonly change: KeyUpdate }[] = [];
@@ -103,6 +105,7 @@ export class HistorySource implements Source {
       const start = isResumed ? Math.min(from.revision, currentRevision) : currentRevision;
       this.#listeners.add(listener);
       listener.snapshot({ ...this.#at(start), currentRevision });
+      if (this.canResume) listener.newest?.(this.newest ?? currentRevision);
       const step = this.maxQueuedEvents === undefined ? currentRevision : 1;
       for (let after = start; after <= currentRevision; after += step) {
         const revision = Math.min(after + step, currentRevision);
