@@ -22,6 +22,7 @@ import { longPoll } from './scenarios/long-poll.js';
 import { million } from './scenarios/million.js';
 import { newClients } from './scenarios/new-clients.js';
 import { change } from './scenarios/render/change.js';
+import { monitoring } from './scenarios/render/monitoring.js';
 import { onetime } from './scenarios/render/onetime.js';
 import { render } from './scenarios/render/render.js';
 import { scale } from './scenarios/render/scale.js';
@@ -50,6 +51,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   scale,
   sites,
   waits,
+  monitoring,
   hooks,
   fleet,
   kv,

@@ -113,6 +113,11 @@ The last rows are from a cluster of three, without nginx. All members render the
     about:
       'We measure the processor time of the daemon, including its store, for a change that affects one file. In the first two rows, a client waits until the change is applied, as `confetctl put --wait` does. In the others, a command (a hook) runs after the file is written. Rows that end in “of 100” divide the time with 5,000 unrelated files by the time with 100.',
   },
+  monitoring: {
+    title: 'Scrapes and health checks',
+    about:
+      'We measure the processor time of the daemon, including its store, for one request. All files belong to one `for_each`, and are up to date. Rows with the unit × divide the time with 2,100 files by the time with 10; our targets are 3.5 for `/metrics`, and 2 for `/readyz/render`. The last row counts how often the daemon’s threads wake in the 15 seconds after these requests, which include a garbage collection.',
+  },
   hooks: {
     title: 'Hooks',
     about: `A hook is a command that confetd runs when keys change. We compare a hook on confetd’s own store with \`etcdctl watch -- sh -c …\` on etcd. The first row measures from writing a key until the command has written the value to a file, with 20 ms between the puts.

@@ -38,7 +38,7 @@ const SECTIONS = [
   {
     names: /^confetd_render_/,
     heading: 'Metrics of rendered files',
-    text: 'The label `resource` is the name of the resource in conf.d, and `dest` is the path of the rendered file. The [reference of states](states.md) lists the values of `state` and `reason`. The *source* is the backend from which confetd reads the keys. On a host with more than 2,000 files, only the first 2,000 have series of their own.',
+    text: "The label `resource` is the name of the resource in conf.d, and `dest` is the path of the rendered file. The [reference of states](states.md) lists the values of `state` and `reason`. The *source* is the backend from which confetd reads the keys.\n\nA file always has series of its own while it isn't up to date, has a warning, has failed its last reload, or holds a certificate that expires within 30 days. So its alerts fire however many files there are. Of the other files, only the first 2,000 without `for_each` have series, which keeps scrapes cheap; `confetd_render_resources` counts them all. The counters of a `for_each` are the sums over its files, and their `dest` is the one in conf.d, such as `/etc/nginx/sites/{{name}}.conf`.",
   },
   {
     names: /^confetd_hook_/,
@@ -75,7 +75,7 @@ confetd serves metrics for Prometheus at \`/metrics\`, on its client port and on
 
 If you watch only one metric, take \`confetd_render_resource_ready\`: the query \`confetd_render_resource_ready == 0\` lists the files that aren't up to date.
 
-Counters start at 0 whenever the part of the daemon that they describe, the store or the renderer, starts. confetd also serves the usual \`process_*\` and \`nodejs_*\` metrics. To measure the delay of the event loop for them, it takes 100 samples a second, beginning with the first scrape.
+Counters start at 0 whenever the part of the daemon that they describe, the store or the renderer, starts. confetd also serves the usual \`process_*\` and \`nodejs_*\` metrics. Sampling the delay of the event loop would keep an idle daemon awake, so \`nodejs_eventloop_active_seconds_total\`, the time during which the store's thread was busy, takes the place of \`nodejs_eventloop_lag_*\`.
 
 ${sections.join('\n')}`;
 }

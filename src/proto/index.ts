@@ -33,14 +33,16 @@ export {
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
 export {
   type BriefStatus,
+  countFiles,
   describeTrigger,
+  type FileSelection,
   isInvalidList,
   isProblem,
   MAX_WAIT_KEYS,
   type PreviousFile,
+  type ResourceCounters,
   STATES,
   type State,
-  type StatusOptions,
   stateName,
   stateText,
   warningLabel,

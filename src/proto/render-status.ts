@@ -61,13 +61,32 @@ export type PreviousFile = 'serving' | 'in_place' | 'missing' | 'unconfirmed';
  * only from the last scan of the disk. Without `resources`, the type can't be taken for the whole status.
  */
 export interface BriefStatus extends Omit<RenderStatusResponse, 'resources'> {
-  /** The files that aren't up to date, or have a warning. */
+  /** The files of the caller's {@link FileSelection}. */
   readonly notableFiles: readonly ResourceStatus[];
   /** The number of all files. */
   readonly fileCount: number;
+  /** With the selection `monitored`: those of each `for_each`, and of the other listed files. */
+  readonly counters?: readonly ResourceCounters[];
 }
 
-export interface StatusOptions {
-  /** Relies on the last scan of the disk, like {@link BriefStatus}. For metrics and health checks, which list every file. */
-  readonly skipsScan?: boolean;
+/** The number of files in a state. The status must list at least those that aren't up to date. */
+export function countFiles({ notableFiles, fileCount }: BriefStatus, state: State): number {
+  const unlisted = state === 'up_to_date' ? fileCount - notableFiles.length : 0;
+  return unlisted + notableFiles.filter(({ status }) => stateName(status) === state).length;
 }
+
+/**
+ * The files that a {@link BriefStatus} lists.
+ * - `unready`: those that aren't up to date.
+ * - `notable`, the default: also those with a warning.
+ * - `monitored`: also the others that have metrics of their own. See docs/reference/metrics.md.
+ *
+ * Only `notable` and `all` come with `declared`, which takes a pass over all files.
+ */
+export type FileSelection = 'none' | 'unready' | 'notable' | 'monitored' | 'all' | { readonly dest: string };
+
+/** The counters of a file, or the sums over the files of a `for_each`, whose `dest` is that of conf.d. */
+export type ResourceCounters = Pick<
+  ResourceStatus,
+  'name' | 'dest' | 'renders' | 'renderMs' | 'failures' | 'swaps' | 'drifts' | 'reloads' | 'failedReloads'
+>;

@@ -1,5 +1,5 @@
 import type { RejectedValue, RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
-import type { BriefStatus } from '../proto/index.js';
+import type { BriefStatus, FileSelection } from '../proto/index.js';
 import { cleanKey, Mirror, type Source } from './backends/index.js';
 import {
   type Configuration,
@@ -321,8 +321,8 @@ export class Renderer {
     return { ...this.#progress.status(), sensitiveSubtrees: this.#sensitiveSubtrees() };
   }
 
-  briefStatus(): BriefStatus {
-    return { ...this.#progress.briefStatus(), sensitiveSubtrees: this.#sensitiveSubtrees() };
+  briefStatus(files?: FileSelection): BriefStatus {
+    return { ...this.#progress.briefStatus(files), sensitiveSubtrees: this.#sensitiveSubtrees() };
   }
 
   #sensitiveSubtrees(): string[] {

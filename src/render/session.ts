@@ -8,7 +8,7 @@ import {
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../proto/generated/render.js';
-import type { BriefStatus, StatusOptions } from '../proto/index.js';
+import type { BriefStatus, FileSelection } from '../proto/index.js';
 import type { Source, SourcePosition } from './backends/index.js';
 import { type ConfigDirectory, type Configuration, NO_DEFINITIONS, type Problem } from './confdir/index.js';
 import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
@@ -195,15 +195,15 @@ export class RendererSession {
     return await this.renderer.rejections(key, value, Math.max(position.revision, loadedAt));
   }
 
-  async status({ skipsScan }: StatusOptions = {}): Promise<RenderStatusResponse> {
-    await (skipsScan ? this.renderer.checkProcesses() : this.#examine());
+  async status(): Promise<RenderStatusResponse> {
+    await this.#examine();
     return this.#completed(this.renderer.status());
   }
 
   /** Unlike `status`, doesn't scan the disk. */
-  async briefStatus(): Promise<BriefStatus> {
+  async briefStatus(files?: FileSelection): Promise<BriefStatus> {
     await this.renderer.checkProcesses();
-    return this.#completed(this.renderer.briefStatus());
+    return this.#completed(this.renderer.briefStatus(files));
   }
 
   /** Unlike `status`, examines no file and no service. */

@@ -92,7 +92,7 @@ export interface AssemblySettings
 }
 
 /** What an entry point adds to a controller: where its keys come from, and what it wants to be told. */
-export type ControllerSettings = Omit<ControllerDeps, 'files' | 'groups' | 'createFile'> &
+export type ControllerSettings = Omit<ControllerDeps, 'files' | 'groups' | 'createFile' | 'changeCount'> &
   Pick<ReloadGroupDeps, 'snapshot' | 'covers' | 'defersReload'>;
 
 export type Assembly = ReturnType<typeof assemble>;
@@ -114,7 +114,9 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     log,
   });
   const directory = new StateDirectory(files, stateDirectory, log);
-  const records = new Records({ directory, clock, log });
+  let changeCount = 0;
+  const onChange = (): void => void changeCount++;
+  const records = new Records({ directory, clock, log, onChange });
   const pauses = new Pauses({ directory, clock, log });
   const backups = new Backups(files, stateDirectory, deps.makeTemporaryDirectory);
   const writer = new FileWriter({
@@ -170,7 +172,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const createFile = (
     definition: Definition,
     record: ReadonlyRecord = records.of(definition.resource.dest),
-  ): ManagedFile => new ManagedFile(definition, record, fileDeps);
+  ): ManagedFile => new ManagedFile(definition, record, fileDeps, onChange);
 
   // How they get there.
   const check = options.skipsUnavailable ? skippingMissingPrograms(deps.run) : deps.run;
@@ -217,7 +219,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
       },
       rollouts: { clock, log, history, slots, expansion, policy, stopping },
     };
-    return new Controller({ ...callbacks, files: index, groups, createFile });
+    return new Controller({ ...callbacks, files: index, groups, createFile, changeCount: () => changeCount });
   };
 
   return {

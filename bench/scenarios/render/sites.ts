@@ -49,7 +49,7 @@ function contentOf(path: string): string {
   }
 }
 
-async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
+export async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
   const deadline = performance.now() + TIMEOUT_MS;
   while (!(await isDone())) {
     if (performance.now() > deadline) throw new Error(`timed out waiting for ${what}`);
@@ -172,7 +172,7 @@ async function startCluster(count: number): Promise<(round: number) => Promise<r
 }
 
 /** A comparison of the processor time with few and with many sites or files. */
-function comparison(bench: Bench, what: string, few: string, many: string) {
+export function comparison(bench: Bench, what: string, few: string, many: string) {
   const time = (size: string) => figure(`${what}, processor time: ${size}`, 'ms');
   const ratio = figure(`${what}, processor time: ${many}, of ${few}`, '×');
   return {

@@ -15,6 +15,8 @@ export interface RecordDeps {
   readonly directory: StateDirectory;
   readonly clock: Pick<Clock, 'yield'>;
   readonly log: Log;
+  /** Called when a record gets another value. */
+  readonly onChange?: () => void;
 }
 
 /** A record without `set`. Only the reload group of the file may change its record. */
@@ -52,6 +54,7 @@ export class StoredRecord {
   /** Changes the value in memory. */
   set(value: FileRecord): void {
     this.#value = value;
+    this.#deps.onChange?.();
     // An equal value takes the place of the saved one, so that the next comparison finds the same objects.
     if (this.#saved !== undefined && !this.isUnsaved) this.#saved = value;
   }
@@ -114,7 +117,7 @@ export class StoredRecord {
   }
 
   delete(): Promise<void> {
-    this.#value = EMPTY_RECORD;
+    this.set(EMPTY_RECORD);
     this.#saved = EMPTY_RECORD;
     return this.#writing.run(() => this.#deps.directory.remove(this.#name));
   }

@@ -19,6 +19,8 @@ import {
   selectorOfSubtrees,
   type Trigger,
 } from '../desired/index.js';
+import { reasonOfFile } from '../model/index.js';
+import { factsOf } from './facts.js';
 import { groupKeyOf } from './group-files.js';
 import { ReloadGroup, type ReloadGroupDeps } from './reload-group.js';
 import type { FileReport, GroupReport, Schedule } from './reports.js';
@@ -27,6 +29,8 @@ import { TimerQueue } from './timer-queue.js';
 import { SLICE } from './work-queue.js';
 
 export interface ControllerDeps {
+  /** Grows whenever a file, a record or a destination reports a change. */
+  readonly changeCount: () => number;
   /** The files, of which the controller is the only writer, and what it passes on to their groups. */
   readonly files: FileSet;
   readonly groups: ReloadGroupDeps;
@@ -72,6 +76,8 @@ export class Controller {
   readonly #chained = new WeakMap<ReloadGroup, number>();
   /** Consecutive failures of the files that are retried with a backoff of their own. */
   readonly #failures = new WeakMap<ManagedFile, number>();
+  /** The last result of {@link unreadyFiles}, and the state that it was found in. */
+  #unready: { readonly stamp?: string | undefined; readonly files: readonly ManagedFile[] } = { files: [] };
 
   constructor(deps: ControllerDeps) {
     this.#deps = deps;
@@ -102,12 +108,30 @@ export class Controller {
       isDebouncing: this.#timers.isDebouncing(group?.managedFiles.groupedWith(file) ?? file),
       deferral: group?.deferralOf(file),
       dueReload: group?.dueReloadOf(file),
-      retryAtMs: this.#groupDeps.policy.retries
-        ? (this.#timers.dueAtMs(file) ?? group?.retryAtMs(file))
-        : undefined,
       health: group?.health,
       loop: group?.loop,
     };
+  }
+
+  /**
+   * At least the files that aren't up to date. Health checks ask often, so the files are gone through only if a reconcile
+   * is running, or if a file, its record, its destination or its service has changed.
+   */
+  unreadyFiles(): readonly ManagedFile[] {
+    const services = [...this.#serviceGroups].map(({ observed }) => observed);
+    const stamp = this.isIdle ? [this.#deps.changeCount(), this.files.size, ...services].join() : undefined;
+    if (stamp === undefined || stamp !== this.#unready.stamp) {
+      const hasReason = (file: ManagedFile) =>
+        reasonOfFile(factsOf(file, this.scheduleOf(file))) !== undefined;
+      this.#unready = { stamp, files: [...this.files].filter(hasReason) };
+    }
+    return this.#unready.files;
+  }
+
+  /** When a file is tried again, in terms of Clock.monotonicMs(); undefined if no attempt is scheduled. */
+  retryAtMs(file: ManagedFile): number | undefined {
+    if (!this.#groupDeps.policy.retries) return undefined;
+    return this.#timers.dueAtMs(file) ?? this.#groupOf.get(file)?.retryAtMs(file);
   }
 
   /** The files that get a new definition once their group is idle, and may read one of these keys with it. */
@@ -431,7 +455,7 @@ export class Controller {
     listener.onReconciled(
       group,
       report,
-      (file) => this.scheduleOf(file).retryAtMs,
+      (file) => this.retryAtMs(file),
       () => snapshot().keys,
     );
     // The histories of the files now know how to undo a failure, which the other hosts should learn too.

@@ -45,12 +45,11 @@ function editOf({
     return { code: 'WriteFailed', errno: 'ETIMEDOUT', detail };
   }
   if (last === undefined) return undefined;
-  const content =
-    last.disk.sha256 === '' ? `${dest} doesn't exist` : `${dest} has other content than it should`;
-  const differences = [
-    ...(last.disk.sha256 === '' ? [] : last.attributes),
-    ...(isEdited(record.value, last.disk) ? [content] : []),
-  ];
-  if (differences.length === 0) return undefined;
+  const exists = last.disk.sha256 !== '';
+  const attributes = exists ? last.attributes : [];
+  const hasOtherContent = isEdited(record.value, last.disk);
+  if (attributes.length === 0 && !hasOtherContent) return undefined;
+  const content = exists ? `${dest} has other content than it should` : `${dest} doesn't exist`;
+  const differences = hasOtherContent ? [...attributes, content] : attributes;
   return { code: 'Modified', detail: differences.join(', '), awaitsRepair: onDrift === 'repair' };
 }

@@ -46,6 +46,11 @@ export class GroupService {
     return `${this.#processes?.generation ?? ''}@${this.#managedFiles.reloadedAt}`;
   }
 
+  /** Differs whenever something else is known about the service. */
+  get observed(): string {
+    return JSON.stringify([this.#health, this.#processes]);
+  }
+
   /** The files whose reload is due. */
   get dueFiles(): readonly ManagedFile[] {
     return [...this.#managedFiles.unloaded].filter((file) => this.#isDue(file));
@@ -112,8 +117,8 @@ export class GroupService {
 
   /** See `hasMissedFile`. */
   hasMissed(file: ManagedFile): boolean {
-    const processes = this.#isLoading || this.hasLeft(file) ? undefined : this.#processes;
-    return processes !== undefined && hasMissedFile(file.record.value, processes);
+    const processes = this.#isLoading ? undefined : this.#processes;
+    return processes !== undefined && hasMissedFile(file.record.value, processes) && !this.hasLeft(file);
   }
 
   /** Runs a reload. Meanwhile the health isn't checked, because a service that restarts would seem to have crashed. */

@@ -191,6 +191,11 @@ export class ReloadGroup {
     return this.#pacing.loop;
   }
 
+  /** See `GroupService.observed`. */
+  get observed(): string {
+    return this.#service.observed;
+  }
+
   /** See `GroupService.generation`. */
   get generation(): string {
     return this.#service.generation;

@@ -29,8 +29,6 @@ export interface Schedule {
   /** What a deferred file waits for, and why a file waits for a reload. */
   readonly deferral: Reason | undefined;
   readonly dueReload: Reason | undefined;
-  /** In terms of Clock.monotonicMs(); undefined if no attempt is scheduled. */
-  readonly retryAtMs: number | undefined;
   readonly health: Health | undefined;
   readonly loop: ReloadLoop | undefined;
 }

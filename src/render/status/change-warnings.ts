@@ -46,5 +46,5 @@ export function changeWarnings(
   ];
   if (options.syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
   else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped });
-  return warnings.flatMap((warning) => (warning === undefined ? [] : markExpected(warning, options)));
+  return warnings.filter((warning) => warning !== undefined).map((warning) => markExpected(warning, options));
 }

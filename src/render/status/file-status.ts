@@ -12,8 +12,13 @@ import { type ConfigFailure, withConfigFailure } from './config-failure.js';
 import { encodeStatus } from './encode.js';
 import { encodeCommand, encodeService } from './encode-records.js';
 
+/** Longer than the two weeks of packaging/alerts.yml, so that an operator can be alerted earlier. */
+const EXPIRY_NOTICE_MS = 30 * 86_400_000;
+
 /** What the status of a file depends on, apart from the file. */
 export interface StatusInput extends Schedule {
+  /** In terms of Clock.monotonicMs(); undefined if no attempt is scheduled. */
+  readonly retryAtMs: number | undefined;
   /** The revision of the newest keys. */
   readonly revision: number;
   readonly configFailure: ConfigFailure | undefined;
@@ -65,6 +70,18 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
 export function isNotable(file: ManagedFile, schedule: Schedule, options: WarningOptions): boolean {
   const { reason, warnings } = findingsOf(file, schedule, options);
   return reason !== undefined || warnings.length > 0;
+}
+
+/** Whether an alert may be about a file: it is notable, its last reload has failed, or its certificate expires soon. */
+export function needsAttention(
+  file: ManagedFile,
+  schedule: Schedule,
+  options: WarningOptions,
+  nowMs: number,
+): boolean {
+  const { applied, reload } = file.record.value;
+  const expiresSoon = (applied?.expiresAtMs ?? Number.POSITIVE_INFINITY) < nowMs + EXPIRY_NOTICE_MS;
+  return expiresSoon || reload?.ok === false || isNotable(file, schedule, options);
 }
 
 function findingsOf(

@@ -4,7 +4,7 @@ import type {
   RenderWaitResponse,
   ResourceStatus,
 } from '../../proto/generated/render.js';
-import type { BriefStatus } from '../../proto/index.js';
+import type { BriefStatus, FileSelection } from '../../proto/index.js';
 import type { Mirror } from '../backends/index.js';
 import {
   type ConfigError,
@@ -34,7 +34,7 @@ import {
 import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { changeWarnings } from './change-warnings.js';
 import { type ConfigFailure, configFailureOfFile, isLoadError, toldBy } from './config-failure.js';
-import { isNotable, statusOf } from './file-status.js';
+import { isNotable, needsAttention, statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
 import { previousFileOf } from './previous-file.js';
 import { encodeProblem, encodeProblems, type Notice } from './problems.js';
@@ -53,6 +53,8 @@ export interface ProgressDeps {
     'configuration' | 'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
   >;
   readonly controller: WaitedFiles & {
+    retryAtMs(file: ManagedFile): number | undefined;
+    unreadyFiles(): readonly ManagedFile[];
     readonly serviceGroups: Iterable<Pick<ReloadGroup, 'health' | 'managedFiles'>>;
   };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
@@ -64,6 +66,8 @@ export interface ProgressDeps {
 const MAX_SKIPPED = 100;
 /** After this, a hook that waits for files asks again, with its newer changes. */
 const VERDICT_TIMEOUT_MS = 5_000;
+/** Bounds the files without `for_each` that have metrics although they need no attention. */
+const MAX_QUIET_MONITORED = 2_000;
 
 const EMPTIED = 'conf.d has no files left, so no file is written and no hook runs';
 
@@ -150,32 +154,64 @@ export class Progress {
   }
 
   status(): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
-    return this.#statusWith(() => true);
+    return this.#statusOfFiles('all');
   }
 
-  briefStatus(): Omit<BriefStatus, 'sensitiveSubtrees'> {
-    const { controller, options } = this.#deps;
-    const { resources, ...rest } = this.#statusWith((file) =>
-      isNotable(file, controller.scheduleOf(file), options),
-    );
-    return { ...rest, notableFiles: resources, fileCount: [...controller.files].length };
+  briefStatus(selection: FileSelection = 'notable'): Omit<BriefStatus, 'sensitiveSubtrees'> {
+    const { controller, loader } = this.#deps;
+    const { files } = controller;
+    const { resources, ...rest } = this.#statusOfFiles(selection);
+    const brief = { ...rest, notableFiles: resources, fileCount: files.size };
+    if (selection !== 'monitored') return brief;
+    const plain = resources.filter(({ dest }) => files.get(dest)?.resource.item === undefined);
+    return { ...brief, counters: [...plain, ...files.itemCounters(loader.configuration?.resources ?? [])] };
   }
 
-  /** Lists the selected files, and those that an error in the configuration holds back. */
-  #statusWith(isSelected: (file: ManagedFile) => boolean): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
+  /** `held` has the destinations of the files that an error in the configuration holds back. */
+  #select(selection: FileSelection, held: ReadonlyMap<string, unknown>): readonly ManagedFile[] {
+    const { controller, options, clock } = this.#deps;
+    const { files } = controller;
+    if (typeof selection === 'object') return [files.get(selection.dest) ?? []].flat();
+    const heldOr = (isSelected: (file: ManagedFile) => boolean) =>
+      [...files].filter((file) => (held.size > 0 && held.has(file.dest)) || isSelected(file));
+    switch (selection) {
+      case 'none':
+        return [];
+      case 'unready':
+        return files.inOrder(
+          new Set([
+            ...[...held.keys()].flatMap((dest) => files.get(dest) ?? []),
+            ...controller.unreadyFiles(),
+          ]),
+        );
+      case 'notable':
+        return heldOr((file) => isNotable(file, controller.scheduleOf(file), options));
+      case 'monitored': {
+        const nowMs = clock.wallMs();
+        let plainFiles = 0;
+        return heldOr(
+          (file) =>
+            (file.resource.item === undefined && ++plainFiles <= MAX_QUIET_MONITORED) ||
+            needsAttention(file, controller.scheduleOf(file), options, nowMs),
+        );
+      }
+      case 'all':
+        return [...files];
+    }
+  }
+
+  #statusOfFiles(selection: FileSelection): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
     const { controller, feed, loader, reporter } = this.#deps;
     const { errors, warnings } = loader;
     const held = this.#heldBack(controller.files, errors);
     const told = toldBy([...held.values()]);
     return {
-      resources: [...controller.files]
-        .filter((file) => held.has(file.dest) || isSelected(file))
-        .map((file) => this.#statusOf(file, held.get(file.dest))),
+      resources: this.#select(selection, held).map((file) => this.#statusOf(file, held.get(file.dest))),
       ...feed.state.fields,
       configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
       configErrorCount: errors.length,
       staleLists: [],
-      declared: this.#declared(),
+      declared: selection === 'notable' || selection === 'all' ? this.#declared() : [],
       skippedKeys: this.#skippedKeys(),
       changedRevision: Math.max(0, Math.min(this.#changedRevision, this.#expandedRevision())),
       filesKnown: this.#areFilesKnown,
@@ -203,6 +239,7 @@ export class Progress {
     const { clock, controller, mirror, sensitivity, options } = this.#deps;
     const input = {
       ...controller.scheduleOf(file),
+      retryAtMs: controller.retryAtMs(file),
       revision: mirror.revision,
       configFailure,
       sensitive: sensitivity.isSensitive(file.resource),
@@ -343,6 +380,7 @@ export class Progress {
     errors: readonly ConfigError[],
   ): ReadonlyMap<string, ConfigFailure> {
     const held = new Map<string, ConfigFailure>();
+    if (errors.length === 0) return held;
     for (const { dest, definition } of files) {
       const failure = configFailureOfFile(definition, errors);
       if (failure !== undefined) held.set(dest, failure);
@@ -382,11 +420,15 @@ export class Progress {
   /** The most recently written keys that are skipped, and the matches that a `for_each` skips. */
   #skippedKeys(): string[] {
     const { controller, loader } = this.#deps;
-    const named = [...controller.files].flatMap(({ warnings, renderer }) =>
-      warnings.flatMap((warning) =>
-        warning.code === 'KeysSkipped' ? warning.keys.flatMap((key) => renderer.skipped.get(key) ?? []) : [],
-      ),
-    );
+    const named = controller.files
+      .inOrder(controller.files.withKeyWarnings)
+      .flatMap(({ warnings, renderer }) =>
+        warnings.flatMap((warning) =>
+          warning.code === 'KeysSkipped'
+            ? warning.keys.flatMap((key) => renderer.skipped.get(key) ?? [])
+            : [],
+        ),
+      );
     const keys = [
       ...loader.warnings.flatMap(({ key }) => (key === undefined ? [] : [key, `${key}/`])),
       ...named.sort((a, b) => b.revision - a.revision).map(({ key }) => key),

@@ -1,5 +1,5 @@
 import { Status_State } from '../../proto/generated/render.js';
-import { type BriefStatus, STATES, stateName, stateText } from '../../proto/index.js';
+import { type BriefStatus, countFiles, STATES, stateText } from '../../proto/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import { wasTried } from './milestones.js';
 
@@ -17,12 +17,10 @@ export interface RenderSummary {
 }
 
 export function summaryText(status: BriefStatus): string {
-  const { notableFiles, fileCount, hooks, configErrorCount, filesKnown, source, sourceState } = status;
-  const states = notableFiles.map(({ status }) => stateName(status));
+  const { notableFiles, hooks, configErrorCount, filesKnown, source, sourceState } = status;
   const files =
     STATES.flatMap((state) => {
-      const unlisted = state === 'up_to_date' ? fileCount - notableFiles.length : 0;
-      const count = unlisted + states.filter((other) => other === state).length;
+      const count = countFiles(status, state);
       return count === 0 ? [] : `${count} ${stateText(state)}`;
     }).join(', ') || 'none';
   const withWarnings = notableFiles.filter(({ status }) => (status?.warnings.length ?? 0) > 0).length;

@@ -1,6 +1,6 @@
 import { printable } from '../../lib/text/index.js';
-import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
-import { isProblem, stateName } from '../../proto/index.js';
+import type { ResourceStatus } from '../../proto/generated/render.js';
+import { type BriefStatus, isProblem, stateName } from '../../proto/index.js';
 import { type Reply, text } from './response.js';
 
 /** Maximum number of lines in a response; the remaining ones are only counted. */
@@ -12,7 +12,7 @@ const MAX_LINES = 1_000;
  * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. `?dest=PATH` checks
  * only one file and its configuration, with status 404 if no resource has this destination; `?verbose` lists all files.
  */
-export function formatRenderReadiness(status: RenderStatusResponse | string, query: URLSearchParams): Reply {
+export function formatRenderReadiness(status: BriefStatus | string, query: URLSearchParams): Reply {
   const readiness = evaluate(status, query.get('dest'), isFlagSet(query.get('verbose')));
   return text(
     readiness.status,
@@ -28,13 +28,13 @@ function isFlagSet(value: string | null): boolean {
 }
 
 function evaluate(
-  status: RenderStatusResponse | string,
+  status: BriefStatus | string,
   dest: string | null,
   verbose: boolean,
 ): { readonly status: number; readonly lines: readonly string[] } {
   if (typeof status === 'string') return { status: 503, lines: [tsvField(status)] };
-  const { resources, filesKnown, configErrors } = status;
-  const selected = dest === null ? resources : resources.filter((resource) => resource.dest === dest);
+  const { notableFiles, filesKnown, configErrors } = status;
+  const selected = dest === null ? notableFiles : notableFiles.filter((resource) => resource.dest === dest);
   const notReady = selected.filter((resource) => stateName(resource.status) !== 'up_to_date');
   // A hook that is running doesn't make the host less ready.
   const hooks = dest === null ? status.hooks.map((hook) => ({ ...hook, dest: `hook ${hook.name}` })) : [];
@@ -58,7 +58,7 @@ function evaluate(
   return { status: 200, lines: [...lines, 'ok'] };
 }
 
-function sourceErrorSuffix({ sourceError }: RenderStatusResponse): string {
+function sourceErrorSuffix({ sourceError }: BriefStatus): string {
   return sourceError === '' ? '' : `: ${tsvField(sourceError)}`;
 }
 

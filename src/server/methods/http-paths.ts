@@ -2,6 +2,7 @@ import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
+import type { BriefStatus, FileSelection } from '../../proto/index.js';
 import type { MemberService, MemberStatistics, MemberStatus } from '../../store/index.js';
 import { fileDescriptorLimit } from '../metrics/file-descriptors.js';
 import type { Registry } from '../metrics/registry.js';
@@ -25,7 +26,7 @@ export interface PathResults {
   readonly '/readyz/non_learner': readonly CheckResult[];
   readonly '/readyz/serializable_read': readonly CheckResult[];
   /** The renderer's status, or the reason why there is none. */
-  readonly '/readyz/render': RenderStatusResponse | string;
+  readonly '/readyz/render': BriefStatus | string;
   readonly '/version': ApiVersions;
   readonly '/members': MemberListResponse;
   /** In the Prometheus text format. */
@@ -137,14 +138,20 @@ export function metrics(registry: Registry): Method<unknown, PathResults['/metri
  * keys aren't.
  */
 export function renderReadiness(
-  render: Pick<RenderControl, 'status'>,
+  render: Pick<RenderControl, 'briefStatus'>,
   clock: Clock,
-): Method<unknown, RenderStatusResponse | string> {
+): Method<URLSearchParams, BriefStatus | string> {
   const poller = new StatusPoller(
-    { status: (options) => render.status(options).then(redactErrors, throwRedacted) },
+    { briefStatus: (files) => render.briefStatus(files).then(redactErrors, throwRedacted) },
     clock,
   );
-  return method({ permission: 'none', run: () => poller.fresh() });
+  return method({ permission: 'none', run: (query) => poller.fresh(filesOf(query)) });
+}
+
+function filesOf(query: URLSearchParams): FileSelection {
+  const dest = query.get('dest');
+  if (dest !== null) return { dest };
+  return query.has('verbose') ? 'all' : 'unready';
 }
 
 export type SourceStatus = Pick<
@@ -157,8 +164,8 @@ export async function sourceStatus(
   render: Pick<RenderControl, 'briefStatus'>,
   redactsErrors: boolean,
 ): Promise<SourceStatus> {
-  if (!redactsErrors) return await render.briefStatus();
-  const status = await render.briefStatus().catch(throwRedacted);
+  if (!redactsErrors) return await render.briefStatus('none');
+  const status = await render.briefStatus('none').catch(throwRedacted);
   return { ...status, sourceError: redactSourceError(status) };
 }
 
@@ -175,10 +182,10 @@ function redactSourceError({
 
 const REDACTED = 'see confetctl status';
 
-function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
+function redactErrors(status: BriefStatus): BriefStatus {
   return {
     ...status,
-    resources: status.resources.map((resource) => ({
+    notableFiles: status.notableFiles.map((resource) => ({
       ...resource,
       status: resource.status && redactStatus(resource.status, REDACTED),
     })),

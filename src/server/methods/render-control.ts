@@ -10,7 +10,7 @@ import type {
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../../proto/generated/render.js';
-import type { BriefStatus, StatusOptions } from '../../proto/index.js';
+import type { BriefStatus, FileSelection } from '../../proto/index.js';
 import type { Origin } from '../authorization/visibility.js';
 
 export interface Explanation extends RenderWhyResponse {
@@ -20,9 +20,9 @@ export interface Explanation extends RenderWhyResponse {
 
 /** The interface of the daemon's renderer for the API; the renderer itself runs in a worker thread. */
 export interface RenderControl {
-  /** By default, examines all files and services first. */
-  status(options?: StatusOptions): Promise<RenderStatusResponse>;
-  briefStatus(): Promise<BriefStatus>;
+  /** Examines all files and services first. */
+  status(): Promise<RenderStatusResponse>;
+  briefStatus(files?: FileSelection): Promise<BriefStatus>;
   /** The daemon's place in the fleet. With `readStatus`, the only host adds the records that it derives from that status. */
   host(readStatus?: () => Promise<RenderStatusResponse>): Promise<RenderHostResponse>;
   /**

@@ -1,58 +1,60 @@
 import { messageOf } from '../../lib/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
+import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { RenderStatusResponse } from '../../proto/generated/render.js';
+import type { BriefStatus, FileSelection } from '../../proto/index.js';
 import type { RenderControl } from './render-control.js';
 
 /** A renderer that is busy with a template responds late, so callers wait at most this long. */
 const STATUS_TIMEOUT_MS = 1_000;
+const NO_RESPONSE = 'the renderer does not respond';
 
 /**
- * Requests the renderer's status on behalf of frequent callers, such as scrapes and probes. Concurrent callers share
- * one request, and no further request is sent while one is pending.
+ * Requests the renderer's status on behalf of frequent callers, such as scrapes and probes. Concurrent callers that
+ * select the same files share one request, and no further request is sent while one is pending.
  */
 export class StatusPoller {
-  readonly #render: Pick<RenderControl, 'status'>;
+  readonly #render: Pick<RenderControl, 'briefStatus'>;
   readonly #clock: Clock;
-  #last = RenderStatusResponse.fromPartial({});
-  /** Why the last request failed; '' if it succeeded. */
-  #failure = '';
-  #pending: Promise<true> | undefined;
+  #last: BriefStatus = { ...RenderStatusResponse.fromPartial({}), notableFiles: [], fileCount: 0 };
+  #pending: { readonly key: string; readonly answer: Promise<BriefStatus | string> } | undefined;
 
-  constructor(render: Pick<RenderControl, 'status'>, clock: Clock) {
+  constructor(render: Pick<RenderControl, 'briefStatus'>, clock: Clock) {
     this.#render = render;
     this.#clock = clock;
   }
 
   /**
-   * Returns the current status, or the last known one if the renderer is busy. If the renderer has stopped,
+   * Returns the status for the metrics, or the last known one if the renderer is busy. If the renderer has stopped,
    * `sourceState` is empty.
    */
-  async get(): Promise<RenderStatusResponse> {
-    await this.#refresh();
+  async get(): Promise<BriefStatus> {
+    await this.fresh('monitored');
     return this.#last;
   }
 
   /** Returns the current status, or the reason why there is none; never a stale one. */
-  async fresh(): Promise<RenderStatusResponse | string> {
-    if (!(await this.#refresh())) return 'the renderer does not respond';
-    return this.#failure === '' ? this.#last : this.#failure;
+  fresh(files: FileSelection): Promise<BriefStatus | string> {
+    const key = JSON.stringify(files);
+    return withDeadline(this.#clock, STATUS_TIMEOUT_MS, undefined, async (signal) => {
+      while (!signal.aborted) {
+        this.#pending ??= { key, answer: this.#request(files) };
+        const pending = this.#pending;
+        const answer = await unlessAborted(pending.answer, signal);
+        if (answer !== undefined && pending.key === key) return answer;
+      }
+      return NO_RESPONSE;
+    });
   }
 
-  /** Resolves with whether the renderer responded in time. */
-  async #refresh(): Promise<boolean> {
-    this.#pending ??= this.#request();
-    return (await withTimeout(this.#clock, STATUS_TIMEOUT_MS, this.#pending)) ?? false;
-  }
-
-  async #request(): Promise<true> {
+  async #request(files: FileSelection): Promise<BriefStatus | string> {
     try {
-      this.#last = await this.#render.status({ skipsScan: true });
-      this.#failure = '';
+      this.#last = await this.#render.briefStatus(files);
+      return this.#last;
     } catch (error) {
-      this.#failure = messageOf(error) || 'the renderer does not respond';
       this.#last = { ...this.#last, sourceState: '' };
+      return messageOf(error) || NO_RESPONSE;
+    } finally {
+      this.#pending = undefined;
     }
-    this.#pending = undefined;
-    return true;
   }
 }

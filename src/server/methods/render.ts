@@ -57,7 +57,7 @@ export function renderMethods(
       run: async ({ onlySensitiveSubtrees, brief }, principal, caller) => {
         const viewer = await identify(principal, caller);
         if (onlySensitiveSubtrees) {
-          const { sensitiveSubtrees } = await render.briefStatus();
+          const { sensitiveSubtrees } = await render.briefStatus('none');
           return RenderStatusResponse.fromPartial({ sensitiveSubtrees });
         }
         const status = brief ? briefResponse(await render.briefStatus()) : await render.status();
@@ -113,7 +113,11 @@ export function renderMethods(
         const result = await render.wait(revision, limitMs, change, isRevealed);
         const mayHaveHidden = includesEarlier || result.problems.length + result.notices.length > 0;
         if (seesAllQuotes(viewer) || !mayHaveHidden) return result;
-        return (await redactorFor(viewer)).wait(result, (await render.briefStatus()).hooks, includesEarlier);
+        return (await redactorFor(viewer)).wait(
+          result,
+          (await render.briefStatus('none')).hooks,
+          includesEarlier,
+        );
       },
     }),
     refresh: authorizer.method({
@@ -258,7 +262,7 @@ function checkProposal({ keys, revision }: RenderPreviewRequest): void {
 
 /** Returns the subtrees that a hook or a file's template may read; none if there is no such hook or file. */
 async function fileSubtrees(render: RenderControl, dest: string): Promise<readonly string[]> {
-  const hook = (await render.briefStatus()).hooks.find(({ name }) => name === dest);
+  const hook = (await render.briefStatus('none')).hooks.find(({ name }) => name === dest);
   if (hook !== undefined) return hook.subtrees;
   try {
     return (await render.why(dest, '', 0)).subtrees;

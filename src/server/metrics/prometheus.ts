@@ -1,22 +1,21 @@
 // The only module that imports prom-client. It is loaded at the first scrape.
-import { setTimeout } from 'node:timers/promises';
 import {
   AggregatorRegistry,
-  type Counter,
+  Counter,
   collectDefaultMetrics,
   type PrometheusContentType,
   Registry,
 } from 'prom-client';
 import type { Buckets, Metric, Sample } from './metric.js';
 
-/** Interval at which the delay of the event loop is sampled. */
-const SAMPLE_INTERVAL_MS = 10;
+/** prom-client's sampling of the event loop would wake an idle daemon. It can't be turned off, but can get this interval. */
+const NEVER_MS = 2 ** 31 - 1;
 
-/** All listeners share it, so that the event loop is sampled only once. */
-let processRegistry: Promise<Registry> | undefined;
+/** All listeners share it, so that the collectors are started only once. */
+let processRegistry: Registry | undefined;
 
 export async function scrape(metrics: readonly Metric[]): Promise<{ contentType: string; body: string }> {
-  const ofProcess = await processMetrics();
+  const ofProcess = processMetrics();
   // Only `aggregate` accepts a histogram that was counted elsewhere.
   const own = AggregatorRegistry.aggregate<PrometheusContentType>([await Promise.all(metrics.map(read))]);
   const registry = Registry.merge([ofProcess, own]);
@@ -25,17 +24,28 @@ export async function scrape(metrics: readonly Metric[]): Promise<{ contentType:
 
 /** Reads one of the process's own gauges; undefined where the system doesn't have it. */
 export async function readProcessGauge(name: string): Promise<number | undefined> {
-  return (await (await processMetrics()).getSingleMetric(name)?.get())?.values[0]?.value;
+  return (await processMetrics().getSingleMetric(name)?.get())?.values[0]?.value;
 }
 
-function processMetrics(): Promise<Registry> {
+function processMetrics(): Registry {
   processRegistry ??= startProcessMetrics();
   return processRegistry;
 }
 
-async function startProcessMetrics(): Promise<Registry> {
+function startProcessMetrics(): Registry {
   const registry = new Registry();
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: SAMPLE_INTERVAL_MS });
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: NEVER_MS });
+  for (const { name } of registry.getMetricsAsArray())
+    if (name.startsWith('nodejs_eventloop_lag_')) registry.removeSingleMetric(name);
+  new Counter({
+    name: 'nodejs_eventloop_active_seconds_total',
+    help: 'Time during which the main thread was busy.',
+    registers: [registry],
+    collect() {
+      this.reset();
+      this.inc(performance.eventLoopUtilization().active / 1000);
+    },
+  });
   // prom-client counts processor time only from its own start.
   const { user, system } = process.cpuUsage();
   for (const [name, microseconds] of [
@@ -44,8 +54,6 @@ async function startProcessMetrics(): Promise<Registry> {
     ['process_cpu_seconds_total', user + system],
   ] as const)
     (registry.getSingleMetric(name) as Counter).inc(microseconds / 1e6);
-  // The statistics are meaningless before the second sample. On a busy thread, one long wait could include only one.
-  for (let samples = 0; samples < 3; samples++) await setTimeout(SAMPLE_INTERVAL_MS);
   return registry;
 }
 

@@ -2,7 +2,7 @@ import type { Buckets, Description, Metric, Read } from './metric.js';
 
 /**
  * The metrics of a daemon. Their values are kept elsewhere, possibly in another thread, and are read at each scrape. So
- * prom-client, and its sampling of the event loop, cost nothing until the first one.
+ * prom-client costs nothing until the first one.
  */
 export class Registry {
   readonly #metrics: Metric[] = [];

@@ -1,10 +1,13 @@
 import type { Clock } from '../../lib/io/index.js';
+import { type ResourceStatus, ServiceStatus_Result } from '../../proto/generated/render.js';
 import {
-  type RenderStatusResponse,
-  type ResourceStatus,
-  ServiceStatus_Result,
-} from '../../proto/generated/render.js';
-import { isInvalidList, STATES, stateName } from '../../proto/index.js';
+  type BriefStatus,
+  countFiles,
+  isInvalidList,
+  type ResourceCounters,
+  STATES,
+  stateName,
+} from '../../proto/index.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { StatusPoller } from '../methods/render-status.js';
 import { registerHookMetrics } from './hooks.js';
@@ -16,10 +19,10 @@ import type { Registry } from './registry.js';
  */
 export function registerRenderMetrics(registry: Registry, render: RenderControl, clock: Clock): void {
   const poller = new StatusPoller(render, clock);
-  const gauge = (name: string, help: string, read: (status: RenderStatusResponse) => number): void =>
+  const gauge = (name: string, help: string, read: (status: BriefStatus) => number): void =>
     registry.gauge({ name, help }, async () => [[read(await poller.get())]]);
   // The key source is `idle` if no resource needs any keys, which counts as connected.
-  const connected = ({ sourceState }: RenderStatusResponse): boolean =>
+  const connected = ({ sourceState }: BriefStatus): boolean =>
     sourceState === 'connected' || sourceState === 'idle';
   const secondsSince = (unixMs: number): number =>
     unixMs === 0 ? 0 : Math.max(0, (clock.wallMs() - unixMs) / 1000);
@@ -59,33 +62,27 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
   registerDurations(registry, poller);
   const byState = {
     name: 'confetd_render_resources',
-    help: 'Resources by state.',
+    help: 'Files by state, including those without series of their own.',
     labelNames: ['state'],
   };
   registry.gauge(byState, async () => {
-    const { resources } = await poller.get();
-    return STATES.map((state) => [
-      resources.filter(({ status }) => stateName(status) === state).length,
-      { state },
-    ]);
+    const status = await poller.get();
+    return STATES.map((state) => [countFiles(status, state), { state }]);
   });
 }
 
-/** Resources beyond this number are counted, but have no series of their own. */
-const MAX_SERIES = 2_000;
-
-/** Registers the metrics of each file. Counters restart with the renderer. */
+/** Registers the metrics of the files that the renderer selects. Counters restart with the renderer. */
 function registerResourceMetrics(registry: Registry, poller: StatusPoller): void {
   const labelNames = ['resource', 'dest'];
-  type Read = (resource: ResourceStatus) => number;
-  const register = (type: 'gauge' | 'counter', name: string, help: string, read: Read): void =>
-    registry[type]({ name: `confetd_render_resource_${name}`, help, labelNames }, async () => {
-      const resources = (await poller.get()).resources.slice(0, MAX_SERIES);
-      return resources.map((resource) => [read(resource), { resource: resource.name, dest: resource.dest }]);
-    });
-  const gauge = (name: string, help: string, read: Read) => register('gauge', name, help, read);
-  const counter = (name: string, help: string, read: Read) =>
-    register('counter', `${name}_total`, help, read);
+  const labelsOf = ({ name, dest }: ResourceCounters) => ({ resource: name, dest });
+  const gauge = (name: string, help: string, read: (file: ResourceStatus) => number): void =>
+    registry.gauge({ name: `confetd_render_resource_${name}`, help, labelNames }, async () =>
+      (await poller.get()).notableFiles.map((file) => [read(file), labelsOf(file)]),
+    );
+  const counter = (name: string, help: string, read: (counters: ResourceCounters) => number): void =>
+    registry.counter({ name: `confetd_render_resource_${name}_total`, help, labelNames }, async () =>
+      ((await poller.get()).counters ?? []).map((counters) => [read(counters), labelsOf(counters)]),
+    );
   gauge('ready', '1 if the file is up to date.', ({ status }) =>
     stateName(status) === 'up_to_date' ? 1 : 0,
   );
@@ -132,9 +129,8 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
     labelNames,
   };
   registry.gauge(expiry, async () =>
-    (await poller.get()).resources
+    (await poller.get()).notableFiles
       .filter(({ certificateExpiresAt }) => certificateExpiresAt !== undefined)
-      .slice(0, MAX_SERIES)
       .map(({ name, dest, certificateExpiresAt = 0 }) => [
         certificateExpiresAt / 1000,
         { resource: name, dest },
@@ -161,7 +157,7 @@ function registerStates(registry: Registry, poller: StatusPoller): void {
     labelNames: ['resource', 'dest', 'state', 'reason'],
   };
   registry.gauge(metric, async () =>
-    (await poller.get()).resources.slice(0, MAX_SERIES).map(({ name, dest, status }) => {
+    (await poller.get()).notableFiles.map(({ name, dest, status }) => {
       const reason = status?.reason === undefined ? '' : status.reason.code;
       return [1, { resource: name, dest, state: stateName(status), reason }];
     }),

@@ -1,7 +1,9 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { setTimeout } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
+import { perSecond, readUsage } from '../../../bench/footprint/usage.js';
 import { issue } from '../../support/certificates.js';
 import { Child, run } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
@@ -76,6 +78,97 @@ describe.skipIf(peer('promtool') === undefined)('the Prometheus alerting rules',
       timeoutMs: 100_000,
     });
     expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' });
+  });
+
+  test('fire for each file with a problem, after thousands of resources that have failed', async () => {
+    const many = 2_010;
+    const cwd = scratch();
+    const resource = (src: string, dest: string, rest = '') =>
+      `[[template]]\nsrc = "${src}.tmpl"\ndest = "out/${dest}"\n${rest}\n`;
+    const forEach = (name: string) => resource(name, `${name}-{{name}}`, `for_each = "/${name}/*"`);
+    const numbers = Array.from({ length: many }, (_, at) => at);
+    writeFiles(cwd, {
+      'out/.keep': '',
+      'templates/good.tmpl': 'good',
+      'templates/bad.tmpl': '{{getv "/missing"}}',
+      'templates/cert.tmpl': '{{getv (getenv "CONFETD_ITEM")}}',
+      'templates/list.tmpl':
+        '{{range validGets (printf "%s/*" (getenv "CONFETD_ITEM")) "port"}}{{.Value}}{{end}}',
+      'conf.d/a.toml': numbers.map((at) => resource('bad', `bad-${at}`)).join(''),
+      'conf.d/b.toml': ['bad', 'cert', 'list'].map(forEach).join('') + resource('good', 'plain-good'),
+    });
+    const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
+    onTestFinished(async () => void (await daemon.stop()));
+    const keys = {
+      '/bad/item': 'x',
+      '/cert/expiring': (await issue('a', { validToMs: Date.now() + 7 * 86_400_000 })).crt,
+      '/cert/good': (await issue('b')).crt,
+      '/list/invalid/a': 'eighty',
+      '/list/good/a': '80',
+    };
+    for (const [key, value] of Object.entries(keys))
+      expect(await daemon.confetctl('put', '--', key, value)).toMatchObject({ code: 0 });
+    const metrics = await eventually(
+      async () => {
+        const now = await scrape(daemon.endpoint);
+        const counts = samplesOf(now, 'confetd_render_resources').map(({ labels, value }) => [
+          labels.state,
+          value,
+        ]);
+        expect(Object.fromEntries(counts)).toMatchObject({ failed: many + 1, up_to_date: 5 });
+        return now;
+      },
+      { timeoutMs: 60_000, what: () => daemon.process.output.slice(-2_000) },
+    );
+    const listed = samplesOf(metrics, 'confetd_render_resource_ready').map(({ labels }) => labels.dest);
+    expect(listed.filter((dest) => dest?.endsWith('-good'))).toEqual([]);
+
+    const rules = readFileSync(RULES, 'utf8');
+    const series = metrics.samples
+      .filter(({ name }) => name.startsWith('confetd_render_') && rules.includes(name))
+      .map(({ name, labels, value }) => ({
+        series: `${name}{${Object.entries(labels)
+          .map(([label, text]) => `${label}="${text}"`)
+          .join()}}`,
+        // For promtool, the time begins at 0.
+        values: `${name.endsWith('_timestamp_seconds') ? Math.round(value - Date.now() / 1000) : value}x2`,
+      }));
+    const alerts = { ConfetdFileNotReady: many + 1, ConfetdFileCertificateExpires: 1, ConfetdListInvalid: 1 };
+    const firing = {
+      expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+      eval_time: '1h',
+      exp_samples: Object.entries(alerts).map(([name, value]) => ({
+        labels: `{alertname="${name}"}`,
+        value,
+      })),
+    };
+    writeFiles(cwd, {
+      'alerts.yml': rules,
+      'test.yml': JSON.stringify({
+        rule_files: ['alerts.yml'],
+        evaluation_interval: '1h',
+        tests: [{ interval: '1h', input_series: series, promql_expr_test: [firing] }],
+      }),
+    });
+    const { code, stdout, stderr } = await run(
+      peer('promtool') ?? '',
+      ['test', 'rules', join(cwd, 'test.yml')],
+      {
+        timeoutMs: 100_000,
+      },
+    );
+    expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' });
+  }, 120_000);
+});
+
+test.skipIf(process.platform !== 'linux')('a daemon stays idle after a scrape', async () => {
+  const daemon = await Daemon.start();
+  onTestFinished(async () => void (await daemon.stop()));
+  await scrape(daemon.endpoint);
+  await eventually(async () => {
+    const before = readUsage([daemon.process.pid]);
+    await setTimeout(1_000);
+    expect(perSecond(before, readUsage([daemon.process.pid]), 'wakeUps')).toBeLessThan(10);
   });
 });
 

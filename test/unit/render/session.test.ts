@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/report.js';
 import { Status_State } from '../../../src/proto/generated/render.js';
+import type { FileSelection } from '../../../src/proto/index.js';
 import { type Configuration, type Hook, NO_DEFINITIONS } from '../../../src/render/confdir/index.js';
 import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
 import {
@@ -80,20 +81,52 @@ test('the brief status only counts the files that are up to date, and leaves the
   const session = await startSession(rig, async () => ({ resources }));
   rig.source.sendSnapshot();
   await session.renderer.idle();
+  const unready = async () => (await session.briefStatus('unready')).notableFiles.map(({ name }) => name);
+  expect(await unready()).toEqual(['bad']);
   rig.files.put('/out/edited', 'by hand');
 
   const accesses = [vi.spyOn(rig.files, 'version'), vi.spyOn(rig.files, 'read')];
   expect(await session.briefStatus()).toMatchObject({ fileCount: 3, notableFiles: [{ name: 'bad' }] });
   expect(session.summary().text).toContain('2 up to date');
-  expect((await session.status({ skipsScan: true })).resources).toHaveLength(3);
+  expect((await session.briefStatus('all')).notableFiles).toHaveLength(3);
   for (const access of accesses) expect(access).not.toHaveBeenCalled();
 
   const whole = await session.status();
   const brief = await session.briefStatus();
   expect(brief.notableFiles).toHaveLength(2);
+  expect(await unready()).toEqual(['edited', 'bad']);
   expect(brief).toEqual(briefOf(whole));
   expect(buildReportFromBrief(brief)).toEqual(buildReport(whole));
   await session.shutdown(0);
+});
+
+test('a brief status lists the selected files, and the counters of a for_each include its removed items', async () => {
+  const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
+  const rig = await new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1', '/sites/c': '1' }) })
+    .template('site', 'site')
+    .template('good', 'good')
+    .template('bad', '$/missing')
+    .start(resource('site', { dest: '/out/{{name}}', forEach }), resource('good'), resource('bad'));
+  await rig.renderer.controls.pause('/out/b', 0);
+  await rig.renderer.idle();
+  const listed = (files: FileSelection) =>
+    rig.renderer
+      .briefStatus(files)
+      .notableFiles.map(({ dest }) => dest.slice('/out/'.length))
+      .sort();
+  expect(listed('none')).toEqual([]);
+  expect(listed('unready')).toEqual(['b', 'bad']);
+  expect(listed('monitored')).toEqual(['b', 'bad', 'good']);
+  expect([listed({ dest: '/out/a' }), listed({ dest: '/out/z' })]).toEqual([['a'], []]);
+
+  const swaps = () =>
+    Object.fromEntries(
+      rig.renderer.briefStatus('monitored').counters?.map(({ dest, swaps }) => [dest, swaps]) ?? [],
+    );
+  expect(swaps()).toEqual({ '/out/{{name}}': 3, '/out/good': 1, '/out/bad': 0 });
+  await rig.put({ '/sites/c': null });
+  expect(listed('all')).toEqual(['a', 'b', 'bad', 'good']);
+  expect(swaps()['/out/{{name}}']).toBeGreaterThanOrEqual(3);
 });
 
 test.each([

@@ -18,7 +18,7 @@ import {
   type RenderRefreshResponse,
   type RenderStatusResponse,
 } from '../../../proto/generated/render.js';
-import type { BriefStatus, StatusOptions } from '../../../proto/index.js';
+import type { BriefStatus, FileSelection } from '../../../proto/index.js';
 import type { SourcePosition } from '../../../render/backends/index.js';
 import { formatProblem } from '../../../render/confdir/index.js';
 import type { RenderSummary } from '../../../render/index.js';
@@ -155,12 +155,12 @@ export class RendererClient implements RenderControl {
     return undefined;
   }
 
-  async status(options: StatusOptions = {}): Promise<RenderStatusResponse> {
-    return this.#withDaemon(await this.#requireConnection().call('status', options));
+  async status(): Promise<RenderStatusResponse> {
+    return this.#withDaemon(await this.#requireConnection().call('status'));
   }
 
-  async briefStatus(): Promise<BriefStatus> {
-    return this.#withDaemon(await this.#requireConnection().call('briefStatus'));
+  async briefStatus(files?: FileSelection): Promise<BriefStatus> {
+    return this.#withDaemon(await this.#requireConnection().call('briefStatus', files));
   }
 
   /** Adds what the daemon has to say about itself. */

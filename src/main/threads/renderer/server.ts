@@ -40,8 +40,8 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       started = start(settings, quarantine);
       return (await started).problems;
     },
-    status: async (...args) => (await session()).status(...args),
-    briefStatus: async () => (await session()).briefStatus(),
+    status: async () => (await session()).status(),
+    briefStatus: async (...args) => (await session()).briefStatus(...args),
     summary: async () => (await session()).summary(),
     reload: async () => (await session()).reload(),
     wait: async (...args) => (await session()).wait(...args),

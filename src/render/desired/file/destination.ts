@@ -22,6 +22,12 @@ export class Destination {
   /** The newest observation that has ended, and the one that a scan has stopped waiting for. */
   #ended = 0;
   #awaited = 0;
+  readonly #onChange: () => void;
+
+  /** `onChange` is called when {@link last} changes, or the file becomes overdue. */
+  constructor(onChange: () => void) {
+    this.#onChange = onChange;
+  }
 
   /** Undefined before the first observation, and after a write by confetd. */
   get last(): Observation | undefined {
@@ -43,6 +49,7 @@ export class Destination {
     const next = this.#begun + 1;
     return () => {
       this.#awaited = Math.max(this.#awaited, next);
+      this.#onChange();
     };
   }
 
@@ -50,6 +57,7 @@ export class Destination {
   invalidate(): void {
     this.#last = undefined;
     this.#newest = this.#begun;
+    this.#onChange();
   }
 
   /** Reads the file. Fails like `observe`. */
@@ -60,6 +68,7 @@ export class Destination {
       if (number <= this.#newest) return;
       this.#last = observation;
       this.#newest = number;
+      this.#onChange();
     };
     try {
       const observed = await observe(resource, deps, isReadOnly);

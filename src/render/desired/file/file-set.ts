@@ -1,10 +1,13 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { filesNamed, truncatedList } from '../../../lib/text/index.js';
+import type { ResourceCounters } from '../../../proto/index.js';
+import type { Resource } from '../../confdir/index.js';
 import type { Warning } from '../../model/index.js';
 import type { KeysChanged } from '../keys/changes.js';
 import { KeyIndex } from '../keys/key-index.js';
 import { selectorOfReadSet } from '../keys/read-set.js';
 import { selectorOf, selectorOfSubtrees } from '../keys/selector.js';
+import { ItemCounters } from './item-counters.js';
 import type { ManagedFile } from './managed-file.js';
 import { PendingRevisions } from './pending-revisions.js';
 
@@ -24,6 +27,7 @@ export class FileSet {
   readonly #behind = new Set<ManagedFile>();
   readonly #withKeyWarnings = new Set<ManagedFile>();
   readonly #reportingDrift = new Set<ManagedFile>();
+  readonly #itemCounters = new ItemCounters();
 
   [Symbol.iterator](): Iterator<ManagedFile> {
     return this.#byDest.values();
@@ -53,6 +57,11 @@ export class FileSet {
     return this.#reportingDrift;
   }
 
+  /** The sums for those of the resources that have a `for_each`. */
+  itemCounters(resources: readonly Resource[]): readonly ResourceCounters[] {
+    return this.#itemCounters.of(resources, this);
+  }
+
   get(dest: string): ManagedFile | undefined {
     return this.#byDest.get(dest);
   }
@@ -72,6 +81,7 @@ export class FileSet {
 
   delete(file: ManagedFile): void {
     this.#byDest.delete(file.dest);
+    this.#itemCounters.onRemoved(file);
     for (const index of [this.#byKey, this.#unindexed, this.#pending]) index.delete(file);
     for (const files of [this.#behind, this.#withKeyWarnings, this.#reportingDrift]) files.delete(file);
   }

@@ -91,7 +91,7 @@ export type KnownReads = 'complete' | 'partial' | 'none';
  */
 export class ManagedFile {
   readonly record: ReadonlyRecord;
-  readonly destination = new Destination();
+  readonly destination: Destination;
   readonly renderer: FileRenderer;
   readonly guard: KeyGuard;
   readonly certificates: CertificateGuard;
@@ -128,14 +128,19 @@ export class ManagedFile {
   /** The file's keys or template have changed since the last render, so the next one may look up other keys. */
   #hasStaleLookups = false;
   readonly #warnings = new Map<WarningTopic, Warning>();
+  readonly #onChange: () => void;
 
+  /** `onChange` is called when the file may have ceased to be up to date. See `Controller.unreadyFiles`. */
   constructor(
     definition: Definition,
     record: ReadonlyRecord,
     deps: FileRendererDeps & KeyGuardDeps & CertificateGuardDeps & LookupGuardDeps,
+    onChange: () => void,
   ) {
     this.#definition = definition;
     this.record = record;
+    this.#onChange = onChange;
+    this.destination = new Destination(onChange);
     this.guard = new KeyGuard(deps);
     this.certificates = new CertificateGuard(deps);
     this.lookupGuard = new LookupGuard(deps);
@@ -201,7 +206,7 @@ export class ManagedFile {
 
   /** True while a reconcile is about to replace {@link finished}. A retry after a backoff leaves the failure visible. */
   get isSuperseded(): boolean {
-    if ([this.#taken?.dirty, this.#dirty].some((dirty) => dirty?.request === 'retry')) return true;
+    if (this.#taken?.dirty.request === 'retry' || this.#dirty?.request === 'retry') return true;
     if (this.deferral === undefined) return this.#taken?.differs === true && this.reason === undefined;
     return this.#hasNewChange || stateOf(this.reason) !== 'Failed';
   }
@@ -350,6 +355,7 @@ export class ManagedFile {
 
   /** Replaces the definition. Must be called between two reconciles, so that each reconcile sees one version. */
   redefine(definition: Definition): void {
+    this.#onChange();
     this.#definition = definition;
     this.#hasStaleLookups = true;
     this.renderer.clearTimeout();
@@ -364,6 +370,7 @@ export class ManagedFile {
   }
 
   markDirty(dirty: Dirty): void {
+    this.#onChange();
     this.#dirty = merge(this.#dirty ?? {}, dirty);
     if (dirty.range !== undefined && dirty.request === undefined) this.#hasStaleLookups = true;
   }
@@ -464,6 +471,7 @@ export class ManagedFile {
   /** Ends a reconcile. If the file was deferred, it stays dirty with the same changes for the next reconcile. */
   finish(outcome: FileOutcome, content: Buffer | undefined): void {
     const { result, dirty, revision, swappedAtMs } = outcome;
+    this.#onChange();
     if (result.type === 'deferred' && this.#taken !== undefined)
       this.#dirty = merge(this.#taken.dirty, this.#dirty ?? {});
     this.#taken = undefined;

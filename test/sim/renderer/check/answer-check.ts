@@ -52,7 +52,12 @@ export class AnswerCheck {
   /** Asks for the status, and checks each file that is up to date. */
   async status({ process, session }: Daemon): Promise<readonly ResourceStatus[]> {
     const askedAtMs = this.#world.clock.monotonicMs();
-    const response = await process.request('status', () => session.status());
+    const response = await process.request('status', async () => {
+      this.#checkUnready(session);
+      const status = await session.status();
+      this.#checkUnready(session);
+      return status;
+    });
     const { resources, sourceRevision } = response;
     this.#world.count('statuses');
     for (const status of resources) {
@@ -67,6 +72,16 @@ export class AnswerCheck {
         this.#checkUpToDate(file, status, response, askedAtMs);
     }
     return resources;
+  }
+
+  #checkUnready({ renderer }: Daemon['session']): void {
+    const listed = new Set(renderer.briefStatus('unready').notableFiles.map(({ dest }) => dest));
+    for (const { dest, status } of renderer.status().resources)
+      this.#world.check(
+        'a health check lists each file that is not up to date',
+        stateName(status) === 'up_to_date' || listed.has(dest),
+        `${dest} is missing`,
+      );
   }
 
   #checkUpToDate(

@@ -145,7 +145,7 @@ describe('/metrics', () => {
     ]) {
       expect(body).toContain(`${line}\n`);
     }
-    expect(body).toContain('nodejs_eventloop_lag_seconds');
+    expect(body).toContain('nodejs_eventloop_active_seconds_total');
     expect(body).toContain('process_cpu_seconds_total');
   });
 });

@@ -1,25 +1,34 @@
 import { expect, test, vi } from 'vitest';
 import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../src/proto/generated/render.js';
+import type { FileSelection } from '../../../../src/proto/index.js';
 import { formatRenderReadiness } from '../../../../src/server/http/render-readiness.js';
 import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
 import { VirtualClock } from '../../../sim/clock.js';
+import { briefOf } from '../../../support/brief-status.js';
 import { blocked, failed, pending, upToDate } from '../../../support/file-status.js';
 import { KEYS_NOT_LOADED, UNKNOWN_DEST } from '../../../support/messages.js';
 
 const file = (dest: string, status: Status, more: Partial<ResourceStatus> = {}) =>
   ResourceStatus.fromPartial({ dest, status, ...more });
 
-function serving(status: () => Promise<RenderStatusResponse>) {
+function serving(status: (files?: FileSelection) => Promise<RenderStatusResponse>) {
   const clock = new VirtualClock();
-  const method = renderReadiness({ status }, clock);
-  const get = async (url: string): Promise<[number, string]> => {
-    const reply = formatRenderReadiness(
-      await clock.until(method(undefined)),
-      new URL(url, 'http://h').searchParams,
+  const briefStatus = async (files?: FileSelection) => {
+    const whole = await status(files);
+    const brief = briefOf(whole);
+    if (files === 'unready') return brief;
+    const notableFiles = whole.resources.filter(
+      ({ dest }) => typeof files !== 'object' || files.dest === dest,
     );
+    return { ...brief, notableFiles };
+  };
+  const method = renderReadiness({ briefStatus }, clock);
+  const get = async (url: string): Promise<[number, string]> => {
+    const query = new URL(url, 'http://h').searchParams;
+    const reply = formatRenderReadiness(await clock.until(method(query)), query);
     return [reply.status, String(reply.body)];
   };
-  return { get, clock };
+  return { get, clock, method };
 }
 
 function withFiles(resources: readonly ResourceStatus[], more: Partial<RenderStatusResponse> = {}) {
@@ -96,8 +105,18 @@ test('lists at most a thousand files', async () => {
   expect([code, lines.length, lines.at(-2)]).toEqual([503, 1_001, 'and 2000 more']);
 });
 
-test('a health check causes no scan of the disk', async () => {
-  const status = vi.fn(async () => RenderStatusResponse.fromPartial({}));
-  await serving(status).get('/readyz/render');
-  expect(status).toHaveBeenCalledExactlyOnceWith({ skipsScan: true });
+test('a health check asks only for the files that it needs, and shares a request only with checks of the same', async () => {
+  const resources = [file('/a', upToDate()), file('/b', blocked())];
+  const status = vi.fn<(files?: FileSelection) => Promise<RenderStatusResponse>>(async () =>
+    RenderStatusResponse.fromPartial({ resources }),
+  );
+  const { method } = serving(status);
+  const queries = ['', 'dest=/a', '', 'verbose', 'dest=/a'];
+  const answers = await Promise.all(queries.map(async (query) => method(new URLSearchParams(query))));
+  expect(status.mock.calls.flat()).toEqual(['unready', { dest: '/a' }, 'all']);
+  expect(answers).toMatchObject(
+    [['/b'], ['/a'], ['/b'], ['/a', '/b'], ['/a']].map((dests) => ({
+      notableFiles: dests.map((dest) => ({ dest })),
+    })),
+  );
 });

@@ -515,9 +515,9 @@ test('health checks learn which files are not ready, but not why', async () => {
     ],
     configErrors: ['db.toml:1: wrong'],
   });
-  const ready = renderReadiness({ status: async () => status }, new NodeClock());
+  const ready = renderReadiness({ briefStatus: async () => briefOf(status) }, new NodeClock());
   const shown = await ready(new URLSearchParams());
-  expect(shown).toMatchObject({ resources: [{ dest: '/etc/web', status: { state: failed().state } }] });
+  expect(shown).toMatchObject({ notableFiles: [{ dest: '/etc/web', status: { state: failed().state } }] });
   expect(JSON.stringify(shown)).not.toMatch(/secret|db.toml/);
 });
 

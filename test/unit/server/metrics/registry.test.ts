@@ -3,11 +3,13 @@ import { Registry } from '../../../../src/server/metrics/registry.js';
 
 const valueIn = (body: string, name: string) => Number(new RegExp(`^${name} (.*)$`, 'm').exec(body)?.[1]);
 
-test('the first scrape has the processor time since the start, and a real delay of the event loop', async () => {
+test('the first scrape has the processor time since the start, and the busy time of the event loop instead of its delay', async () => {
   const { user, system } = process.cpuUsage();
+  const { active } = performance.eventLoopUtilization();
   const { body } = await new Registry().scrape();
   expect(valueIn(body, 'process_cpu_seconds_total')).toBeGreaterThanOrEqual((user + system) / 1e6);
-  expect(valueIn(body, 'nodejs_eventloop_lag_min_seconds')).toBeLessThan(60);
+  expect(valueIn(body, 'nodejs_eventloop_active_seconds_total')).toBeGreaterThanOrEqual(active / 1000);
+  expect(body).not.toContain('nodejs_eventloop_lag');
 });
 
 test('each scrape reads the current series, also of a metric that is registered later', async () => {

@@ -5,7 +5,8 @@ import { registerRenderMetrics } from '../../../../src/server/metrics/render.js'
 import { VirtualClock } from '../../../sim/clock.js';
 import { blocked, UNVERIFIED, upToDate } from '../../../support/file-status.js';
 
-function setup() {
+/** `unlisted`: the number of files that the renderer only counts. */
+function setup(unlisted = 0) {
   const clock = new VirtualClock();
   const registry = new Registry();
   let status: () => Promise<RenderStatusResponse> = () => Promise.reject(new Error('gone'));
@@ -13,10 +14,17 @@ function setup() {
   registerRenderMetrics(
     registry,
     {
-      briefStatus: () => Promise.reject(new Error('not used')),
-      status: () => {
+      status: () => Promise.reject(new Error('not used')),
+      briefStatus: async (files) => {
         requests++;
-        return status();
+        expect(files).toBe('monitored');
+        const { resources, ...rest } = await status();
+        return {
+          ...rest,
+          notableFiles: resources,
+          counters: resources,
+          fileCount: resources.length + unlisted,
+        };
       },
       why: () => Promise.reject(new Error('not used')),
       wait: () => Promise.reject(new Error('not used')),
@@ -55,7 +63,7 @@ function setup() {
 const resource = (status: Status) => ResourceStatus.fromPartial({ status });
 
 test('one status request per scrape yields the metrics of the source and the resources', async () => {
-  const harness = setup();
+  const harness = setup(10);
   const { clock } = harness;
   const status = (more: Partial<RenderStatusResponse>) => () =>
     Promise.resolve(
@@ -78,7 +86,7 @@ test('one status request per scrape yields the metrics of the source and the res
     source_revision: 57,
     source_last_change_seconds: 90,
     config_errors: 1,
-    'resources{state="up_to_date"}': 2,
+    'resources{state="up_to_date"}': 12,
     'resources{state="pending"}': 0,
     'resources{state="failed"}': 0,
     'resources{state="blocked"}': 1,

@@ -1,6 +1,7 @@
 import type { Log } from '../../../../../src/lib/io/log.js';
 import type { Exit } from '../../../../../src/lib/subprocess/index.js';
 import type { CommandOptions, CommandResult, CommandSpec } from '../../../../../src/lib/subprocess/types.js';
+import { stateName } from '../../../../../src/proto/index.js';
 import type {
   ChangeOrigin,
   KeyUpdate,
@@ -279,17 +280,27 @@ export class Rig {
   }
 
   status(name: string) {
+    this.#checkUnready();
     const found = this.renderer.status().resources.find((one) => one.name === name);
     if (found === undefined) throw new Error(`no resource ${name}`);
     return summarizeStatus(found, this.clock.wallMs());
   }
 
   statuses() {
+    this.#checkUnready();
     return this.renderer.status().resources.map((file) => summarizeStatus(file, this.clock.wallMs()));
   }
 
   async wait(...args: Parameters<Renderer['wait']>) {
     return summarizeWait(await this.renderer.wait(...args));
+  }
+
+  /** The list for health checks is cached, so each scenario that looks at the status also checks that list. */
+  #checkUnready(): void {
+    const listed = new Set(this.renderer.briefStatus('unready').notableFiles.map(({ dest }) => dest));
+    for (const { dest, status } of this.renderer.status().resources)
+      if (stateName(status) !== 'up_to_date' && !listed.has(dest))
+        throw new Error(`a health check misses ${dest}`);
   }
 
   async #run(spec: CommandSpec, options: CommandOptions): Promise<CommandResult> {
