@@ -112,7 +112,7 @@ export class SimulatedHost {
       source,
       coordinator: new FleetHooks({ ...common, store: new HostStore({ ...deps, clock: lockClock }) }),
       files: this.#renderer.forHooks,
-      hasSensitiveKey: () => false,
+      sensitiveSubtrees: () => [],
       pauses: this.#renderer.pauses,
       send: async () => undefined,
       readFile: async () => undefined,

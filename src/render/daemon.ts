@@ -249,7 +249,7 @@ export class Renderer {
     };
   }
 
-  get sensitivity(): Pick<Sensitivity, 'hasSensitiveKey'> {
+  get sensitivity(): Pick<Sensitivity, 'subtreesOfFiles'> {
     return this.#parts.sensitivity;
   }
 

@@ -14,7 +14,8 @@ import { type ConfigDirectory, type Configuration, NO_DEFINITIONS, type Problem 
 import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
 import { Renderer, type RendererSettings } from './daemon.js';
 import { StateDirectory } from './disk/index.js';
-import { type HookOutcome, HookSet, type HookSetDeps } from './hooks/index.js';
+import { type HookOutcome, HookSet, type HookSetDeps, situationOf } from './hooks/index.js';
+import { changesText, explain } from './model/index.js';
 import {
   hookEvent,
   judgeChange,
@@ -87,8 +88,7 @@ export class RendererSession {
       acceptsSource: settings.options?.acceptSource,
       files: this.renderer.forHooks,
       pauses: this.renderer.pauses,
-      hasSensitiveKey: (keys) =>
-        this.renderer.sensitivity.hasSensitiveKey(this.#configuration.resources, keys),
+      sensitiveSubtrees: () => this.renderer.sensitivity.subtreesOfFiles(this.#configuration.resources),
       readFile: async (path) => (await deps.files.read(path))?.content,
       stateFiles: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
       onChange: (report, run) => settings.onEvent?.(hookEvent(report, run)),
@@ -234,9 +234,13 @@ export class RendererSession {
     if (dest === undefined || !hooks.has(dest))
       return { dests: [...(await renderer.controls.accept(dest)), ...hooks.accept(dest)], effect: '' };
     const dests = [dest];
-    if (await hooks.skip(dest)) return { dests, effect: 'skips the changes that it was stuck on' };
+    const skipped = await hooks.skip(dest);
+    if (skipped !== undefined) return { dests, effect: `skipped ${changesText(skipped)}` };
     if (hooks.accept(dest).length > 0) return { dests, effect: 'resumes with a gap' };
     if (await hooks.release(dest)) return { dests, effect: 'no longer waits for the files of any host' };
+    const state = hooks.reports().find(({ hook }) => hook.name === dest)?.state;
+    if (state?.is === 'Held')
+      return { dests: [], effect: explain({ code: 'HookHeld', ...state }, situationOf(dest)) };
     throw new ConfetdError(
       'not_found',
       `nothing to accept: the hook ${dest} hasn't failed and isn't blocked`,

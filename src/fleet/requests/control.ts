@@ -1,4 +1,4 @@
-import { codeOf, formatDuration, messageOf } from '../../lib/index.js';
+import { ConfetdError, codeOf, formatDuration, messageOf } from '../../lib/index.js';
 import { filesNamed, truncatedList } from '../../lib/text/index.js';
 import type { RenderAcceptResponse, RenderStatusResponse } from '../../proto/generated/render.js';
 import { truncateMiddle } from '../hosts/bounds.js';
@@ -101,7 +101,9 @@ async function act({ action, forMs = 0, by = '' }: Control, dest: string | undef
       return await host.retry(dest);
     case 'accept': {
       const { dests, effect } = await host.accept(dest);
-      return effect === '' ? dests : [`${dest} (${effect})`];
+      if (effect === '') return dests;
+      if (dests.length === 0) throw new ConfetdError('not_found', `nothing to accept: ${effect}`);
+      return [`${dest} (${effect})`];
     }
   }
 }

@@ -507,7 +507,7 @@ export interface RenderAcceptRequest {
 export interface RenderAcceptResponse {
   /** The files and hooks that were released. It is empty if there was nothing to accept. */
   dests: string[];
-  /** What accepting a hook has done, in words. */
+  /** What accepting a hook has done, in words; without `dests`, what has to be done instead. */
   effect: string;
 }
 

@@ -61,6 +61,11 @@ export class Backlog {
     return this.#oldest !== undefined;
   }
 
+  /** The events of the first run since the last success. */
+  get attempted(): HookInput | undefined {
+    return this.#oldest?.input;
+  }
+
   get hasWorkWithoutRevision(): boolean {
     const inputs = [this.#oldest?.input, this.#included, this.#queue];
     return inputs.some(lacksRevision) || this.#parts.some(({ input }) => lacksRevision(input));

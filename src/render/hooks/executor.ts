@@ -5,7 +5,8 @@ import { shellOperand } from '../../lib/text/index.js';
 import { type Hook, isWebhook } from '../confdir/index.js';
 import { explain } from '../model/index.js';
 import { batchEnvironment, type HookInput, hookEnvironment, toJsonLines } from './input.js';
-import { failureOf, shownKey, situationOf } from './reasons.js';
+import { mayShareKeys } from './keys.js';
+import { changesOf, shownKey, situationOf } from './reasons.js';
 import type { HookRun, RunResult } from './report.js';
 import { WebhookClient, type WebhookDeps } from './webhook.js';
 
@@ -15,8 +16,8 @@ const MAX_OUTPUT_LENGTH = 2_000;
 export interface ExecutorDeps extends WebhookDeps {
   readonly run: RunCommand;
   readonly log: Log;
-  /** Whether a sensitive file may read one of the keys. */
-  readonly hasSensitiveKey: (keys: readonly string[]) => boolean;
+  /** The keys that sensitive files may read. */
+  readonly sensitiveSubtrees: () => readonly string[];
 }
 
 /** Carries out the runs of one hook, be they commands or requests, and keeps the record of them. */
@@ -62,10 +63,19 @@ export class Executor {
     const output = result.output.trim().slice(-MAX_OUTPUT_LENGTH);
     const { revision, count, gap } = input;
     const redacted = `[redacted: see confetctl why --reveal ${shellOperand(hook.name)}]`;
+    // A command may read and print any of its keys, whatever the events of this run are.
     const isHidden =
-      output !== '' && (sensitive ?? this.#deps.hasSensitiveKey(input.events.map(({ key }) => key)));
+      output !== '' &&
+      (sensitive ?? this.#deps.sensitiveSubtrees().some((subtree) => mayShareKeys(hook, subtree)));
     const shown = { ...result, output: isHidden ? redacted : output };
-    const run = { result: shown, at: this.#deps.clock.wallMs(), revision, count, gap };
+    const run = {
+      result: shown,
+      at: this.#deps.clock.wallMs(),
+      revision,
+      count,
+      gap,
+      changes: changesOf(hook, input, count),
+    };
     this.#last = { run, output };
     this.#totals.runs++;
     if (result.is !== 'succeeded') this.#totals.failures++;
@@ -99,17 +109,21 @@ export class Executor {
     }
   }
 
+  /** A failure is logged by the worker, which knows the backlog. */
   #log({ name }: Hook, run: HookRun): void {
-    const { result, revision, count } = run;
+    const { result, revision } = run;
     const { log } = this.#deps;
-    const { is, outcome, output, durationMs, omitted } = result;
-    const fields = { hook: name, revision, count, outcome, ms: Math.round(durationMs) };
+    const { is, output, omitted } = result;
     if (omitted !== undefined)
       log.warn(
         { hook: name, revision },
         explain({ code: 'HookValueOmitted', keys: [shownKey(omitted)] }, situationOf(name)),
       );
-    if (is === 'succeeded') log.info({ ...fields, ...(output !== '' && { output }) }, 'hook ran');
-    else log.error(fields, explain(failureOf(run), situationOf(name)));
+    if (is === 'succeeded')
+      log.info({ ...logFieldsOf(name, run), ...(output !== '' && { output }) }, 'hook ran');
   }
+}
+
+export function logFieldsOf(hook: string, { revision, count, result }: HookRun) {
+  return { hook, revision, count, outcome: result.outcome, ms: Math.round(result.durationMs) };
 }

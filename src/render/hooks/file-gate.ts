@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs } from '../../lib/index.js';
 import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
@@ -18,8 +19,8 @@ const HOSTS_POLL_BACKOFF: Backoff = { initialMs: 5, maxMs: 200 };
 export type FilesVerdict =
   /** `revision` is the newest one that any of them has been applied with, which may be later than the change. */
   | { readonly is: 'applied'; readonly revision: number }
-  /** The file `by` has failed, or is blocked or paused. '' stands for an error in conf.d or a template. */
-  | { readonly is: 'rejected'; readonly by: string }
+  /** The file `by` has failed, or is blocked or paused, or skips `keys` as invalid. '' stands for conf.d or a template. */
+  | { readonly is: 'rejected'; readonly by: string; readonly keys?: readonly string[] }
   | { readonly is: 'pending' };
 
 /** The files of this host, as a hook with `after_files` sees them. */
@@ -41,10 +42,9 @@ export type GateState =
   | {
       readonly is: 'Held';
       readonly by: string;
+      readonly keys: readonly string[];
       /** The revision that the verdict is about; -1 if it may be out of date. */
       readonly through: number;
-      /** The first events that were rejected, which `skip` gives up. Later events may only be waiting for the same file. */
-      readonly rejected: ReadonlySet<HookEvent>;
     };
 
 export interface FileGateDeps {
@@ -122,18 +122,6 @@ export class FileGate {
     if (this.#state.is === 'Held') this.#state = { ...this.#state, through: -1 };
     this.#deps.hosts?.recheck();
     this.#wakeUp.abort();
-  }
-
-  /** Gives up the first changes that were rejected. Returns their number; undefined unless this host alone holds them. */
-  skip(): number | undefined {
-    const [state, examined] = [this.#state, this.#examined];
-    if (state.is !== 'Held' || examined === undefined || this.hosts !== undefined) return undefined;
-    const events = examined.events.filter((event) => !state.rejected.has(event));
-    const count = examined.events.length - events.length;
-    this.#examined = { ...examined, events, count: examined.count - count };
-    this.#state = { is: 'AwaitingFiles' };
-    this.recheck();
-    return count;
   }
 
   close(): void {
@@ -221,7 +209,9 @@ export class FileGate {
       const verdict = await unlessAborted(asked, signal);
       // A file can reject only changes, so a gap without events is released anyway.
       if (verdict?.is === 'rejected')
-        return keys.length === 0 ? checkpoint : this.#setHeld(verdict.by, checkpoint.revision);
+        return keys.length === 0
+          ? checkpoint
+          : this.#setHeld(verdict.by, verdict.keys ?? [], checkpoint.revision);
       if (verdict?.is !== 'applied' || !isInStep()) return this.#setWaiting();
       // An item that was created and deleted again leaves no file. Wait for its deletion, which replaces the event.
       const isDeletedSince = (event: HookEvent): boolean =>
@@ -285,18 +275,17 @@ export class FileGate {
     this.#deps.onChange();
   }
 
-  #setHeld(by: string, revision: number): undefined {
+  #setHeld(by: string, keys: readonly string[], revision: number): undefined {
     const { log, hook, onChange } = this.#deps;
     const before = this.#state.is === 'Held' ? this.#state : undefined;
-    const events = this.#examined?.events ?? [];
-    const earlier = events.filter((event) => before?.rejected.has(event));
     const through = this.#wakeUp.signal.aborted ? -1 : revision;
-    this.#state = { is: 'Held', by, through, rejected: new Set(earlier.length > 0 ? earlier : events) };
-    // `accept` skips what only this host holds, but delivers what waits for all hosts.
+    this.#state = { is: 'Held', by, keys, through };
     const reason: Reason =
-      this.hosts === undefined ? { code: 'HookHeld', by } : { code: 'HookAwaitsHosts', hosts: [], count: 0 };
-    if (by !== before?.by)
-      log.warn({ hook: hook().name, dest: by }, explain(reason, situationOf(hook().name)));
-    if (by !== before?.by || through !== before.through) onChange();
+      this.hosts === undefined
+        ? { code: 'HookHeld', by, keys }
+        : { code: 'HookAwaitsHosts', hosts: [], count: 0 };
+    const isNew = !isDeepStrictEqual([by, keys], [before?.by, before?.keys]);
+    if (isNew) log.warn({ hook: hook().name, dest: by }, explain(reason, situationOf(hook().name)));
+    if (isNew || through !== before?.through) onChange();
   }
 }

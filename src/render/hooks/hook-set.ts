@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { Mutex } from '../../lib/index.js';
 import type { SourcePosition, StateFiles } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
+import type { HookChanges } from '../model/index.js';
 import { type Checkpoint, CheckpointFile, type HookRecord, identityOf, matchHooks } from './checkpoints.js';
 import { isHookKey } from './keys.js';
 import { type HookReport, isStuck } from './report.js';
@@ -109,8 +110,8 @@ export class HookSet {
   }
 
   /** See {@link HookWorker.skip}. */
-  async skip(name: string): Promise<boolean> {
-    return (await this.#find(name)?.skip()) ?? false;
+  async skip(name: string): Promise<HookChanges | undefined> {
+    return await this.#find(name)?.skip();
   }
 
   /**

@@ -1,5 +1,5 @@
 import { compileGlob, RESERVED_DIRECTORY } from '../../lib/index.js';
-import { cleanKey, inSubtrees } from '../backends/index.js';
+import { cleanKey, containsSubtree, inSubtrees, textPrefix } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 
 export type HookKeys = Pick<Hook, 'subtrees' | 'patterns'>;
@@ -12,4 +12,16 @@ export function isHookKey({ subtrees, patterns }: HookKeys, key: string): boolea
   const selects = (pattern: string): boolean =>
     compileGlob(pattern).matches(name.split('/', pattern.split('/').length).join('/'));
   return patterns?.some(selects) ?? true;
+}
+
+/** Whether a hook may get a key of a subtree. */
+export function mayShareKeys(hook: HookKeys, subtree: string): boolean {
+  const { subtrees, patterns } = hook;
+  if (subtree === '' || subtrees.some((own) => own !== '' && containsSubtree(subtree, own))) return true;
+  if (!subtrees.some((own) => containsSubtree(own, subtree))) return false;
+  // The name of the subtree decides only if it has all the levels that the patterns look at.
+  const levels = subtree.split('/').length;
+  const isUndecided =
+    textPrefix(subtree) !== undefined || patterns?.some((one) => one.split('/').length > levels);
+  return isUndecided || isHookKey(hook, subtree);
 }

@@ -2,10 +2,12 @@
 
 import { printableLine, wellFormed } from '../../lib/text/index.js';
 import { backendOf } from '../guards/index.js';
-import type { HookLoop, Reason, Situation } from '../model/index.js';
+import type { HookChanges, HookLoop, Reason, Situation } from '../model/index.js';
+import type { HookInput } from './input.js';
 import type { HookBlock, HookReport, HookRun } from './report.js';
 
 const MAX_KEY_LENGTH = 200;
+const MAX_NAMED_CHANGES = 3;
 
 /** Only a daemon runs hooks. No step of a hook changes keys, because a rollback would be delivered to it as well. */
 export function situationOf(name: string): Situation {
@@ -21,9 +23,28 @@ export function reasonOfBlock(
     : { code: 'KeysMissing', kind, keys: paths, backend: backendOf(origin), missing };
 }
 
-export function failureOf({ result: { is, outcome: detail, exit, output } }: HookRun): Reason {
-  if (is === 'refused') return { code: 'HookRefused', detail, output };
-  return exit === undefined ? { code: 'HookFailed', detail, output } : { code: 'HookFailed', exit, output };
+/** `backlog` is the number of all undelivered changes, including these. */
+export function changesOf(
+  { batch }: HookReport['hook'],
+  { events, count, revision, gap }: HookInput,
+  backlog: number,
+): HookChanges {
+  return {
+    keys: events.slice(0, MAX_NAMED_CHANGES).map(({ key }) => shownKey(key)),
+    changes: count,
+    revision: (count === 1 && events[0]?.modRevision) || revision,
+    isBatch: batch,
+    hasGap: gap !== undefined,
+    waiting: backlog - count,
+  };
+}
+
+export function failureOf(
+  { result: { is, outcome: detail, exit, output } }: HookRun,
+  stuck: HookChanges,
+): Reason {
+  if (is === 'refused') return { code: 'HookRefused', ...stuck, detail, output };
+  return { code: 'HookFailed', ...stuck, output, ...(exit === undefined ? { detail } : { exit }) };
 }
 
 export function loopOf(key: string): HookLoop {

@@ -1,6 +1,6 @@
 import type { Exit } from '../../lib/subprocess/index.js';
 import type { Hook } from '../confdir/index.js';
-import type { Reason } from '../model/index.js';
+import type { HookChanges, Reason } from '../model/index.js';
 import type { LossCause } from './blockage.js';
 import type { AwaitedHosts } from './coordinator.js';
 import type { Gap } from './input.js';
@@ -30,6 +30,8 @@ export interface HookRun {
   readonly revision: number;
   readonly count: number;
   readonly gap: Gap | undefined;
+  /** The input, for messages. */
+  readonly changes: HookChanges;
 }
 
 /** What the loop of a worker is doing. */
@@ -52,12 +54,17 @@ export type HookState =
   | { readonly is: 'AwaitingFiles' }
   /** `after_files` with `once = "cluster"`: the files of some hosts lack the changes. */
   | { readonly is: 'AwaitingHosts'; readonly awaited: AwaitedHosts }
-  /** `after_files`: the file `by` hasn't taken the changes. '' stands for an error in conf.d or a template. */
-  | { readonly is: 'Held'; readonly by: string }
+  /** `after_files`: see the reason `HookHeld`. */
+  | { readonly is: 'Held'; readonly by: string; readonly keys: readonly string[] }
   /** Lasts until a run succeeds. `retryAt` is in Unix milliseconds, and undefined during a retry. */
-  | { readonly is: 'Failed'; readonly run: HookRun; readonly retryAt: number | undefined }
+  | {
+      readonly is: 'Failed';
+      readonly run: HookRun;
+      readonly stuck: HookChanges;
+      readonly retryAt: number | undefined;
+    }
   /** Like `Failed`, but only an operator, an edit or a restart causes a retry. */
-  | { readonly is: 'Refused'; readonly run: HookRun };
+  | { readonly is: 'Refused'; readonly run: HookRun; readonly stuck: HookChanges };
 
 /** Whether a hook has changes that it has tried to deliver, and can't. */
 export function isStuck({ is }: HookState): boolean {

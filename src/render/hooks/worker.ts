@@ -3,18 +3,18 @@ import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { sleep, type Timer, unlessAborted } from '../../lib/io/index.js';
 import { isRestoredSince, type Source, type SourcePosition } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
-import { explain, type Reason } from '../model/index.js';
+import { changesText, explain, type HookChanges, type Reason } from '../model/index.js';
 import { Backlog, type Delivery } from './backlog.js';
 import { type Checkpoint, identityOf } from './checkpoints.js';
 import type { HookCoordinator } from './coordinator.js';
-import { Executor, type ExecutorDeps } from './executor.js';
+import { Executor, type ExecutorDeps, logFieldsOf } from './executor.js';
 import { FileGate, type HookFiles } from './file-gate.js';
 import { HostGate } from './host-gate.js';
 import { type Gap, type HookBatch, hasWork, lacksRevision } from './input.js';
 import { Intake, type IntakeDeps } from './intake.js';
 import { precedesStart, type RevisionsOfChange } from './missed.js';
 import { Pacer } from './pacer.js';
-import { loopOf, situationOf } from './reasons.js';
+import { changesOf, failureOf, loopOf, situationOf } from './reasons.js';
 import type { HookActivity, HookReport, HookRun, HookState } from './report.js';
 import { SharedHook, sharedId } from './shared-hook.js';
 import { splitDelivery } from './split.js';
@@ -162,7 +162,7 @@ export class HookWorker {
       block: this.guard?.block,
       deliveredRevision: this.#checkpoint?.revision ?? 0,
       wantedRevision: this.#intake.newestEventRevision,
-      backlog: this.#backlog.count + this.#gate.count + this.#intake.count,
+      backlog: this.#undelivered,
       lastRun: this.#executor.lastRun,
       loopKey: this.#pacer.loopKey,
       totals: { ...this.#executor.totals, ...this.#totals },
@@ -204,24 +204,24 @@ export class HookWorker {
   }
 
   /**
-   * Gives up the events of the first run that failed, or else the first ones that a file has rejected; later ones are
-   * tried at once. Returns false if there are none. Rejects if the other hosts can't be informed.
+   * Gives up the events of the first run that failed, and returns them; later ones are tried at once. Returns undefined
+   * if no run has failed. Rejects if the other hosts can't be informed.
    */
-  async skip(): Promise<boolean> {
+  async skip(): Promise<HookChanges | undefined> {
     const failed = this.#failure && this.#backlog.skip();
-    // The files of a paused host hold back good changes too, which the hook has to get after the pause.
-    const count = failed?.input.count ?? (this.#pause === undefined ? this.#gate.skip() : undefined);
-    if (count === undefined) return false;
-    const fields = { hook: this.#hook.name, revision: failed?.input.revision, count };
-    this.#deps.log.warn(fields, 'an operator has skipped changes for a hook');
+    if (failed === undefined) return undefined;
+    const { revision, count } = failed.input;
+    const skipped = changesOf(this.#hook, failed.input, count);
+    this.#deps.log.warn(
+      { hook: this.#hook.name, revision, count },
+      `an operator has skipped ${changesText(skipped)} for a hook`,
+    );
     this.#totals.skipped += count;
-    if (failed !== undefined) {
-      this.#failure = undefined;
-      this.#cancelRun?.abort();
-      this.#wakeUp.abort();
-    }
-    await this.#advance(failed?.checkpoint).finally(() => this.#notify());
-    return true;
+    this.#failure = undefined;
+    this.#cancelRun?.abort();
+    this.#wakeUp.abort();
+    await this.#advance(failed.checkpoint).finally(() => this.#notify());
+    return skipped;
   }
 
   /**
@@ -269,7 +269,15 @@ export class HookWorker {
     this.#closing.abort();
     this.#wakeUp.abort();
     this.#gate.close();
-    const terminate = (): void => this.#cancelRun?.abort();
+    const terminate = (): void => {
+      const changes = this.#attempted;
+      if (this.#cancelRun !== undefined && changes !== undefined)
+        this.#deps.log.warn(
+          { hook: this.#hook.name },
+          `hook interrupted on ${changesText(changes)}: the run is repeated when the hook starts again`,
+        );
+      this.#cancelRun?.abort();
+    };
     const timer = graceMs > 0 ? this.#deps.clock.schedule(graceMs, terminate) : undefined;
     if (timer === undefined) terminate();
     await this.#shared?.close();
@@ -280,22 +288,33 @@ export class HookWorker {
     this.#waits.update();
   }
 
+  get #undelivered(): number {
+    return this.#backlog.count + this.#gate.count + this.#intake.count;
+  }
+
+  /** The changes that the hook is running or has failed on. The retry of a batch also includes later ones. */
+  get #attempted(): HookChanges | undefined {
+    const { attempted } = this.#backlog;
+    return attempted && changesOf(this.#hook, attempted, this.#undelivered);
+  }
+
   #state(): HookState {
     const { clock } = this.#deps;
     const [activity, failure, gate] = [this.#activity, this.#failure, this.#gate.state];
     const dueInMs = this.#dueAtMs() - clock.monotonicMs();
     if (this.#pause !== undefined) return { is: 'Paused', reason: this.#pause };
-    if (failure?.run.result.is === 'refused') return { is: 'Refused', run: failure.run };
     if (failure !== undefined) {
+      const stuck = this.#attempted ?? failure.run.changes;
+      if (failure.run.result.is === 'refused') return { is: 'Refused', run: failure.run, stuck };
       const retryAt =
         activity.is === 'Running' ? undefined : Math.round(clock.wallMs() + Math.max(0, dueInMs));
-      return { is: 'Failed', run: failure.run, retryAt };
+      return { is: 'Failed', run: failure.run, stuck, retryAt };
     }
     if (this.#intake.outage !== undefined) return { is: 'Disconnected', ...this.#intake.outage };
     const awaited = this.#gate.hosts?.awaited;
     if (awaited !== undefined)
       return activity.is === 'Uncoordinated' ? activity : { is: 'AwaitingHosts', awaited };
-    if (gate.is === 'Held') return { is: 'Held', by: gate.by };
+    if (gate.is === 'Held') return { is: 'Held', by: gate.by, keys: gate.keys };
     if (activity.is !== 'Idle') return activity;
     if (this.#backlog.isEmpty && gate.is !== 'Open') return { is: 'AwaitingFiles' };
     if (this.#backlog.isEmpty)
@@ -371,7 +390,9 @@ export class HookWorker {
       this.#failure = { ...this.#failure, through: -1 };
     this.#gate.add(batch);
     if (this.#activity.is === 'Starting') this.#wakeUp.abort();
-    this.#waits.update();
+    // The reason of a failure says how many changes wait.
+    if (this.#failure !== undefined && hasWork(batch)) this.#notify();
+    else this.#waits.update();
   }
 
   #reportGap({ cause, revision }: Gap): void {
@@ -510,6 +531,8 @@ export class HookWorker {
     const retryAtMs = this.#deps.clock.monotonicMs() + backoffMs(count, RETRY_BACKOFF);
     const next = run.result.is === 'refused' ? { through: NEVER, retryAtMs: NEVER } : { through, retryAtMs };
     this.#failure = { run, count: count + 1, ...next };
+    const [{ name }, stuck] = [this.#hook, this.#attempted ?? run.changes];
+    this.#deps.log.error(logFieldsOf(name, run), explain(failureOf(run, stuck), situationOf(name)));
   }
 
   #setActivity(activity: HookActivity): void {

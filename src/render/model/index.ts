@@ -23,6 +23,7 @@ export type { Policy } from './policy.js';
 export type { GuardReason, MissingKeys } from './reasons/blocked.js';
 export type { CertificateProblem, KeyProblem, PairProblem } from './reasons/certificates.js';
 export type { Situation, StateName, Undo } from './reasons/entry.js';
+export { changesText, type HookChanges } from './reasons/hooks.js';
 export type { PendingReason } from './reasons/pending.js';
 export {
   APPLYING,

@@ -141,6 +141,7 @@ export function withHookOutcomes(
 export function hookEvent({ hook: { name }, state }: HookReport, run: HookRun | undefined): RenderEvent {
   if (run === undefined) return { type: 'hook', name };
   const [warning] = warningsOf(run);
+  const stuck = 'stuck' in state ? state.stuck : run.changes;
   const retryAt = state.is === 'Failed' ? state.retryAt : undefined;
   return {
     type: 'hook',
@@ -148,7 +149,7 @@ export function hookEvent({ hook: { name }, state }: HookReport, run: HookRun | 
     run: {
       revision: run.revision,
       durationMs: run.result.durationMs,
-      error: run.result.is === 'succeeded' ? undefined : explain(failureOf(run), situationOf(name)),
+      error: run.result.is === 'succeeded' ? undefined : explain(failureOf(run, stuck), situationOf(name)),
       warning: warning && describeReason(warning, name),
       retryInMs: retryAt && retryAt - run.at,
     },
@@ -190,10 +191,10 @@ function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
     case 'AwaitingHosts':
       return { code: 'HookAwaitsHosts', hosts: state.awaited.names, count: state.awaited.count };
     case 'Held':
-      return { code: 'HookHeld', by: state.by };
+      return { code: 'HookHeld', by: state.by, keys: state.keys };
     case 'Refused':
     case 'Failed':
-      return failureOf(state.run);
+      return failureOf(state.run, state.stuck);
   }
 }
 

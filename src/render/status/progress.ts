@@ -275,9 +275,10 @@ export class Progress {
       affected.flatMap((file) => (this.#deps.controller.files.has(file) ? [] : file.dest)),
     );
     const problems = report.problems.filter(({ dest }) => !forgotten.has(dest));
-    const problem =
-      this.#respond({ ...report, problems }, request).problems[0] ??
-      (revisions === undefined ? affected.find(isBehind) : undefined);
+    const [first] = this.#respond({ ...report, problems }, request).problems;
+    if (first?.reason?.code === 'KeysSkipped')
+      return { is: 'rejected', by: first.dest, keys: first.reason.keys };
+    const problem = first ?? (revisions === undefined ? affected.find(isBehind) : undefined);
     if (problem !== undefined) return { is: 'rejected', by: problem.dest };
     if (report.timedOut) return { is: 'pending' };
     return {

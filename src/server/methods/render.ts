@@ -162,7 +162,12 @@ export function renderMethods(
       permission: 'user',
       run: async (request, principal) => {
         const dest = await authorizedDest(principal, request);
-        return await render.accept(dest);
+        const result = await render.accept(dest);
+        // The effect names keys of a hook, which the user may be allowed to write, but not to read.
+        const isShown =
+          result.effect === '' ||
+          authorizer.allows(principal, await fileSubtrees(render, request.dest), 'read');
+        return isShown ? result : { ...result, effect: 'this user may not see the details' };
       },
     }),
     retry: authorizer.method({

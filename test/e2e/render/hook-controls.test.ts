@@ -47,6 +47,10 @@ describe('hooks have the controls of files', () => {
       stderr: expect.stringContaining('after#1: blocked: hook held'),
     });
     expect((await ctl('status', '--local', 'after#1')).stdout).toMatch(/^BLOCKED/m);
+    expect(await ctl('accept', 'after#1')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/nothing to accept: .*Correct or resume \S+app\.out/),
+    });
     expect((await ctl('put', '--wait', '/app/v', 'two')).code).toBe(0);
     expect(read('after.log')).toBe('one one\ntwo two\n');
   });
@@ -83,12 +87,12 @@ describe('hooks have the controls of files', () => {
       expect(daemon.process.output).not.toContain(text);
   });
 
-  test('a run for a key of a sensitive file is sensitive by default', async () => {
+  test('a hook that shares keys with a sensitive file is sensitive by default', async () => {
     await ctl('put', '--wait', '/db/password', 'hunter4');
     await ctl('put', '--wait', '/db/host', 'db1');
-    await daemon.process.printed(/default db1/);
+    await daemon.process.printed(/public db1/);
     expect(daemon.process.output).toContain('public hunter4');
-    expect(daemon.process.output).not.toContain('default hunter4');
+    expect(daemon.process.output).not.toMatch(/default (hunter4|db1)/);
   });
 
   test('a shutdown lets a run finish, which then isn’t repeated', async () => {

@@ -56,7 +56,9 @@ sleep 0.1; echo "$input" >> log
   test('a failure shows in put --wait, the status, readiness, the metrics and the fleet', async () => {
     expect(await ctl('put', '--wait', '/h/b', 'poison')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('notify#1: hook failed: exit 3: rejected poison'),
+      stderr: expect.stringMatching(
+        /notify#1: hook failed on \/h\/b of revision \d+: exit 3: rejected poison/,
+      ),
     });
     expect((await ctl('put', '--wait', '/elsewhere', 'v')).code).toBe(0);
     expect(await ctl('wait', '--local')).toMatchObject({
@@ -74,7 +76,7 @@ sleep 0.1; echo "$input" >> log
     expect(JSON.parse((await ctl('status', '--local', '-w', 'json')).stdout).hooks[0]).toMatchObject({
       name: 'notify#1',
       state: 'failed',
-      reason: { code: 'HookFailed' },
+      reason: { code: 'HookFailed', keys: ['/h/b'] },
       backlog: 1,
     });
     expect(await get('/readyz/render')).toEqual({
@@ -98,8 +100,16 @@ sleep 0.1; echo "$input" >> log
   });
 
   test('accept skips the change that it fails on, and later ones are delivered', async () => {
-    expect((await ctl('put', '--wait', '/h/c', 'later')).code).toBe(1);
-    expect((await ctl('accept', 'notify#1')).code).toBe(0);
+    expect(await ctl('put', '--wait', '/h/c', 'later')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(
+        /on \/h\/b of .*1 later change waits.*doesn't help.*accept .*'notify#1'/s,
+      ),
+    });
+    expect(await ctl('accept', 'notify#1')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('(skipped /h/b of revision'),
+    });
     expect((await ctl('wait', '--local')).code).toBe(0);
     expect(await waitForFile(join(directory, 'log'), (text) => text.includes('later'))).not.toContain(
       'poison',
@@ -152,7 +162,12 @@ sleep 0.1; echo "$input" >> log
     expect(await get('/readyz/render')).toEqual({ status: 503, text: expect.not.stringContaining('poison') });
     expect((await ann('accept', 'notify#1')).stderr).toContain('permission denied');
     await root('role', 'grant-permission', 'app', 'readwrite', '--prefix', '/h');
-    expect((await ann('accept', 'notify#1')).code).toBe(0);
+    expect(await ann('accept', 'notify#1')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('/h/d'),
+    });
+    await root('role', 'grant-permission', 'app', 'write', '--prefix', '/s');
+    expect(await ann('accept', 'secret#1')).toMatchObject({ stdout: expect.not.stringContaining('/s/one') });
   });
 });
 

@@ -31,7 +31,7 @@ import { replayServer } from '../../unit/render/backends/replay-server.js';
 import { asUser } from '../recipes/as-user.js';
 
 /** Occurs in every secret of these tests, and nowhere else. */
-const HOOK_FAILED = reasonText({ code: 'HookFailed', detail: '', output: '' });
+const HOOK_FAILED = REASONS.HookFailed.summary;
 const MARKER = 'hunter2';
 
 const combinedOutput = ({ stdout, stderr }: Result): string => stdout + stderr;
@@ -294,7 +294,7 @@ command = "cat; exit 3"
     // The file is written, and only the hook fails.
     const good = await put('/app/password', `"${MARKER}-good"`);
     expect(good).toMatchObject({ code: 1, stdout: expect.stringContaining('app.json') });
-    expect(good.stderr).toContain(reasonText({ code: 'HookFailed', ...exited(3, '[redacted') }));
+    expect(good.stderr).toMatch(/hook failed on \/app\/password .*: exit 3: \[redacted/);
     expect(good.stderr).not.toMatch(new RegExp(`app\\.json|${MARKER}`));
     writeFileSync(app, `${MARKER}-by-hand\n`);
     await eventually(async () =>

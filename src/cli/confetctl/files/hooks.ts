@@ -4,7 +4,7 @@ import { stateName } from '../../../proto/index.js';
 import { snakeCase } from '../../output/json-line.js';
 import { statusJson } from './json.js';
 
-/** Such as `notify#1: failed: hook failed: exit 1`. */
+/** Such as `notify#1: failed: hook failed on /a of revision 3: exit 1`. */
 export function hookSummary({ name, status }: HookStatus): string {
   return [name, stateName(status), ...(status?.reason ? [status.reason.message] : [])].join(': ');
 }

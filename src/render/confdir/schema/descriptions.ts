@@ -110,7 +110,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'hook.timeout': 'The maximum time for one run of the command, or for one request.',
   'hook.once': 'With `"host"`, every host runs the hook. With `"cluster"`, one host runs it for all.',
   'hook.sensitive':
-    'Hides the output of the command. By default, it is hidden if the keys come from Vault, or if the run is for one of the `keys` of a sensitive file.',
+    'Hides the output of the command. By default, it is hidden if the keys come from Vault, or if its `keys` overlap those of a sensitive file.',
 };
 
 export function describeKey(table: string, key: string): string | undefined {

@@ -1,6 +1,5 @@
 import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.js';
 import { substituteDest } from '../../../lib/subprocess/index.js';
-import { cleanKey, SubtreeSet } from '../../backends/index.js';
 import type { Configuration, Resource } from '../../confdir/index.js';
 import { OTHERS_READ } from '../../disk/index.js';
 import type { DesiredDeps } from '../deps.js';
@@ -106,14 +105,10 @@ export class Sensitivity {
     return [...new Set(sensitive.flatMap(({ subtrees }) => subtrees))].sort();
   }
 
-  /** Whether a sensitive file may read one of the keys, or a file that has yet to be assessed, as at the start. */
-  hasSensitiveKey(resources: readonly Resource[], keys: readonly string[]): boolean {
+  /** The keys that sensitive files may read, including files that have yet to be assessed, as at the start. */
+  subtreesOfFiles(resources: readonly Resource[]): readonly string[] {
     const files = resources.filter((one) => one.forEach === undefined && this.isSensitive(one));
-    const sensitive = new SubtreeSet([
-      ...this.subtrees({ resources, hooks: [] }),
-      ...files.flatMap(({ subtrees }) => subtrees),
-    ]);
-    return keys.some((key) => sensitive.containing(cleanKey(key)).length > 0);
+    return [...this.subtrees({ resources, hooks: [] }), ...files.flatMap(({ subtrees }) => subtrees)];
   }
 
   #redactor(dest: string): Redact {

@@ -13,6 +13,7 @@ import {
   type Variants,
   withOutput,
 } from './entry.js';
+import { type HookChanges, skipSteps, stuckText } from './hooks.js';
 
 /** An operator has stopped updates. */
 export const PAUSED = {
@@ -223,23 +224,27 @@ export const BLOCKED = {
       `${dest} is no longer wanted, but stays: ${detail}. Remove it yourself, and reload its service`,
   }),
 
-  /** `after_files`: the file `by` hasn't taken the changes. '' stands for an error in conf.d or a template. */
-  HookHeld: entry<{ by: string }>({
+  /** `after_files`: the file `by` hasn't taken the changes, or skips `keys` as invalid. '' stands for conf.d or a template. */
+  HookHeld: entry<{ by: string; keys: readonly string[] }>({
     summary: "a file hasn't taken the hook's changes",
-    message: ({ by }) =>
-      `hook held (after_files): ${by === '' ? 'conf.d or a template has an error' : `${by} hasn't taken its changes`}`,
-    steps: (_, { dest }) => [
-      run('The hook runs once that is corrected. To skip the rejected changes', 'accept', dest),
-    ],
+    message({ by, keys }) {
+      if (keys.length > 0) return `hook held (after_files): ${by || 'a for_each'} skips ${keyList({ keys })}`;
+      return `hook held (after_files): ${by === '' ? 'conf.d or a template has an error' : `${by} hasn't taken its changes`}`;
+    },
+    steps({ by, keys }) {
+      const ofFile = by === '' ? 'Correct that error' : `Correct or resume ${by}, as its status says`;
+      const step = keys.length > 0 ? `Correct or delete ${keyList({ keys })}` : ofFile;
+      return [{ text: `${step}. The hook then runs by itself` }];
+    },
   }),
 
   /** The receiver of a hook's request has answered with a status that a repetition wouldn't change. */
-  HookRefused: entry<{ detail: string; output: string }>({
+  HookRefused: entry<HookChanges & { detail: string; output: string }>({
     summary: "the receiver has refused the hook's request",
-    message: (response) => `hook refused: ${withOutput(response)}`,
-    steps: (_, { dest }) => [
-      run('Later changes wait. After you have fixed the receiver, url or token', 'retry', dest),
-      run('To skip the refused changes', 'accept', dest),
+    message: (response) => `hook refused on ${stuckText(response)}: ${withOutput(response)}`,
+    steps: (response, situation) => [
+      run('After you have fixed the receiver, url or token', 'retry', situation.dest),
+      ...skipSteps(response, situation),
     ],
   }),
 };

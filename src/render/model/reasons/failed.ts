@@ -16,6 +16,7 @@ import {
   type Variants,
   withOutput,
 } from './entry.js';
+import { type HookChanges, skipSteps, stuckText } from './hooks.js';
 
 interface CommandResult {
   readonly exit: Exit;
@@ -245,19 +246,16 @@ export const FAILED = {
   }),
 
   /** A command or a request has failed. `isMissed`: the hook has started after the change that a caller waits for. */
-  HookFailed: entry<CommandResult | { detail: string; output: string } | { isMissed: true }>({
+  HookFailed: entry<
+    (HookChanges & (CommandResult | { detail: string; output: string })) | { isMissed: true }
+  >({
     summary: 'hook failed',
     message: (result) =>
       'isMissed' in result
         ? "the hook has started after this change, and doesn't run for it: change the key again, or run the hook's command by hand"
-        : `hook failed: ${'exit' in result ? commandText(result) : withOutput(result)}`,
+        : `hook failed on ${stuckText(result)}: ${'exit' in result ? commandText(result) : withOutput(result)}`,
     steps: (result, situation) =>
-      'isMissed' in result
-        ? []
-        : [
-            retryAfterCorrection(situation),
-            run('To skip the changes that the hook has failed on', 'accept', situation.dest),
-          ],
+      'isMissed' in result ? [] : [retryAfterCorrection(situation), ...skipSteps(result, situation)],
   }),
 };
 

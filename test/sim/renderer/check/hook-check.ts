@@ -153,24 +153,19 @@ export class HookCheck {
     this.#reread();
   }
 
-  /** An operator accepts the hook, which skips its first failed run, or changes that its files have rejected. */
+  /** An operator accepts the hook, which skips its first failed run, and nothing that it hasn't tried. */
   onAccept({ is }: HookState): void {
-    const { keys } = this.#world;
-    const skip = (key: string, revision: number): void => {
-      this.#settle(key, revision);
-      this.#skipped.set(key, Math.max(revision, this.#skipped.get(key) ?? 0));
-    };
     const isPausedAfterFailure = is === 'Paused' && this.#failed === this.#attempted;
-    if (is === 'Failed' || is === 'Refused' || isPausedAfterFailure) {
-      const { events = [], gapRevision = 0 } = this.#attempted ?? {};
-      this.#attempted = undefined;
-      for (const { key, modRevision } of events) skip(key, modRevision);
-      for (const { key, change } of events) if (change === 'existing') this.#owed.delete(key);
-      this.#floor = Math.max(this.#floor, gapRevision);
-      if (gapRevision > 0) this.#reread();
-    } else if (this.hook.afterFiles && (is === 'Held' || is === 'Disconnected'))
-      for (const { key, revision } of keys.changes(0, this.#received))
-        if (revision > (this.#newest.get(key) ?? 0)) skip(key, revision);
+    if (is !== 'Failed' && is !== 'Refused' && !isPausedAfterFailure) return;
+    const { events = [], gapRevision = 0 } = this.#attempted ?? {};
+    this.#attempted = undefined;
+    for (const { key, change, modRevision } of events) {
+      if (change === 'existing') this.#owed.delete(key);
+      this.#settle(key, modRevision);
+      this.#skipped.set(key, Math.max(modRevision, this.#skipped.get(key) ?? 0));
+    }
+    this.#floor = Math.max(this.#floor, gapRevision);
+    if (gapRevision > 0) this.#reread();
   }
 
   onWait(from: number, to: number): void {

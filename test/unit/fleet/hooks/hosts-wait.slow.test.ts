@@ -98,7 +98,7 @@ test.each(['a', 'b', 'c'] as const)(
     rig.b.verdict = REJECTED;
     await rig.source.put('/a/1');
     await rig.runsAfter(3_000);
-    expect(await rig[name].hooks.skip('purge')).toBe(false);
+    expect(await rig[name].hooks.skip('purge')).toBeUndefined();
     expect(await rig.clock.until(rig[name].hooks.release('purge'))).toBe(true);
     await rig.source.put('/a/2');
     expect(await rig.runsAfter(10_000)).toEqual(['purge: /a/1']);

@@ -14,6 +14,80 @@ async function setup(one: Hook) {
   return { source, clock: source.clock, host: await new Host(source).set(one) };
 }
 
+function reasonOf({ hooks }: Host) {
+  return withHooks(RenderStatusResponse.fromPartial({}), hooks.reports()).hooks[0]?.status?.reason;
+}
+
+describe('a failed hook names its change', () => {
+  test.each([
+    [EACH, '/a/1 of revision 2, and 5 later changes wait', ['/a/1']],
+    [
+      A,
+      '4 changes up to revision 2 (/a/1, /a/2, /a/3, …), and 2 later changes wait',
+      ['/a/1', '/a/2', '/a/3'],
+    ],
+  ])('which is the one that accept would skip: %#', async (one, text, keys) => {
+    const { source, clock, host } = await setup(one);
+    host.fails = () => true;
+    await source.putAll(['/a/1', '/a/2', '/a/3', '/a/4']);
+    await clock.advance(200);
+    for (const key of ['/a/1', '/a/5']) await source.put(key, 'corrected');
+    await clock.advance(5_000);
+    const message = expect.stringContaining(`hook failed on ${text} behind it: exit 1`);
+    expect(reasonOf(host)).toMatchObject({ message, keys });
+    expect(host.logged.at(-1)).toEqual(message);
+    expect(host.logged.at(-1)).toContain(one.batch ? "a key doesn't remove" : "the key doesn't help");
+  });
+
+  test('and reports each change that joins the queue', async () => {
+    const { source, clock, host } = await setup(EACH);
+    host.fails = () => true;
+    await source.put('/a/1\u001b');
+    await clock.advance(200);
+    expect(reasonOf(host)?.message).toMatch(/^hook failed on \/a\/1\ufffd of revision 2: exit 1/);
+    const reported: unknown[] = [];
+    host.onReport = () => void reported.push(reasonOf(host)?.message);
+    await source.put('/a/2');
+    expect(reported.at(-1)).toContain('and 1 later change waits behind it');
+  });
+
+  test('or its gap', async () => {
+    const { source, host } = await setup(EACH);
+    const next = host.crash();
+    next.fails = () => true;
+    for (const key of ['/b/1', '/b/2']) await source.put(key);
+    source.compact();
+    expect(reasonOf(await next.set(EACH))?.message).toContain('hook failed on a gap up to revision 3:');
+  });
+});
+
+test.each([
+  [{ subtrees: ['/db'] }, '/db/password', true],
+  [{ subtrees: ['/db/host'] }, '/db', true],
+  [{ subtrees: ['/db'] }, '', true],
+  [{ subtrees: [''] }, '/db', true],
+  [{ subtrees: ['/db2'] }, '/db//', true],
+  [{ subtrees: ['/db2'] }, '/db', false],
+  [{ subtrees: ['/db'], sensitive: false }, '/db', false],
+  [{ subtrees: ['/db'], sensitive: true }, '/other', true],
+  [{ subtrees: ['/s'], patterns: ['/s/*/cert'] }, '/s/a', true],
+  [{ subtrees: ['/s'], patterns: ['/s/*/cert'] }, '/s/a/cert/key', true],
+  [{ subtrees: ['/s'], patterns: ['/s/*/cert'] }, '/s/a/password', false],
+])(
+  'the output of a run without events, for %j and a sensitive file of %j, is hidden: %s',
+  async (keys, file, isHidden) => {
+    const one = { ...A, sensitive: undefined, ...keys };
+    const { source, host } = await setup(one);
+    const next = host.crash();
+    next.sensitiveSubtrees = [file];
+    for (const key of ['/_confetd/1', '/_confetd/2']) await source.put(key);
+    source.compact();
+    expect((await next.set(one)).runs[0]?.result.output).toMatch(
+      isHidden ? /^\[redacted/ : /^a: \(compacted\)$/,
+    );
+  },
+);
+
 test('wait: a hook runs when its keys are quiet, or after max', async () => {
   const { source, clock, host } = await setup({ ...A, wait: { minMs: 1_000, maxMs: 2_000 } });
   for (const key of ['/a/1', '/a/2', '/a/3', '/a/4']) {
@@ -174,6 +248,8 @@ test.each([
   await source.put('/a/1');
   await clock.until(host.hooks.close(graceMs));
   expect(host.running).toBe(0);
+  const interruptions = host.logged.filter((line) => line.includes('interrupted on /a/1 of revision 2'));
+  expect(interruptions).toHaveLength(repeated.length);
   expect((await host.crash().set(A)).attempts).toEqual(repeated);
 });
 
@@ -261,18 +337,27 @@ describe('after_files', () => {
     expect(next.attempts).toEqual(['a: /a/bad', 'a: /a/other']);
   });
 
-  test('an operator skips only what was rejected first', async () => {
+  test('an operator can’t skip changes that the hook hasn’t tried', async () => {
     const { clock, host } = await held();
+    expect(await host.hooks.skip('a')).toBeUndefined();
     host.verdict = async () => ({ is: 'applied', revision: 0 });
-    expect(await host.hooks.skip('a')).toBe(true);
-    await clock.advance(1_000);
-    expect(host.attempts).toEqual(['a: /a/other']);
+    await clock.advance(2_000);
+    expect(host.attempts).toEqual(['a: /a/bad', 'a: /a/other']);
+  });
+
+  test('the advice names the file, or the keys that it skips', async () => {
+    const { clock, host } = await held();
+    expect(reasonOf(host)?.steps).toMatchObject([{ text: expect.stringContaining('/etc/app'), command: '' }]);
+    host.verdict = async () => ({ is: 'rejected', by: '/etc/app', keys: ['/a/bad'] });
+    await clock.advance(2_000);
+    expect(reasonOf(host)?.steps).toMatchObject([{ text: expect.stringContaining('delete /a/bad.') }]);
+    expect(host.logged.at(-1)).toContain('delete /a/bad.');
   });
 
   test('an operator can’t skip the changes that wait for the files of a paused host', async () => {
     const { clock, host } = await held();
     host.setPaused(true);
-    expect(await host.hooks.skip('a')).toBe(false);
+    expect(await host.hooks.skip('a')).toBeUndefined();
     host.verdict = async () => ({ is: 'applied', revision: 0 });
     host.setPaused(false);
     await clock.advance(60_000);

@@ -151,6 +151,7 @@ export class Host {
   readonly runs: HookRun[] = [];
   readonly warnings: string[] = [];
   /** The log of the hooks. `warnings` are those of the coordinator. */
+  sensitiveSubtrees: readonly string[] = [];
   readonly logged: string[] = [];
   readonly hooks: HookSet;
   readonly connection: Connection | undefined;
@@ -221,7 +222,7 @@ export class Host {
       source,
       maxQueuedEvents: source.maxQueuedEvents,
       run,
-      hasSensitiveKey: () => false,
+      sensitiveSubtrees: () => this.sensitiveSubtrees,
       send: (...args) => this.send(...args),
       readFile: async (path) => (disk.has(path) ? Buffer.from(disk.get(path) ?? '') : undefined),
       files: { verdict: (...args) => this.verdict(...args), hasReceived: (event) => this.hasReceived(event) },

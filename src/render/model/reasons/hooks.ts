@@ -1,0 +1,43 @@
+// What the reasons of a failed and a refused hook share.
+
+import { plural } from '../../../lib/text/index.js';
+import type { Step } from '../../../proto/index.js';
+import { run, type Situation } from './entry.js';
+
+/** The changes that a hook has to get past before any other: one, or those of a batch. */
+export interface HookChanges {
+  /** The keys of the first few changes, ready to print. */
+  readonly keys: readonly string[];
+  readonly changes: number;
+  readonly revision: number;
+  readonly isBatch: boolean;
+  readonly hasGap: boolean;
+  /** The number of later changes. */
+  readonly waiting: number;
+}
+
+/** Such as `/releases/shop of revision 3`. */
+export function changesText({ keys, changes, revision, hasGap }: HookChanges): string {
+  if (changes === 0) return `a gap up to revision ${revision}`;
+  const list = [...new Set(keys), ...(changes > keys.length ? ['…'] : [])].join(', ');
+  const text =
+    changes === 1
+      ? `${list} of revision ${revision}`
+      : `${changes} changes up to revision ${revision} (${list})`;
+  return hasGap ? `a gap and ${text}` : text;
+}
+
+export function stuckText(stuck: HookChanges): string {
+  const { waiting } = stuck;
+  const later = `, and ${plural(waiting, 'later change')} ${waiting === 1 ? 'waits' : 'wait'} behind it`;
+  return changesText(stuck) + (waiting === 0 ? '' : later);
+}
+
+export function skipSteps({ changes, isBatch }: HookChanges, { dest }: Situation): readonly Step[] {
+  if (changes === 0) return [run('To skip the notice of the gap', 'accept', dest)];
+  // A retry of a batch has the correction too, which is enough for a command that only looks at the result.
+  const text = isBatch
+    ? "Correcting a key doesn't remove its earlier change from the batch"
+    : "Correcting the key doesn't help, because the hook gets this change first";
+  return [{ text }, run(changes === 1 ? 'To skip this change' : 'To skip these changes', 'accept', dest)];
+}
