@@ -154,7 +154,11 @@ export class MemberConnection {
 
   /** Starts a call. Throws if the connection has been closed since it was acquired. */
   call(headers: OutgoingHttpHeaders): ClientHttp2Stream {
-    const call = this.#session.request(headers, { endStream: false });
+    // Only TLS needs the empty token (see `forwardedToken`), which etcd 3.4 rejects even if it has no users.
+    const omitsToken = headers.token === '' && /^(http|unix):/.test(this.url);
+    const call = this.#session.request(omitsToken ? { ...headers, token: undefined } : headers, {
+      endStream: false,
+    });
     this.#calls++;
     if (this.#calls === 1) this.#keepAlive = this.#startKeepAlive();
     call.on('close', () => {
