@@ -19,7 +19,7 @@ import { type Data, Scope } from './data.js';
 import { callHelper } from './own-helpers.js';
 import { elseAdvice } from './parse.js';
 import { acceptsGroup, follow, isRequired, type Need, type Path } from './paths.js';
-import { hasOwnBreak, textOf } from './print.js';
+import { textOf } from './print.js';
 import type { Evaluate, Program } from './run.js';
 import { type Expression, pathNode, type Sites } from './sites.js';
 import { type Frame, knownField, ROOT, TRAITS, UNKNOWN } from './static-types.js';
@@ -105,7 +105,7 @@ export class Expressions {
       return this.#argumentOf(fn, index, param, inner, needOfArgument(fn, index, node.params, need));
     });
     const lines = args.map(
-      ({ text }, index) => !hasOwnBreak(text) && ignoresFinalBreak(fn, index, frame.isLine),
+      ({ hasOwnBreak }, index) => !hasOwnBreak && ignoresFinalBreak(fn, index, frame.isLine),
     );
     const written = args.map(({ text, literal }) => ({ text, literal: literalOf(literal) }));
     const mistake = wrongOrder(fn.name, written, 'handlebars');
@@ -124,6 +124,7 @@ export class Expressions {
       text: callText(fn.name, args),
       known: { type: fn.resultType, id },
       sources: [id, ...argumentsInResult(fn, args).flatMap(({ sources = [] }) => sources)],
+      hasOwnBreak: /^print(f|ln)?$/.test(fn.name),
       ...(IS_OPERATOR.test(fn.name) && { operator: { fn, args } }),
       params: args.map((arg) => this.#sites.node(arg)),
       evaluate: (run, values) => {
@@ -255,7 +256,7 @@ export class Expressions {
     // Handlebars resolves the start. It would take `@item` for a block parameter `item`, unless it begins with a dot.
     const head = { ...pathNode(isNamed ? [first] : [], param ? 'param' : '.'), data: name.data, depth };
     const evaluate: Evaluate = (run, [data]) => follow(run, startOf(data), path);
-    return { ...expression, params: [head], evaluate };
+    return { ...expression, params: [head], evaluate, hasOwnBreak: name.data && first === 'nl' };
   }
 
   /** Returns `Path.overridesOuter`, or undefined if the name leaves no doubt about where it is looked up. */

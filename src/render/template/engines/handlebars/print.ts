@@ -18,9 +18,14 @@ const LINE_BREAK = /[\0\n\v\f\r\x85\u2028\u2029]/;
  * Returns the output of `{{source}}`, which is a single line so that a value can't inject another one, or with `isRaw`
  * that of `{{{source}}}`.
  */
-export function print(run: HandlebarsRun, data: Data, source: string, isRaw: boolean): string {
+export function print(
+  run: HandlebarsRun,
+  data: Data,
+  { text: source, hasOwnBreak }: { readonly text: string; readonly hasOwnBreak?: boolean },
+  isRaw: boolean,
+): string {
   const exact = textOf(data, source);
-  const text = isRaw || hasOwnBreak(source) ? exact : withoutFinalBreak(exact);
+  const text = isRaw || hasOwnBreak ? exact : withoutFinalBreak(exact);
   if (!isRaw && LINE_BREAK.test(text)) {
     throw new FunctionError(
       phrase`${plain(source)} contains a line break or a NUL, which {{\u2026}} rejects: write {{{\u2026}}} to print it unchanged`,
@@ -29,11 +34,6 @@ export function print(run: HandlebarsRun, data: Data, source: string, isRaw: boo
   run.tick();
   run.countOutput(text.length);
   return text;
-}
-
-/** Whether the final line break of an expression can only be one that the template asks for, as in `(println a)`. */
-export function hasOwnBreak(source: string): boolean {
-  return /^(@nl$|\(print(f|ln)? )/.test(source);
 }
 
 /** Converts text, a number or a boolean. `source` is the expression, for errors. */

@@ -24,6 +24,8 @@ export interface Expression extends Call<Data> {
   readonly known: Known;
   /** The IDs of the values that appear in the output if the expression is printed: its own, and those it is made of. */
   readonly sources?: readonly string[];
+  /** Set if a final line break can only be one that the template asks for, as with `@nl` or `(println a)`. */
+  readonly hasOwnBreak?: boolean;
   /** Set for a call of `and`, `or` or `not`. */
   readonly operator?: { readonly fn: TemplateFunction; readonly args: readonly Expression[] };
 }

@@ -102,7 +102,7 @@ class Statements {
     for (const id of value.sources ?? []) frame.usage.add('print', id);
     const isRaw = !node.escaped || text === '@nl';
     const evaluate: Evaluate = (run, args, options) =>
-      print(run, value.evaluate(run, args, options), text, isRaw);
+      print(run, value.evaluate(run, args, options), value, isRaw);
     return this.#sites.call({ ...value, evaluate });
   }
 
