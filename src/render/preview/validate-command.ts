@@ -82,7 +82,7 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
   } = await validateTemplates({ deps, confdir, resources, all: onlyFile === undefined });
   const confdirProblems =
     onlyFile === undefined ? requireDefinitions(confdir, configuration) : configuration.problems;
-  const problems = [...confdirProblems.filter(({ file }) => isSelected(file)), ...templateProblems];
+  let problems = [...confdirProblems.filter(({ file }) => isSelected(file)), ...templateProblems];
   problems.push(...resources.flatMap(checkUnitReload));
   if (request.checksDests)
     for (const resource of resources) problems.push(...(await checkDestDirectory(resource, deps.files)));
@@ -101,7 +101,11 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
       otherReaders: isComplete ? [...others, ...configuration.hooks] : [{ subtrees: [''] }],
     });
     files.push(...rendered.files);
-    problems.push(...rendered.problems);
+    // A call that has made a render fail needs no warning as well.
+    const hasFailed = ({ file, line, column }: Problem): boolean =>
+      rendered.problems.some((one) => one.file === file && one.line === line && one.column === column);
+    const warned = new Set(templateProblems.filter((one) => one.severity === 'warning' && hasFailed(one)));
+    problems = [...problems.filter((problem) => !warned.has(problem)), ...rendered.problems];
   }
   return { templates, files, problems };
 }

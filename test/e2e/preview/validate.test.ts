@@ -117,6 +117,16 @@ describe('confetd validate', () => {
     expect((await validate(directory, '--resource', 'a.toml', '--strict')).code).toBe(1);
   });
 
+  test('--mock does not also warn of a call that has failed', async () => {
+    const directory = confdir({
+      'conf.d/a.toml': resource('a.hbs', 'keys = ["/a"]\n'),
+      'templates/a.hbs': '{{a}}{{getv "/b" "1"}}{{getv "/c" "1"}}',
+      'keys.yaml': 'a: 1',
+    });
+    const { stdout } = await validate(directory, '--resource', 'a.toml', '--mock', 'keys.yaml');
+    expect(stdout.match(/1:\d+: \w+/g)).toEqual(['1:25: warning', '1:8: error']);
+  });
+
   test('--mock renders, runs check commands, and neither writes nor reloads', async () => {
     const own = scratch();
     const commands = [
