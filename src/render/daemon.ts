@@ -1,4 +1,4 @@
-import type { RejectedValue, RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
+import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
 import type { BriefStatus, FileSelection } from '../proto/index.js';
 import { cleanKey, Mirror, type Source } from './backends/index.js';
 import {
@@ -15,6 +15,7 @@ import {
   FileControls,
   findRejections,
   PeriodicWork,
+  type Rejection,
   ServiceChecks,
   scheduleKeysTimeout,
   seemsInvalid,
@@ -395,7 +396,7 @@ export class Renderer {
   }
 
   /** See {@link findRejections}. The files that read the key are first given time to reach `revision`. */
-  async rejections(key: string, value: string, revision: number): Promise<readonly RejectedValue[]> {
+  async rejections(key: string, value: string, revision: number): Promise<readonly Rejection[]> {
     await this.wait(revision, REJECTION_WAIT_MS, { keys: [key], since: revision + 1 });
     return await findRejections(key, value, this.#parts);
   }

@@ -1,7 +1,6 @@
 import { ConfetdError, messageOf } from '../lib/index.js';
 import { unlessAborted, withDeadline } from '../lib/io/index.js';
 import {
-  type RejectedValue,
   type RenderAcceptResponse,
   type RenderRefreshResponse,
   type RenderStatusResponse,
@@ -184,7 +183,7 @@ export class RendererSession {
    * Says which templates would reject a value for a key of the store. A value that seems valid costs no render. Any other is
    * judged with the configuration on disk and the present keys, and passes if those aren't known.
    */
-  async validate(key: string, value: string): Promise<readonly RejectedValue[]> {
+  async validate(key: string, value: string): ReturnType<Renderer['rejections']> {
     if (!this.renderer.seemsInvalid(key, value)) return [];
     const position = await this.#deps.storePosition();
     if (position === undefined) return [];

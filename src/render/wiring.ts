@@ -9,6 +9,7 @@ import {
   type DesiredDeps,
   Evaluator,
   Expansion,
+  FileRenderer,
   FileSet,
   HiddenKeys,
   type HiddenKeysDeps,
@@ -238,6 +239,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     checker,
     lastAnswers,
     createFile,
+    createRenderer: () => new FileRenderer(fileDeps),
     createController,
   };
 }

@@ -1,21 +1,36 @@
 // Whether the validating functions of this host's templates would reject a value, before it is stored.
 
 import type { RejectedValue } from '../../proto/generated/render.js';
-import { cleanKey } from '../backends/index.js';
-import type { ManagedFile } from '../desired/index.js';
+import { cleanKey, type Mirror } from '../backends/index.js';
+import { itemAbove, type ManagedFile } from '../desired/index.js';
 import type { DaemonParts } from './parts.js';
 
-/** Whether the last renders have validations for a key, and none of them accepts the value. Renders nothing. */
+export interface Rejection extends RejectedValue {
+  /** Set if the key would create the file: what decides who may see it. */
+  readonly newFile?: { readonly subtrees: readonly string[]; readonly isPrivate?: boolean };
+}
+
+/**
+ * Whether the last renders have validations for a key, and none of them accepts the value. Renders nothing. No render has
+ * asked for the keys of a new entry of a list, so another entry stands in for it. Without one, any value is suspect.
+ */
 export function seemsInvalid(key: string, value: string, parts: DaemonParts): boolean {
+  const { mirror } = parts;
   const name = cleanKey(key);
-  let isRejected = false;
-  for (const { renderer } of readersOf(name, parts))
-    for (const lookups of renderer.recentLookups)
-      for (const problem of lookups.validate(name, value)) {
-        if (problem === undefined) return false;
-        isRejected = true;
-      }
-  return isRejected;
+  const lookups = [...readersOf(name, parts)].flatMap(({ renderer }) => [...renderer.recentLookups]);
+  const problems = lookups.flatMap((one) => one.validate(name, value));
+  if (problems.length > 0) return !problems.includes(undefined);
+  const items = newItems(name, parts).map(({ prefix, item }) => prefix + item?.key);
+  for (const { 0: part, index } of name.matchAll(/\/[^/]+/g)) {
+    const [directory, rest] = [name.slice(0, index), name.slice(index + part.length)];
+    const isListed =
+      items.includes(directory + part) || lookups.some(({ directories }) => directories.has(directory));
+    if (!isListed || exists(mirror, directory + part)) continue;
+    const [other] = mirror.children(directory)[rest === '' ? 'leaves' : 'directories'];
+    // This ends, because each call has one more part that exists.
+    return other === undefined || seemsInvalid(`${directory}/${other}${rest}`, value, parts);
+  }
+  return false;
 }
 
 /**
@@ -26,26 +41,49 @@ export async function findRejections(
   key: string,
   value: string,
   parts: DaemonParts,
-): Promise<readonly RejectedValue[]> {
-  const { clock, definitions, mirror } = parts;
+): Promise<readonly Rejection[]> {
+  const { clock, mirror } = parts;
   const keys = mirror.clone();
   const changes = [{ type: 'put', pair: { key, value, modRevision: 0 } }] as const;
   // No name changes if templates can't see the key.
   const [name] = keys.apply({ revision: keys.revision, changes, committedAtMs: 0 });
   if (name === undefined) return [];
-  const rejections: RejectedValue[] = [];
-  for (const { dest, renderer } of readersOf(name, parts)) {
-    // A file gets an edit only when its group is idle.
-    const { resource, template } = definitions.get(dest) ?? {};
+  const rejections: Rejection[] = [];
+  for await (const { resource, template, renderer, ...file } of filesToTry(name, parts)) {
     if (resource === undefined || resource.absent || template === undefined) continue;
     for (const lookups of renderer.tryKeys({ resource, template, keys, mayBeEmpty: () => true }))
       for (const problem of lookups.validate(name, value)) {
         if (problem === undefined) return [];
-        rejections.push({ dest, template: resource.src, problem });
+        rejections.push({ ...file, dest: resource.dest, template: resource.src, problem });
       }
     await clock.yield();
   }
   return rejections;
+}
+
+/** The files that may read a key, and those of the items that it would create. */
+async function* filesToTry(name: string, parts: DaemonParts) {
+  const { definitions, createRenderer, isWorldReadable } = parts;
+  for (const { dest, renderer } of readersOf(name, parts)) {
+    // A file gets an edit only when its group is idle.
+    const { resource, template } = definitions.get(dest) ?? {};
+    yield { resource, template, renderer };
+  }
+  for (const resource of newItems(name, parts)) {
+    const { template } = await definitions.template(resource);
+    const { subtrees, dest, workspace } = resource;
+    const newFile = { subtrees, isPrivate: !(await isWorldReadable(dest, workspace)) };
+    yield { resource, template, renderer: createRenderer(), newFile };
+  }
+}
+
+function newItems(name: string, { expansion, mirror }: DaemonParts) {
+  const items = expansion.parents.flatMap((parent) => itemAbove(parent, name) ?? []);
+  return items.filter(({ prefix, item }) => !exists(mirror, prefix + item?.key));
+}
+
+function exists(mirror: Mirror, path: string): boolean {
+  return mirror.get(path) !== undefined || mirror.hasPrefix(`${path}/`);
 }
 
 function readersOf(name: string, { controller }: DaemonParts): ReadonlySet<ManagedFile> {

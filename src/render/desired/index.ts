@@ -13,7 +13,7 @@ export type { ConfigError } from './definitions/config-errors.js';
 export { Definitions, type DefinitionUpdate } from './definitions/definitions.js';
 export { type Expanded, Expansion, type KnownItem } from './definitions/expansion.js';
 export { HelperDirectory } from './definitions/helper-directory.js';
-export { ItemSet, mayContain, skippedItem } from './definitions/items.js';
+export { ItemSet, itemAbove, mayContain, skippedItem } from './definitions/items.js';
 export { Loader } from './definitions/loader.js';
 export { type ConfigurationCopy, SavedConfiguration } from './definitions/saved-configuration.js';
 export { TextDisk } from './definitions/saved-templates.js';
@@ -46,7 +46,7 @@ export {
   type WarningTopic,
 } from './file/managed-file.js';
 export { combineUndos, endingOf, undoOf } from './file/undo.js';
-export { environmentOf, LOOKUP_RETRY_MS, LOOKUP_TIMEOUT_MS } from './file-renderer.js';
+export { environmentOf, FileRenderer, LOOKUP_RETRY_MS, LOOKUP_TIMEOUT_MS } from './file-renderer.js';
 export { type KeysChanged, type Range, UNKNOWN_ORIGIN } from './keys/changes.js';
 export { type KeyEvent, KeyFeed } from './keys/feed.js';
 export { HiddenKeys, type HiddenKeysDeps } from './keys/hidden-keys.js';

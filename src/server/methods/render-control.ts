@@ -63,8 +63,11 @@ export interface RenderControl {
   ): Promise<RenderWaitResponse>;
   /** Returns a revision that includes every change of the source before this call. Rejects if it can't be read in time. */
   refresh(timeoutMs: number): Promise<RenderRefreshResponse>;
-  /** The validations of templates that would reject a value for a key; none if any accepts it. Both are byte strings. */
-  validate(key: string, value: string): Promise<readonly RejectedValue[]>;
+  /**
+   * The validations of templates that would reject a value for a key; none if any accepts it. Both are byte strings.
+   * `newFile` is set for a file that the key would create.
+   */
+  validate(key: string, value: string): Promise<readonly (RejectedValue & { readonly newFile?: Origin })[]>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
   /** Also runs the services' checks on those files, in a sandbox. One check runs at a time. */

@@ -185,8 +185,8 @@ export function renderMethods(
         if (rejections.length === 0) return { rejections: [] };
         const [viewer, { files }] = await Promise.all([identify(principal, caller), render.origins()]);
         // A type is a part of its template, and may be computed from whatever that reads.
-        const shown = rejections.filter(({ dest }) => {
-          const origin = files.get(dest);
+        const shown = rejections.filter(({ dest, newFile }) => {
+          const origin = newFile ?? files.get(dest);
           return origin !== undefined && maySee(viewer, 'quote', origin);
         });
         return { rejections: shown.slice(0, MAX_REJECTIONS) };

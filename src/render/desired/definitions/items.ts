@@ -1,7 +1,7 @@
 import { compileGlob, messageOf } from '../../../lib/index.js';
 import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.js';
 import { denialOf, inSubtrees, type Mirror } from '../../backends/index.js';
-import { itemNameError, type Resource } from '../../confdir/index.js';
+import { instantiate, itemNameError, type Resource } from '../../confdir/index.js';
 import type { ConfigError } from './config-errors.js';
 
 /** Maximum number of skipped keys of one `for_each` that get a warning of their own. */
@@ -115,6 +115,12 @@ function matchAbove({ prefix, forEach }: Resource, name: string): string | undef
     parts.length === levels.length &&
     levels.every((level, at) => compileGlob(level).matches(parts[at] ?? ''));
   return matches ? `/${parts.join('/')}` : undefined;
+}
+
+/** The resource of the item that a name of the mirror is, or lies below, whether or not that exists. */
+export function itemAbove(parent: Resource, name: string): Resource | undefined {
+  const key = matchAbove(parent, name);
+  return key === undefined ? undefined : instantiate(parent, key);
 }
 
 /** Whether a file whose reads are unknown may contain a key. That of an item isn't assumed to have those of other items. */

@@ -67,7 +67,10 @@ const render: RenderControl = {
   async resume() {},
   refresh: async () => ({ revision: 0, beganAt: 0 }),
   validate: async () =>
-    [...Object.keys(FILES), '/etc/removed'].map((dest) => ({ dest, template: 't', problem: 'p' })),
+    [
+      ...[...Object.keys(FILES), '/etc/removed'].map((dest) => ({ dest })),
+      ...['/web/new', '/db/new'].map((key) => ({ dest: `/etc${key}`, newFile: { subtrees: [key] } })),
+    ].map((file) => ({ ...file, template: 't', problem: 'p' })),
   accept: async (dest = 'all') => ({ dests: [dest], effect: '' }),
   retry: async (dest = 'all') => [dest],
   async check({ mayRead, requester }) {
@@ -132,7 +135,9 @@ describe('in a cluster with users', () => {
   test('a user who may write a key learns which of the files that they may see reject a value', async () => {
     const validate = (key: string) =>
       methods.validate({ key: Buffer.from(key), value: Buffer.from('x') }, as('web'));
-    expect(await validate('/web/a')).toMatchObject({ rejections: [{ dest: '/etc/web' }] });
+    expect(await validate('/web/a')).toMatchObject({
+      rejections: [{ dest: '/etc/web' }, { dest: '/etc/web/new' }],
+    });
     await expect(validate('/db/a')).rejects.toThrow(DENIED);
   });
 

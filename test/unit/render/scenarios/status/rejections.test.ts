@@ -59,6 +59,36 @@ test.each([
   expect(rig.renderer.status().resources).toEqual(before);
 });
 
+const APPS =
+  '{{range validLsdir "/apps"}}{{range validGets (printf "/apps/%s/web/*" .) "ip:port"}}{{end}}{{end}}';
+const ITEM = '{{range validGets (printf "%s/web/*" (getenv "CONFETD_ITEM")) "ip:port"}}{{end}}';
+const FOR_EACH = {
+  dest: '/etc/{{name}}',
+  forEach: { glob: '/apps/*', root: '/apps', subtrees: [''], prune: true },
+};
+
+test.each([
+  ['directory', APPS, {}],
+  ['item', ITEM, FOR_EACH],
+])('the first key of a new %s is judged too', async (_, template, more) => {
+  const { rig, rejecting } = await setUp({ a: template }, {}, more);
+  for (const app of ['first', 'second']) {
+    expect(await rejecting(`/apps/${app}/web/a`, '10.0.0.1')).toBe('a.hbs');
+    expect(await rejecting(`/apps/${app}/web/a`, '10.0.0.1:80')).toBe('');
+    expect(await rejecting(`/apps/${app}/note`, 'x')).toBe('');
+    await rig.put({ [`/apps/${app}/web/a`]: '10.0.0.1:80' });
+  }
+  // What the other entries accept needs no render.
+  expect(rig.renderer.seemsInvalid('/apps/third/web/a', '10.0.0.1:80')).toBe(false);
+});
+
+test('a new directory is not refused for the type of another one', async () => {
+  const template = `{{range validLsdir "/apps"}}{{validGetv (printf "/apps/%s/a" .) (ternary "port" "ip" (eq . "old"))}}{{end}}`;
+  const { rejecting } = await setUp({ a: template }, { '/apps/old/a': '80' });
+  expect(await rejecting('/apps/new/a', '10.0.0.1')).toBe('');
+  expect(await rejecting('/apps/new/a', 'x')).toBe('a.hbs');
+});
+
 test('a validation covers only the keys that its resource sees', async () => {
   const { rejecting } = await setUp({ a: SERVERS }, {}, { prefix: '/lb', subtrees: ['/lb/web/a'] });
   expect(await rejecting('/lb/web/a', 'x')).toBe('a.hbs');
