@@ -2,6 +2,7 @@
 
 import { didYouMean, truncated } from '../../../../lib/text/index.js';
 import { type WrittenArgument, wrongOrder } from '../../functions/argument-order.js';
+import { withoutFinalBreak } from '../../line-breaks.js';
 import { isFalseWord } from '../../switches.js';
 import { isTruthy, type Value } from '../../values.js';
 import { untypedConstant } from './calls.js';
@@ -14,7 +15,7 @@ export const NO_DATA =
 
 /** Whether a condition holds. */
 export function isTrue(run: GoRun, value: Value, node?: Node): boolean {
-  if (isFalseWord(value)) run.reportFalseWord(node);
+  if (isFalseWord(withoutFinalBreak(value))) run.reportFalseWord(node);
   return isTruthy(value);
 }
 

@@ -155,6 +155,7 @@ test('Handlebars reads a switch with parseBool', async () => {
 describe('a Go template', () => {
   test.each([
     ['{{if getv "/app/tls"}}on{{end}}', 'on', 'counts as true'],
+    ['{{if "off\\n"}}on{{end}}', 'on', 'counts as true'],
     ['{{not (getv "/app/tls")}}', 'false', 'parseBool'],
     ['{{and (getv "/app/tls") 1}}', '1', 'parseBool'],
     ['{{if .Debug}}on{{end}}', '', 'no field but .Env'],
