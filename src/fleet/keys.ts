@@ -10,6 +10,8 @@ export const RESOURCES_PREFIX = `${RESERVED_DIRECTORY}resources/`;
 export const MEMBERS_PREFIX = `${RESERVED_DIRECTORY}members/`;
 /** `alive/NAME` has a lease, and exists as long as the host's confetd runs and can reach the store. */
 export const ALIVE_PREFIX = `${RESERVED_DIRECTORY}alive/`;
+/** The records that `listHosts` takes. */
+export const HOST_LIST_PREFIXES = [ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX];
 /** `hooks/positions/ID` holds the revision up to which a hook with `once = "cluster"` has been run. */
 export const HOOK_POSITIONS_PREFIX = `${RESERVED_DIRECTORY}hooks/positions/`;
 /** `hooks/locks/ID/` is the queue for running that hook. Its one slot names the host that is doing so. */

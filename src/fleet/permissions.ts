@@ -4,7 +4,7 @@ import { codeOf, RESERVED_DIRECTORY } from '../lib/index.js';
 import { bytesOf } from '../lib/text/index.js';
 import { putOp, rangeOp } from '../proto/index.js';
 import { type FleetApi, withPrefix } from './api.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from './keys.js';
+import { HOST_LIST_PREFIXES } from './keys.js';
 import { ANSWERS_PREFIX, requestPrefix } from './requests/keys.js';
 
 /** Prefixes of keys, by the access to them. */
@@ -15,7 +15,7 @@ export interface FleetPermissions {
 
 /** For a server that has itself drained. */
 export const DRAIN_PERMISSIONS: FleetPermissions = {
-  read: [ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX, ANSWERS_PREFIX],
+  read: [...HOST_LIST_PREFIXES, ANSWERS_PREFIX],
   readwrite: [requestPrefix('drain')],
 };
 

@@ -1,9 +1,8 @@
 import {
-  ALIVE_PREFIX,
   ALL_RESOURCES,
   bySeverity,
   type Entry,
-  HOSTS_PREFIX,
+  HOST_LIST_PREFIXES,
   type IgnoredRecord,
   listHosts,
   listRollouts,
@@ -27,12 +26,10 @@ export interface Fleet {
 export const NO_FLEET: Fleet = { hosts: [], ignored: [], rollouts: { rollouts: [], ignored: [] } };
 
 /** The small records. Details and resources are read when a summary names a new one. */
-export const WATCHED_RANGES: readonly KeyRange[] = [ALIVE_PREFIX, HOSTS_PREFIX, ROLLOUTS_PREFIX].map(
-  (key) => ({
-    key,
-    end: prefixEnd(key),
-  }),
-);
+export const WATCHED_RANGES: readonly KeyRange[] = [...HOST_LIST_PREFIXES, ROLLOUTS_PREFIX].map((key) => ({
+  key,
+  end: prefixEnd(key),
+}));
 
 /** The page shows no more problems than these details have. */
 const DETAILS_LIMIT = { records: 30, bytes: 500_000 };

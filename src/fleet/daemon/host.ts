@@ -5,7 +5,7 @@ import { toEntry, withPrefix } from '../api.js';
 import { listHosts } from '../hosts/list.js';
 import { buildReport } from '../hosts/report.js';
 import { recordsOf } from '../hosts/writer.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
+import { HOST_LIST_PREFIXES } from '../keys.js';
 import type { LocalMember } from './store.js';
 
 /** More records than this count as other hosts, even if the first are only copies from another store. */
@@ -32,7 +32,7 @@ export async function describeHost(
 
 async function isOnlyHost(member: LocalMember, name: string): Promise<boolean> {
   if ((await member.memberList()).members.length > 1) return false;
-  for (const prefix of [ALIVE_PREFIX, HOSTS_PREFIX]) {
+  for (const prefix of HOST_LIST_PREFIXES) {
     const request = { ...withPrefix(prefix), limit: MAX_RECORDS, serializable: true };
     // A corrupt store refuses reads, so it may list other hosts. The daemon must still be able to show its status.
     const { kvs, more } = await member.range(RangeRequest.fromPartial(request)).catch((error: unknown) => {

@@ -3,7 +3,7 @@ import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { BriefStatus } from '../../proto/index.js';
 import { withPrefix } from '../api.js';
 import { HostReporter, type HostReporterOptions } from '../hosts/reporter.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
 import { type FollowDeps, follow } from '../records/follow.js';
 import type { FleetStore, LocalMember } from './store.js';
 
@@ -94,16 +94,14 @@ async function awaitOtherHosts(member: LocalMember, deps: FollowDeps, signal: Ab
   const countMembers = async () => (await member.memberList()).members.length;
   const unsubscribe = member.onClusterChange(() => endIfAbove(1, countMembers()));
   endIfAbove(1, countMembers());
-  // A member that has reported before must not stay in the list as stopped.
-  const summaries = RangeRequest.fromPartial({
-    ...withPrefix(HOSTS_PREFIX),
-    countOnly: true,
-    serializable: true,
-  });
-  endIfAbove(
-    0,
-    member.range(summaries).then(({ count }) => count),
-  );
+  // A member that has reported before must not stay in the list as stopped or offline.
+  for (const prefix of [HOSTS_PREFIX, MEMBERS_PREFIX]) {
+    const records = RangeRequest.fromPartial({ ...withPrefix(prefix), countOnly: true, serializable: true });
+    endIfAbove(
+      0,
+      member.range(records).then(({ count }) => count),
+    );
+  }
   void follow(
     withPrefix(ALIVE_PREFIX),
     { update: ({ size }) => size > 0 && found.abort() },

@@ -1,5 +1,5 @@
 import type { Entry } from '../api.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import { type HostSummary, HostSummarySchema } from './summary.js';
 
@@ -15,8 +15,10 @@ export interface Host {
   readonly presence: Presence;
   /** Undefined before its first report, or if that is ignored. */
   readonly summary: HostSummary | undefined;
-  /** The member ID in its summary, unless another process has taken the host's name since that was written. */
+  /** Its last member ID, unless another process has taken the host's name since that was written. */
   readonly member?: string;
+  /** It has managed files as a member. Drains and strict waits count it until it is forgotten, even if it is no member. */
+  readonly isRequired?: boolean;
 }
 
 export interface HostList {
@@ -27,14 +29,16 @@ export interface HostList {
 
 type HostEntry = Pick<Entry, 'key' | 'value' | 'lease' | 'modRevision'>;
 
-/** Lists the hosts, given the keys of `alive/` and `hosts/`. Other keys are skipped. */
+/** Lists the hosts, given the keys of `alive/`, `hosts/` and `members/`. Other keys are skipped. */
 export function listHosts(entries: Iterable<HostEntry>): HostList {
   const ignored: IgnoredRecord[] = [];
   const alive = new Set<string>();
   const revisions = new Map<string, number>();
   const summaries = new Map<string, HostSummary | undefined>();
+  const memberIds = new Map<string, string>();
   for (const entry of entries) {
     const { key, lease } = entry;
+    if (key.startsWith(MEMBERS_PREFIX)) memberIds.set(key.slice(MEMBERS_PREFIX.length), entry.value);
     const isAliveKey = key.startsWith(ALIVE_PREFIX);
     if (!isAliveKey && !key.startsWith(HOSTS_PREFIX)) continue;
     revisions.set(key, entry.modRevision);
@@ -47,12 +51,25 @@ export function listHosts(entries: Iterable<HostEntry>): HostList {
       summaries.set(key.slice(HOSTS_PREFIX.length), summary instanceof IgnoredRecord ? undefined : summary);
     }
   }
+  // A member that runs under another name answers under that one.
+  const runningIds = new Set([...alive].map((name) => summaries.get(name)?.member));
+  for (const [name, id] of memberIds) if (!alive.has(name) && runningIds.has(id)) memberIds.delete(name);
   const { compare } = new Intl.Collator('en', { numeric: true });
-  const hosts = [...new Set([...alive, ...summaries.keys()])].sort(compare).map((name): Host => {
-    const summary = summaries.get(name);
-    const presence = alive.has(name) ? 'running' : summary?.stopped === true ? 'stopped' : 'offline';
-    const isCurrent = (revisions.get(HOSTS_PREFIX + name) ?? 0) >= (revisions.get(ALIVE_PREFIX + name) ?? 0);
-    return { name, presence, summary, ...(isCurrent && summary?.member && { member: summary.member }) };
-  });
+  const hosts = [...new Set([...alive, ...summaries.keys(), ...memberIds.keys()])]
+    .sort(compare)
+    .map((name): Host => {
+      const summary = summaries.get(name);
+      const presence = alive.has(name) ? 'running' : summary?.stopped === true ? 'stopped' : 'offline';
+      const isCurrent =
+        (revisions.get(HOSTS_PREFIX + name) ?? 0) >= (revisions.get(ALIVE_PREFIX + name) ?? 0);
+      const member = summary === undefined ? memberIds.get(name) : summary.member;
+      return {
+        name,
+        presence,
+        summary,
+        ...(isCurrent && member && { member }),
+        ...(memberIds.has(name) && { isRequired: true }),
+      };
+    });
   return { hosts, ignored };
 }

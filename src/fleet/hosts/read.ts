@@ -4,9 +4,9 @@ import { codeOf } from '../../lib/index.js';
 import { bytesOf } from '../../lib/text/index.js';
 import { rangeOp } from '../../proto/index.js';
 import { type Entry, type FleetApi, toEntry, withPrefix } from '../api.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
+import { HOST_LIST_PREFIXES } from '../keys.js';
 import type { HostDetails } from './details.js';
-import { type Host, type HostList, listHosts } from './list.js';
+import { type HostList, listHosts } from './list.js';
 import { ALL_RESOURCES, type HostResources } from './resources.js';
 import { type ReadKeys, type ReadLimit, SharedRecords } from './shared-records.js';
 
@@ -21,23 +21,8 @@ export interface Fleet extends HostList {
 
 /** Reads every host's summary, which is about 200 bytes. */
 export async function readFleet(api: Api): Promise<Fleet> {
-  const { entries, revision } = await readRanges(api, [ALIVE_PREFIX, HOSTS_PREFIX].map(withPrefix));
+  const { entries, revision } = await readRanges(api, HOST_LIST_PREFIXES.map(withPrefix));
   return { ...listHosts(entries), revision };
-}
-
-/** The hosts that have managed files as members, and whose reports have expired: those that aren't among `listed`. */
-export async function readExpiredMembers(api: Api, listed: readonly Host[]): Promise<readonly Host[]> {
-  const { entries } = await readRanges(api, [withPrefix(MEMBERS_PREFIX)]);
-  return entries
-    .map(
-      ({ key, value }): Host => ({
-        name: key.slice(MEMBERS_PREFIX.length),
-        presence: 'offline',
-        summary: undefined,
-        member: value,
-      }),
-    )
-    .filter(({ name, member }) => !listed.some((host) => host.name === name || host.member === member));
 }
 
 /** The fleet of a single member without other hosts, which returns its records instead of storing them. */

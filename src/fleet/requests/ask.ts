@@ -232,17 +232,16 @@ class Collector<Kind extends RequestKind> {
   }
 
   #replies({ members, starting = [], removed = [] }: AskOptions<Kind>): Replies<Kind> {
-    const { answers, alive, summaries } = this.#copies;
+    const { answers, alive, summaries, members: required } = this.#copies;
     const { revision, lease } = this.#request;
     const nowMs = this.#deps.clock.monotonicMs();
-    const list = listHosts([...alive.entries.values(), ...summaries.entries.values()]);
+    const list = listHosts(
+      [alive, summaries, required].flatMap((copy) => [...(copy?.entries.values() ?? [])]),
+    );
     const hosts = new Map(list.hosts.map((host) => [host.name, host]));
     for (const { name, presence } of list.hosts) if (presence === 'running') this.#started.add(name);
     for (const name of starting)
       if (!this.#started.has(name)) hosts.set(name, { name, presence: 'running', summary: undefined });
-    const required = members.filter((name) => this.#copies.members?.entries.has(MEMBERS_PREFIX + name));
-    for (const name of required)
-      if (!hosts.has(name)) hosts.set(name, { name, presence: 'offline', summary: undefined });
     for (const { name, presence } of hosts.values())
       this.#offlineSince.set(
         name,
@@ -270,7 +269,7 @@ class Collector<Kind extends RequestKind> {
       const host: Host | undefined = isUnlisted
         ? { name, presence: 'running', summary: undefined }
         : hosts.get(name);
-      const why = required.includes(name) ? undefined : host && whyUncounted(host, this.#kind, removed);
+      const why = host?.isRequired ? undefined : host && whyUncounted(host, this.#kind, removed);
       if (!this.#isSelected(name)) uncounted.push({ name, why: 'excluded' });
       else if (answer !== undefined && !pending.has(name)) answered.push({ name, answer });
       else if (host === undefined) uncounted.push({ name, why: seen.has(name) ? 'removed' : 'unreported' });

@@ -30,7 +30,7 @@ export function isHostOf({ ID, name }: Pick<Member, 'ID' | 'name'>, host: Host):
   return host.member === ID.toString(16) || host.name === name;
 }
 
-/** Whether a request waits for every member that has managed files, however it has gone down, and however long ago. */
+/** Whether a request waits for every member that has managed files, even one that was removed long ago. */
 export function awaitsAllMembers(kind: RequestKind, request: object): boolean {
   return kind === 'drain' || ('strict' in request && request.strict === true);
 }

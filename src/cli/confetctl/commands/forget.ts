@@ -6,7 +6,6 @@ import {
   type Host,
   hostKeys,
   isHostOf,
-  readExpiredMembers,
   readFollowed,
   removedMembers,
   withPresence,
@@ -16,7 +15,7 @@ import type { MemberState } from '../../../proto/generated/cluster_view.js';
 import { Compare, Compare_CompareTarget } from '../../../proto/generated/etcd_rpc.js';
 import { deleteOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
-import { reader, readHosts } from '../hosts/reports.js';
+import { readHosts } from '../hosts/reports.js';
 import { utf8 } from '../invocation/arguments.js';
 import { badArguments, command, type Invocation } from '../invocation/command.js';
 import { readClusterView } from '../invocation/majority.js';
@@ -27,7 +26,7 @@ const MAX_NAMES = 10;
 export const forget = command({
   synopsis: 'HOST|/PREFIX...',
   description:
-    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed, and a member with files fails drains and strict waits for as long as it is down. `status` reports a member as down until `member remove`, even if it is forgotten. forget also removes a record that `status` reports as ignored.\n\n' +
+    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed. One that has managed files as a member stays without a limit, even after `member remove`, and fails drains and strict waits. `status` reports a member as down until `member remove`, even if it is forgotten. forget also removes a record that `status` reports as ignored.\n\n' +
     'An argument that begins with a slash is the prefix of a list sync that has died. Its keys stay, and are no longer reported as stale.',
   examples: [
     ['confetctl forget web4', 'remove the host web4'],
@@ -40,8 +39,7 @@ export const forget = command({
     const prefixes = args.filter((argument) => argument.startsWith('/'));
     const names = args.filter((argument) => !prefixes.includes(argument));
     const client = await invocation.client();
-    const { hosts: listed, ignored } = await readHosts(client);
-    const hosts = [...listed, ...(await readExpiredMembers(reader(client), listed))];
+    const { hosts, ignored } = await readHosts(client);
     const view = await readClusterView(invocation);
     const down = downMembers(view);
     // The lease of a member that has crashed, or has been removed, takes a while to expire.

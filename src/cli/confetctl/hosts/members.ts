@@ -15,7 +15,7 @@ export interface AbsentMembers {
   readonly others: readonly string[];
 }
 
-/** Asks the members that no record shows as running or offline. One that can't be reached is in neither list. */
+/** Asks the members that no report shows as running or offline. One that can't be reached is in neither list. */
 export async function askAbsentMembers(
   invocation: Invocation,
   members: readonly Member[],
@@ -35,7 +35,9 @@ export async function askAbsentMembers(
       client.close();
     }
   };
-  const present = hosts.filter(({ presence }) => presence !== 'stopped');
+  const present = hosts.filter(
+    ({ presence, summary }) => presence === 'running' || summary?.stopped === false,
+  );
   await Promise.allSettled(
     members.filter((member) => !present.some((host) => isHostOf(member, host))).map(ask),
   );

@@ -13,7 +13,6 @@ import {
   patternFor,
   type Replies,
   type RequestKind,
-  readExpiredMembers,
   removedMembers,
   requestPrefix,
   unmatchedGlobs,
@@ -32,7 +31,7 @@ import { storeConnection, suggest } from '../invocation/suggestions.js';
 import { endpointHost, hostAt } from './endpoint.js';
 import type { HostFlags } from './flags.js';
 import { askAbsentMembers } from './members.js';
-import { NO_HOSTS, printIgnored, reader, readStoredHosts } from './reports.js';
+import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.js';
 
 /** With more hosts than this, those with the same result share a line. */
 const MAX_HOST_LINES = 10;
@@ -77,9 +76,8 @@ export async function prepareRequest(
   if (!(await hasPermissions(client, { read: [], readwrite: [requestPrefix(kind)] })))
     throw denial(invocation, kind, own !== undefined);
   const { members } = await client.memberList(false);
-  const known = [...hosts, ...(members.length > 1 ? await readExpiredMembers(reader(client), hosts) : [])];
   // The members of an external etcd are no hosts.
-  const areHosts = members.some((one) => one.name === own?.name || known.some((host) => isHostOf(one, host)));
+  const areHosts = members.some((one) => one.name === own?.name || hosts.some((host) => isHostOf(one, host)));
   const asked = areHosts && own?.isOnly !== true ? members : [];
   const { rendering, others } = await askAbsentMembers(invocation, asked, hosts);
   const running = [...(own === undefined ? [] : [own]), ...rendering];
@@ -90,7 +88,7 @@ export async function prepareRequest(
     hosts: namesOf([...hosts, ...running]),
     members: asked
       .filter(({ name }) => name !== '' && !others.includes(name))
-      .map((member) => (known.find((host) => isHostOf(member, host)) ?? member).name),
+      .map((member) => (hosts.find((host) => isHostOf(member, host)) ?? member).name),
     starting: namesOf(running),
     removed: removedMembers(hosts, members),
   };

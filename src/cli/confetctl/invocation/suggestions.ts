@@ -72,6 +72,15 @@ export function suggest({ flags }: Connection, ...words: readonly string[]): str
   return ['confetctl', ...all.map(shellQuote)].join(' ');
 }
 
+export function forgetCommand(connection: Connection, hosts: readonly string[]): string {
+  return suggest(
+    connection,
+    'forget',
+    ...(hosts.some((name) => name.startsWith('-')) ? ['--'] : []),
+    ...hosts,
+  );
+}
+
 /** The command of a step; undefined if it has none. */
 export function commandOf(step: Step, { flags, servesKeys }: Connection): string | undefined {
   if (servesKeys || isForOwnHost(step)) return commandLine(step, flags);

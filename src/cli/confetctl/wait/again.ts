@@ -4,7 +4,7 @@ import { type Replies, type RequestKind, withoutHosts } from '../../../fleet/ind
 import { printableLine } from '../../../lib/text/index.js';
 import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../invocation/command.js';
-import { storeConnection, suggest } from '../invocation/suggestions.js';
+import { forgetCommand, storeConnection, suggest } from '../invocation/suggestions.js';
 
 /** The arguments of `wait`. */
 export interface RepeatedWait {
@@ -39,10 +39,9 @@ export function absentHostsAdvice(
   const [them, areGone] =
     names.length === 1 ? ['it', 'it no longer exists'] : ['them', 'they no longer exist'];
   const others = waitCommand(invocation, { ...wait, hosts: withoutHosts(wait.hosts, names) });
-  const operands = [...(names.some((name) => name.startsWith('-')) ? ['--'] : []), ...names];
   return [
     `Start confetd on ${abbreviateList(names)}.`,
     ...(answered.length + silent.length > names.length ? [`To leave ${them} out, run: ${others}`] : []),
-    `If ${areGone}, run: ${suggest(storeConnection(invocation), 'forget', ...operands)}`,
+    `If ${areGone}, run: ${forgetCommand(storeConnection(invocation), names)}`,
   ].map(printableLine);
 }

@@ -43,7 +43,7 @@ test.each(['host', 'member'])(
     const { clock, member, connection, cluster, start } = await singleMember();
     const reports = start();
     await clock.advance(60_000);
-    expect([reports.reportedAs, connection.requests]).toEqual(['', 3]);
+    expect([reports.reportedAs, connection.requests]).toEqual(['', 4]);
     if (other === 'host') await clock.until(member.put(put('/_confetd/alive/b', '1')));
     else {
       cluster.size++;
@@ -55,6 +55,15 @@ test.each(['host', 'member'])(
     await clock.until(reports.close());
   },
 );
+
+test('a single member reports if a restore has brought back the record of another member', async () => {
+  const { clock, member, start } = await singleMember();
+  await clock.until(member.put(put('/_confetd/members/m2', 'b')));
+  const reports = start();
+  await clock.advance(1_000);
+  expect(reports.reportedAs).toBe('m1');
+  await clock.until(reports.close());
+});
 
 test('a single member that is listed as stopped reports again when it is started', async () => {
   const { clock, cluster, start } = await singleMember();

@@ -299,6 +299,21 @@ test('a drain waits for a pending answer to be replaced, also after an interrupt
   });
 });
 
+test('drains and strict waits count a member that has managed files, even if the store has no such member', async () => {
+  const { clock, random, member, waiter, start, ask } = await fleet();
+  await start('a', undefined, async () => ({ state: 'drained' }));
+  await clock.until(member.put(put('/_confetd/members/b', 'bb')));
+  const options = { timeoutMs: TIMEOUT_MS, members: ['a'] };
+  const deps = { api: waiter.api, clock, random };
+  const drain = await clock.until(askHosts('drain', { hosts: '', addresses: ['a:1'] }, options, deps));
+  expect(drain.silent).toMatchObject([{ name: 'b', presence: 'offline' }]);
+  expect(names(await clock.until(ask({ strict: true }, ['a'])))).toEqual([
+    'a up_to_date',
+    'b silent, offline',
+  ]);
+  expect(names(await clock.until(ask({}, ['a'])))).toEqual(['a up_to_date']);
+});
+
 test('a member that does not report does not delay a drain', async () => {
   const { clock, random, waiter, start } = await fleet();
   await start('a', undefined, async () => ({ state: 'drained' }));

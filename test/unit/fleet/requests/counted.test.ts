@@ -30,3 +30,20 @@ test.each([
     hosts.map((host) => [whyUncounted(host, 'wait', removed), whyUncounted(host, 'drain', removed)]),
   ).toEqual([[expected, undefined]]);
 });
+
+test.each([
+  ['has no report', undefined, ['lb1 offline, required']],
+  ['has been replaced under its name', ['lb1', 'b'], ['lb1 running, required']],
+  ['has been replaced under another name', ['lb2', 'b'], ['lb1 offline, required', 'lb2 running']],
+  ['runs under another name', ['lb1~2', 'a'], ['lb1~2 running']],
+])('the hosts, if a member that has managed files %s', (_what, [name, member] = [], expected) => {
+  const report = { value: JSON.stringify({ ...SUMMARY, member }), lease: 1n, modRevision: 5 };
+  const { hosts, ignored } = listHosts([
+    { key: '/_confetd/members/lb1', value: 'a', lease: 0n, modRevision: 2 },
+    ...(name ? ['alive', 'hosts'] : []).map((kind) => ({ key: `/_confetd/${kind}/${name}`, ...report })),
+  ]);
+  expect(hosts.map((host) => `${host.name} ${host.presence}${host.isRequired ? ', required' : ''}`)).toEqual(
+    expected,
+  );
+  expect(ignored).toEqual([]);
+});

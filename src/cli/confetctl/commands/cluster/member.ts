@@ -1,6 +1,8 @@
 import type { Method } from '../../../../client/index.js';
+import { isHostOf } from '../../../../fleet/index.js';
 import { flag } from '../../../../lib/flags/index.js';
 import { isLoopback } from '../../../../lib/index.js';
+import { printableLine } from '../../../../lib/text/index.js';
 import {
   ClusterService,
   type MemberAddResponse,
@@ -9,8 +11,10 @@ import {
 import { failure } from '../../../exit-error.js';
 import { hexId } from '../../../output/columns.js';
 import { parsePeerUrls } from '../../../peer-urls.js';
+import { readStoredHosts } from '../../hosts/reports.js';
 import { CONSISTENCY_FLAG, isLinearizable } from '../../invocation/arguments.js';
 import { badArguments, command, type Invocation } from '../../invocation/command.js';
+import { forgetCommand, storeConnection } from '../../invocation/suggestions.js';
 import { resolveMemberId } from './member-id.js';
 
 const PEER_URLS_FLAG = {
@@ -103,15 +107,29 @@ function nextSteps({ member, members }: MemberAddResponse, name: string): string
 export const memberRemove = command({
   synopsis: 'NAME|ID',
   description:
-    'The member stops, and its data directory can’t be used to rejoin the cluster. --wait no longer waits for its host. --drain does, because its load balancer may still run, until `forget` removes the host.',
-  run: async (invocation) =>
-    changeMember(
-      invocation,
-      ClusterService.memberRemove,
-      { ID: await memberIdArgument(invocation) },
-      'removed from',
-    ),
+    'The member stops, and its data directory can’t be used to rejoin the cluster. A plain --wait no longer waits for its host. If the host has managed files, drains and strict waits do until you run `forget`, because its load balancer may still run.',
+  async run(invocation) {
+    const ID = await memberIdArgument(invocation);
+    // Read first, because the endpoint may be the member that is removed. The removal doesn't depend on it.
+    const name = await requiredHostOf(invocation, ID).catch(() => undefined);
+    await changeMember(invocation, ClusterService.memberRemove, { ID }, 'removed from');
+    if (name === undefined) return;
+    const lines = [
+      `Drains and strict waits still wait for ${name}, because its load balancer may still run.`,
+      'If no new member takes its name, run this once it gets no more requests:',
+      `  ${forgetCommand(storeConnection(invocation), [name])}`,
+    ];
+    await invocation.deps.stderr(lines.map((line) => `${printableLine(line)}\n`).join(''));
+  },
 });
+
+/** The name of a member's host, if that has managed files. */
+async function requiredHostOf(invocation: Invocation, id: bigint): Promise<string | undefined> {
+  const client = await invocation.client();
+  const [{ members }, { hosts }] = await Promise.all([client.memberList(false), readStoredHosts(client)]);
+  const member = members.find(({ ID }) => ID === id);
+  return hosts.find((host) => host.isRequired && member && isHostOf(member, host))?.name;
+}
 
 export const memberUpdate = command({
   synopsis: 'NAME|ID --peer-urls=URL[,URL]',

@@ -15,7 +15,7 @@ import { type ClusterViewResponse, ClusterViewService } from '../../../../../pro
 import type { Member } from '../../../../../proto/generated/etcd_rpc.js';
 import type { Invocation } from '../../../invocation/command.js';
 import { readClusterView } from '../../../invocation/majority.js';
-import { type Connection, suggest } from '../../../invocation/suggestions.js';
+import { type Connection, forgetCommand, suggest } from '../../../invocation/suggestions.js';
 import type { Trouble } from './troubles.js';
 
 const TIMEOUT_MS = 1_000;
@@ -111,7 +111,7 @@ function membersDown(view: ClusterViewResponse, { hosts, store }: Context): read
   if (message === undefined) return [];
   const removals = downMembers(view).map((member) => {
     const host = hosts.find((one) => isHostOf(member, one));
-    const forget = host && suggest(store, 'forget', ...(host.name.startsWith('-') ? ['--'] : []), host.name);
+    const forget = host && forgetCommand(store, [host.name]);
     return {
       text: `If ${member.name} is gone for good${host ? ', and gets no more requests' : ''}`,
       command: [removeCommand(member, store), ...(forget ? [forget] : [])].join(' && '),

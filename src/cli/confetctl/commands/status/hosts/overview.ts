@@ -13,9 +13,7 @@ import {
   type HostWithResources,
   hostState,
   type IgnoredRecord,
-  isHostOf,
   readDetails,
-  readExpiredMembers,
   readResources,
   variantsOf,
   withPresence,
@@ -192,11 +190,7 @@ async function readStore(
     const [fleet, space] = await Promise.all([readHosts(client), checkStoreSpace(client, endpoints)]);
     const members = (await firstAttempt) ?? (await requireMembers(store, client));
     const down = downMembers(members?.view);
-    const expired = down.length === 0 ? [] : await readExpiredMembers(reader(client), fleet.hosts);
-    const hosts = [
-      ...fleet.hosts.map((host) => withPresence(host, down)),
-      ...expired.filter((host) => down.some((member) => isHostOf(member, host))),
-    ];
+    const hosts = fleet.hosts.map((host) => withPresence(host, down));
     return { ...(await readRecords(store, client, { ...fleet, hosts }, options)), space, members };
   } catch (error) {
     return { ...NO_REPORTS, members: await firstAttempt, error };

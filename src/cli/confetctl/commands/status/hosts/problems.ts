@@ -17,7 +17,13 @@ import { isInvalidList } from '../../../../../proto/index.js';
 import { INDENT, wrap } from '../../../../output/layout.js';
 import { abbreviateList } from '../../../../progress.js';
 import { reportedReasonJson } from '../../../hosts/reports.js';
-import { type Connection, causeLines, stepLines, suggest } from '../../../invocation/suggestions.js';
+import {
+  type Connection,
+  causeLines,
+  forgetCommand,
+  stepLines,
+  suggest,
+} from '../../../invocation/suggestions.js';
 import { type HostStatus, hidesSomething, type Overview } from './overview.js';
 import type { Selection } from './selection.js';
 
@@ -177,11 +183,10 @@ function templateLines(templates: readonly DifferentTemplate[]): readonly string
 }
 
 function describeOffline(names: readonly string[], connection: Connection): readonly string[] {
-  const operands = names.some((name) => name.startsWith('-')) ? ['--', ...names] : names;
   return [
     `${abbreviateList(names)} ${names.length === 1 ? 'is' : 'are'} offline: not running, or cut off from the store`,
     `${INDENT}Start confetd there. To forget a host that no longer exists:`,
-    `${INDENT}  ${suggest(connection, 'forget', ...operands)}`,
+    `${INDENT}  ${forgetCommand(connection, names)}`,
   ];
 }
 
