@@ -184,6 +184,7 @@ export async function startMemberServer(
     exposure,
     conflicts: () => (config.isNew ? [] : settingsConflicts(context.config, member.storedCluster())),
     async serve(render) {
+      scheduled?.start();
       if (render !== undefined) registerRenderMetrics(registry, render, clock);
       clients = new ClientApi({
         ...clientApiOptions(flags),
@@ -196,6 +197,7 @@ export async function startMemberServer(
         registry,
         certificateExpiries: async () =>
           (await certificateExpiries(clientTls, peerTls?.listening)).map(([seconds]) => seconds),
+        snapshotError: () => scheduled?.failure ?? '',
         page: readPage,
         pageToken: link?.token,
         adminGroup,

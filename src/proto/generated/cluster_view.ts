@@ -23,6 +23,8 @@ export interface ClusterViewResponse {
   members: MemberState[];
   /** When the first of the responding member's certificates expires, in Unix seconds; 0 if it has none. */
   certificateExpiry: number;
+  /** Why the responding member's scheduled snapshots fail; empty if they don't, and while there is no leader. */
+  snapshotError: string;
 }
 
 export interface MemberState {
@@ -76,7 +78,7 @@ export const ClusterViewRequest: MessageFns<ClusterViewRequest> = {
 };
 
 function createBaseClusterViewResponse(): ClusterViewResponse {
-  return { name: "", members: [], certificateExpiry: 0 };
+  return { name: "", members: [], certificateExpiry: 0, snapshotError: "" };
 }
 
 export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
@@ -89,6 +91,9 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     }
     if (message.certificateExpiry !== 0) {
       writer.uint32(24).int64(message.certificateExpiry);
+    }
+    if (message.snapshotError !== "") {
+      writer.uint32(34).string(message.snapshotError);
     }
     return writer;
   },
@@ -124,6 +129,12 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
             message.certificateExpiry = reader.int64Number();
             continue;
           }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.snapshotError = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -142,6 +153,7 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     message.name = object.name ?? "";
     message.members = object.members?.map((e) => MemberState.fromPartial(e)) || [];
     message.certificateExpiry = object.certificateExpiry ?? 0;
+    message.snapshotError = object.snapshotError ?? "";
     return message;
   },
 };

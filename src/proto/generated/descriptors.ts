@@ -21,6 +21,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"name","number":1,"type":"string"},
     {"name":"members","number":2,"type":"message","typeName":"confetdpb.MemberState","repeated":true},
     {"name":"certificate_expiry","jsonName":"certificateExpiry","number":3,"type":"int64"},
+    {"name":"snapshot_error","jsonName":"snapshotError","number":4,"type":"string"},
   ],
   "confetdpb.MemberState": [
     {"name":"ID","number":1,"type":"uint64"},

@@ -7,13 +7,16 @@ export function clusterViewMethods(
   member: MemberService,
   gate: MemberGate,
   certificateExpiries: (() => Promise<readonly number[]>) | undefined,
+  snapshotError: (() => string) | undefined,
 ): ServiceMethods<typeof ClusterViewService> {
-  const spec = {
-    learner: () => true,
-    run: async () => await viewCluster(member, await certificateExpiries?.()),
-  };
-  const forUsers = gate.method({ ...spec, permission: 'user' });
-  const forAll = gate.method({ ...spec, permission: 'none' });
+  const learner = () => true;
+  const run = async () => await viewCluster(member, await certificateExpiries?.());
+  const forUsers = gate.method({
+    learner,
+    permission: 'user',
+    run: async () => ({ ...(await run()), snapshotError: snapshotError?.() ?? '' }),
+  });
+  const forAll = gate.method({ learner, permission: 'none', run });
   const get = (...call: Parameters<typeof forUsers>) => (member.leader === 0n ? forAll : forUsers)(...call);
   return { get: Object.assign(get, { permission: forUsers.permission }) };
 }
@@ -34,5 +37,6 @@ async function viewCluster(
       isConnected: ID === member.identity.memberId || member.isConnectedTo(ID),
     })),
     certificateExpiry: certificateExpiries.length === 0 ? 0 : Math.min(...certificateExpiries),
+    snapshotError: '',
   };
 }

@@ -81,6 +81,8 @@ export interface MethodTableDeps {
   readonly snapshots?: Pick<Snapshots, 'open'>;
   /** When the member's certificates expire, in Unix seconds. */
   readonly certificateExpiries?: () => Promise<readonly number[]>;
+  /** Why the member's scheduled snapshots fail; '' if they don't. */
+  readonly snapshotError?: () => string;
   /** Served at /metrics; without it, that path doesn't exist. */
   readonly registry?: Registry;
   /** The token with which the web page may change keys and preview changes although there are no users. */
@@ -171,7 +173,7 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
         },
       }),
     },
-    ClusterView: clusterViewMethods(member, gate, deps.certificateExpiries),
+    ClusterView: clusterViewMethods(member, gate, deps.certificateExpiries, deps.snapshotError),
     Maintenance: maintenanceMethods({ member, gate, headers, versions: deps.versions, snapshots }),
     Auth: authMethods(member, gate),
     History: {

@@ -41,16 +41,26 @@ export class ScheduledSnapshots {
   #timer: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
   #lastSuccessMs = 0;
+  #failure = '';
 
   constructor(schedule: SnapshotSchedule, deps: ScheduledSnapshotsDeps) {
     this.#schedule = schedule;
     this.#deps = deps;
+  }
+
+  /** Call it once the member has caught up with its cluster. Until then, a snapshot would lack keys. */
+  start(): void {
     this.#running = this.#start();
   }
 
   /** When the newest snapshot was saved: Unix time in milliseconds; 0 if there is none. */
   get lastSuccessMs(): number {
     return this.#lastSuccessMs;
+  }
+
+  /** Why the last attempt has failed; '' if it hasn't. */
+  get failure(): string {
+    return this.#failure;
   }
 
   /** Cancels a snapshot in progress. */
@@ -69,10 +79,12 @@ export class ScheduledSnapshots {
 
   async #start(): Promise<void> {
     const { clock, member } = this.#deps;
-    const { everyMs } = this.#schedule;
+    const { directory, everyMs } = this.#schedule;
     const nowMs = clock.wallMs();
-    // A missing directory is reported by the first attempt.
-    const files = await this.#files().catch(() => []);
+    const files = await this.#files().catch((error: unknown) => {
+      this.#failure = describeFailure(error, directory);
+      return [];
+    });
     this.#lastSuccessMs = Math.max(
       0,
       ...files.map(({ timeMs }) => timeMs).filter((timeMs) => timeMs <= nowMs),
@@ -101,7 +113,8 @@ export class ScheduledSnapshots {
     } catch (error) {
       if (this.#closing.signal.aborted) return;
       delayMs = Math.min(everyMs, RETRY_MS);
-      log.error({ directory }, `no snapshot was saved: ${describeFailure(error, directory)}`);
+      this.#failure = describeFailure(error, directory);
+      log.error({ directory }, this.#failure);
     }
     this.#scheduleNext(Math.max(0, delayMs - (clock.monotonicMs() - startMs)));
   }
@@ -126,6 +139,7 @@ export class ScheduledSnapshots {
       snapshot.close();
     }
     this.#lastSuccessMs = nowMs;
+    this.#failure = '';
     log.info({ file: `${directory}/${name}`, bytes: snapshot.bytes }, 'saved a snapshot');
     await this.#removeOldest(name, nowMs).catch((error: unknown) => {
       log.error({ directory }, `old snapshots could not be deleted: ${messageOf(error)}`);
@@ -209,6 +223,6 @@ async function* untilAborted(
 }
 
 function describeFailure(error: unknown, directory: string): string {
-  if (systemCode(error) !== 'ENOENT') return messageOf(error);
-  return `the directory ${directory} doesn't exist: create it, or mount its disk (--snapshot-dir)`;
+  const missing = `the directory ${directory} doesn't exist: create it, or mount its disk (--snapshot-dir)`;
+  return `no snapshot was saved: ${systemCode(error) === 'ENOENT' ? missing : messageOf(error)}`;
 }

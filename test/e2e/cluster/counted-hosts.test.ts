@@ -1,9 +1,10 @@
-// Which members of a cluster `--wait` waits for.
+// Which members of a cluster `--wait` waits for, and what `status` says of them.
 
+import { mkdir, readdir } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
-import { directoryWith } from '../../support/daemon.js';
+import { directoryWith, eventually } from '../../support/daemon.js';
 
 function confdir(): string {
   const dest = `${directoryWith({})}/web.conf`;
@@ -16,7 +17,13 @@ function confdir(): string {
 describe('two members that report, one that does not, and one without files', {
   timeout: CLUSTER_TEST_TIMEOUT_MS,
 }, () => {
-  const FLAGS: Readonly<Record<string, readonly string[]>> = { m3: ['--report=false'], m4: ['--no-render'] };
+  const backups = `${directoryWith({})}/backups`;
+  const schedule = ['--snapshot-dir', backups, '--snapshot-every=1s'];
+  const FLAGS: Readonly<Record<string, readonly string[]>> = {
+    m2: schedule,
+    m3: ['--report=false'],
+    m4: ['--no-render', ...schedule],
+  };
   let cluster: Cluster;
   const ctl = (line: string, endpoints = cluster.member('m1').endpoint) =>
     confetctl(['--endpoints', endpoints, ...line.split(' ')]);
@@ -48,18 +55,45 @@ describe('two members that report, one that does not, and one without files', {
     });
   });
 
-  test('only a drain waits for a removed member', async () => {
+  test('the status warns of every member whose backups fail, until they succeed', async () => {
+    const warned = async (line: string, endpoint?: string) => {
+      const { exitCode, stdout } = await ctl(line, endpoint);
+      expect(exitCode).toBe(0);
+      return stdout.match(/(?<=^warning: member )m\d(?=: no snapshot was saved: the directory)/gm) ?? [];
+    };
+    expect(await warned('status')).toEqual(['m2', 'm4']);
+    expect(await warned('status --local', cluster.member('m2').endpoint)).toEqual(['m2']);
+    expect(await warned('status --local')).toEqual([]);
+    await mkdir(backups);
+    await eventually(async () => expect(await warned('status')).toEqual([]));
+    expect(await readdir(backups)).not.toEqual([]);
+  });
+
+  test('drains and strict waits count a removed member until it is forgotten', async () => {
     await cluster.member('m2').kill();
     await cluster.waitForStableLeader(cluster.others(cluster.member('m2')));
-    expect(await ctl('member remove m2')).toMatchObject({ exitCode: 0 });
+    const removal = await ctl('member remove m2');
+    expect(removal).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('confetctl forget m2 ') });
     expect(await ctl('put --wait --hosts !m3 /web 4')).toMatchObject({
       exitCode: 0,
       stdout: 'OK\nm1  up to date\n',
       stderr: expect.stringContaining('were removed: m2'),
     });
-    expect(await ctl('wait --drain=127.0.0.1:1 --hosts !m3 --timeout 1s')).toMatchObject({
-      exitCode: 1,
-      stdout: expect.stringMatching(/^m2 /m),
-    });
+    const expectCounted = async (): Promise<void> => {
+      for (const flag of ['--drain=127.0.0.1:1', '--strict'])
+        expect(await ctl(`wait ${flag} --hosts !m3 --timeout 1s`)).toMatchObject({
+          exitCode: 1,
+          stdout: expect.stringMatching(/^m2 /m),
+        });
+    };
+    await expectCounted();
+    // Ends the report as --report-ttl would.
+    for (const kind of ['alive', 'hosts']) await ctl(`del /_confetd/${kind}/m2`);
+    await expectCounted();
+    expect((await ctl('status')).stdout).toMatch(/^OFFLINE +m2/m);
+
+    expect(await ctl('forget m2')).toMatchObject({ exitCode: 0 });
+    expect(await ctl('wait --strict --hosts !m3')).toMatchObject({ exitCode: 0 });
+    expect((await ctl('status')).stdout).not.toContain('m2');
   });
 });

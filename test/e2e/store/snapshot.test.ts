@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import { NodeDisk } from '../../../src/lib/fs/disk.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
@@ -9,6 +9,7 @@ import { KeyValue } from '../../../src/proto/generated/etcd_kv.js';
 import { PutRequest as Put, type PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { openSnapshot } from '../../../src/store/snapshot/snapshot-file.js';
 import { snapshotStatus } from '../../../src/store/snapshot/status.js';
+import { Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.js';
 import { Daemon, eventually, scratch, spawnConfetctl } from '../../support/daemon.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
@@ -83,6 +84,19 @@ describe('snapshots of a member under write load', () => {
     await daemon.restart();
     await nothingLeft();
   });
+});
+
+test('the first snapshot of a member that joins has the keys', async () => {
+  const directory = scratch();
+  const schedule = ['--snapshot-dir', directory, '--snapshot-every', '10s'];
+  const args = (name: string) => (name === 'm2' ? schedule : NO_RECONFIG_CHECK);
+  const cluster = await Cluster.start({ kind: 'confetd', size: 1, args });
+  onTestFinished(() => cluster.close());
+  await cluster.etcdctl(['put', 'a', '1']);
+  (await cluster.add('m2', cluster.member('m1'), true)).start('existing');
+  const saved = async () => (await readdir(directory)).filter((name) => name.endsWith('.db')).sort();
+  await eventually(async () => expect(await saved()).not.toEqual([]), { timeoutMs: 20_000 });
+  expect((await saved())[0]).toMatch(/-rev2\.db$/);
 });
 
 test('a daemon saves snapshots periodically, and keeps the newest', async () => {

@@ -96,6 +96,7 @@ async function start(keep = 3, directoryId = 0xabcn): Promise<() => Promise<numb
       },
     },
   );
+  running.start();
   let timer = await first;
   return async () => {
     const { delayMs, run } = timer;
@@ -149,9 +150,17 @@ test('reports a missing directory and a snapshot that can’t be read, tries aga
     `no snapshot was saved: the directory ${directory} doesn't exist: create it, or mount its disk (--snapshot-dir)`,
   );
   expect(running?.lastSuccessMs).toBe(NIGHT + 2 * MINUTE);
+  expect(running?.failure).toBe(errors[1]);
   await mkdir(directory);
   await attempt();
   expect(await readdir(directory)).toHaveLength(1);
+  expect(running?.failure).toBe('');
+});
+
+test('knows of a missing directory before the first snapshot is due', async () => {
+  await rm(directory, { recursive: true });
+  await start();
+  expect(running?.failure).toContain("doesn't exist");
 });
 
 test('isn’t confused by a clock that was wrong', async () => {

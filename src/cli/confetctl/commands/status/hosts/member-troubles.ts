@@ -1,4 +1,4 @@
-// The troubles of the store's members: a lost majority, members that are down, and certificates that expire.
+// The troubles of the store's members: a lost majority, members that are down, certificates that expire, and backups that fail.
 
 import type { Client } from '../../../../../client/index.js';
 import {
@@ -25,7 +25,7 @@ const OTHER_UNIT = { text: 'After `confetd-setup --unprivileged`, the unit is co
 
 export interface Members {
   readonly view: ClusterViewResponse;
-  /** The views of those other members that can be asked for their certificates. */
+  /** The views of those other members that can be asked at their client URLs. */
   readonly others: readonly ClusterViewResponse[];
   /** The members that were added, but have never started. */
   readonly unstarted: readonly Member[];
@@ -56,15 +56,15 @@ export async function requireMembers(store: Invocation, client: Client): Promise
 async function completeView(store: Invocation, client: Client, view: ClusterViewResponse): Promise<Members> {
   const { members } = await client.memberList(false).catch(() => ({ members: [] }));
   const isAsked = ({ ID, name }: Member): boolean =>
-    view.certificateExpiry > 0 &&
-    name !== view.name &&
-    view.members.some((one) => one.ID === ID && one.isConnected);
-  const others = await Promise.all(
-    members.filter(isAsked).map(({ clientURLs }) => readClusterView(store, clientURLs)),
-  );
+    name !== view.name && view.members.some((one) => one.ID === ID && one.isConnected);
+  const asked = members.filter(isAsked);
+  const others = await Promise.all(asked.map(({ clientURLs }) => readClusterView(store, clientURLs)));
   return {
     view,
-    others: others.flatMap((other) => other ?? []),
+    // A URL such as localhost:2379 may lead to another member.
+    others: others.flatMap((other, index) =>
+      other !== undefined && other.name === asked[index]?.name ? other : [],
+    ),
     unstarted: members.filter(({ name }) => name === ''),
   };
 }
@@ -85,7 +85,29 @@ export function memberTroubles({ view, others, unstarted }: Members, context: Co
     lost === undefined
       ? [...membersDown(view, context), ...unstarted.map((member) => notStarted(member, context))]
       : [noMajority(lost, context)];
-  return [...absent, ...expiringCertificates([view, ...others], context.nowMs)];
+  const views = [view, ...others];
+  return [...absent, ...expiringCertificates(views, context.nowMs), ...failingBackups(views)];
+}
+
+/** The troubles of the one member that a daemon is, or forwards to. Never rejects. */
+export async function readOwnTroubles(client: Client): Promise<readonly Trouble[]> {
+  const view = client.withTimeout(TIMEOUT_MS).call(ClusterViewService.get, {}, 'read');
+  return await view.then(
+    (one) => failingBackups([one]),
+    () => [],
+  );
+}
+
+function failingBackups(views: readonly ClusterViewResponse[]): readonly Trouble[] {
+  return views
+    .filter(({ snapshotError }) => snapshotError !== '')
+    .sort((a, b) => a.name.localeCompare(b.name))
+    .map(({ name, snapshotError }) => ({
+      level: 'warning',
+      code: 'BackupFailed',
+      message: `member ${name}: ${snapshotError}`,
+      steps: [{ text: 'Remove the cause there. The member tries again within ten minutes' }],
+    }));
 }
 
 function noMajority(cause: string, { daemon }: Context): Trouble {

@@ -26,7 +26,13 @@ import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from '../../
 import { findScope, findStore } from '../../../hosts/scope.js';
 import type { Invocation } from '../../../invocation/command.js';
 import { type Connection, storeConnection } from '../../../invocation/suggestions.js';
-import { type Members, memberTroubles, readMembers, requireMembers } from './member-troubles.js';
+import {
+  type Members,
+  memberTroubles,
+  readMembers,
+  readOwnTroubles,
+  requireMembers,
+} from './member-troubles.js';
 import { checkStoreSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
 import { type Trouble, troublesJson, troublesText } from './troubles.js';
 
@@ -102,10 +108,14 @@ export async function showOverview(
       nowMs: invocation.deps.clock.wallMs(),
     });
   };
-  const section = async (daemon: AskedDaemon | undefined, reports: Reports): Promise<Section> => {
+  const section = async (
+    daemon: AskedDaemon | undefined,
+    reports: Reports,
+    ofMembers = findTroubles(daemon, reports),
+  ): Promise<Section> => {
     const { space, ignored, error } = reports;
     const isComplete = error === undefined;
-    const troubles = troublesOf(reports, findTroubles(daemon, reports), daemon !== undefined);
+    const troubles = troublesOf(reports, ofMembers, daemon !== undefined);
     const hosts = daemon === undefined ? reports.hosts : withOwnStatus(reports.hosts, daemon.status);
     const { output, check } = await show({ daemon, hosts, isComplete, space, troubles, connection });
     return {
@@ -123,7 +133,7 @@ export async function showOverview(
     const daemon = scope.daemon ?? invocation;
     return await showEndpoints(daemon, async (client, status, connection) => {
       const asked = { client, status, connection };
-      if (options.local) return section(asked, NO_REPORTS);
+      if (options.local) return section(asked, NO_REPORTS, await readOwnTroubles(client));
       const [reports, members] = await Promise.all([
         readOnlyHost(daemon, asked, options),
         readMembers(store),
