@@ -1,4 +1,4 @@
-// The troubles of the store's members: a lost majority, members that are down, certificates that expire, and backups that fail.
+// The troubles of the store's members: a lost majority, members that are down, expiring certificates, and failing backups.
 
 import type { Client } from '../../../../../client/index.js';
 import {
