@@ -25,6 +25,8 @@ export interface Setup {
   readonly hasReloadCmd?: boolean;
   /** What that command runs first, in HAProxy's directory. */
   readonly beforeReload?: string;
+  /** What confetd knows about the previous files, if that is less than their loaded content. */
+  readonly knowledge?: Partial<Pick<FileChange, 'before' | 'isBeforeAssumed'>>;
   readonly proofTimeoutMs?: number;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -37,10 +39,12 @@ export class Instance {
   readonly directory = scratch();
   readonly process: Child;
   readonly #service: Service;
+  readonly #knowledge: Setup['knowledge'];
   #files: Files = {};
 
   private constructor(program: Program, files: Files, setup: Setup) {
     const { hasMasterSocket = true, env = {} } = setup;
+    this.#knowledge = setup.knowledge;
     this.#write(files);
     const socket = hasMasterSocket ? ['-S', 'unix@master.sock'] : [];
     const directory = Object.keys(files).some((name) => name.startsWith('conf.d/')) ? ['-f', 'conf.d'] : [];
@@ -125,7 +129,12 @@ export class Instance {
     const content = (text: string | undefined) => (text === undefined ? undefined : Buffer.from(text));
     return Object.keys({ ...old, ...files })
       .filter((name) => old[name] !== files[name])
-      .map((name) => ({ dest: this.path(name), before: content(old[name]), after: content(files[name]) }));
+      .map((name) => ({
+        dest: this.path(name),
+        before: content(old[name]),
+        after: content(files[name]),
+        ...this.#knowledge,
+      }));
   }
 
   #write(files: Files): readonly FileChange[] {

@@ -53,7 +53,8 @@ async function reloadProcess(task: Attempt, main: ProcessInfo): Promise<Sent> {
   // Unlike a signal, the unit's commands may do harm with invalid files.
   if (byUnit !== undefined && !(await check.passes())) return refused(task, { notified: false });
   const direct =
-    strategy.saveState && (await withTimeout(task, (deadline) => strategy.saveState?.(main, deadline)));
+    strategy.saveState &&
+    (await withTimeout(task, (deadline) => strategy.saveState?.(main, task.change, deadline)));
   if (direct === undefined || !isCommand(byUnit ?? spec.reload)) return reloadOnce(task, main, byUnit);
 
   // A command may save the whole state again, and so undo the change. After a direct reload, that state has the change.

@@ -236,10 +236,15 @@ export interface OsFiles {
    */
   read(path: string, maxBytes?: number): Promise<OsFile | undefined>;
   /**
-   * Overwrites a file in place, or creates it. With `onBehalfOf`, the ID of a user who may have chosen the path, rejects
-   * unless that user owns the file, or the directory of a new one.
+   * Overwrites a file in place, or creates it with the mode 0600 for `owner`, by default confetd's own user. With
+   * `onBehalfOf`, the ID of a user who may have chosen the path or the text, rejects unless that user owns the file, or
+   * the directory of a file that is new or belongs to `owner`.
    */
-  write(path: string, text: string, onBehalfOf: number | undefined): Promise<void>;
+  write(
+    path: string,
+    text: string,
+    users: Readonly<Record<'owner' | 'onBehalfOf', number | undefined>>,
+  ): Promise<void>;
   /** The paths that match wildcards in the last part of a path, in order. A path without any stands for itself. */
   expand(pattern: string): Promise<readonly string[]>;
   /** The owner of a file, and an ID that is the same for all paths that lead to it. Undefined if it can't be found. */

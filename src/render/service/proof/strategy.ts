@@ -31,6 +31,7 @@ export interface ProofStrategy {
    */
   saveState?(
     main: ProcessInfo,
+    change: ServiceChange,
     signal: AbortSignal,
   ): Promise<{ readonly signal: NodeJS.Signals } | undefined>;
   /**

@@ -262,10 +262,15 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
 
     proofStrategy(spec) {
       if (spec.proof.type !== 'haproxy') return createProofStrategy(spec, os, inspector);
-      const readConfiguration = async (main: ProcessInfo): Promise<Configuration> => {
-        const running = await reader.read(await findInvocation(spec, main), []);
+      const readConfiguration = async (
+        main: ProcessInfo,
+        changes: AnalyzedChange['files'] = [],
+      ): Promise<Configuration> => {
+        const running = await reader.read(await findInvocation(spec, main), changes);
         // The paths of another user's process may lead nowhere for confetd.
-        return running.after.length > 0 ? running : reader.read(await findInvocation(spec, undefined), []);
+        return running.after.length > 0
+          ? running
+          : reader.read(await findInvocation(spec, undefined), changes);
       };
       return haproxyStrategy({
         os,

@@ -1,6 +1,7 @@
 import { messageOf } from '../../../../lib/index.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
 import type { ProofStrategy } from '../../proof/strategy.js';
+import type { ServiceChange } from '../../types.js';
 import type { Configuration } from './configuration/configuration.js';
 import type { Variables } from './configuration/tokenizer.js';
 import { answersReload } from './configuration/version.js';
@@ -9,6 +10,7 @@ import type { DrainingServers } from './runtime/draining-servers.js';
 import { isReloading, pollMaster, pollStart, pollWorkers, reloadBySocket } from './runtime/reload.js';
 import {
   correctLoadedState,
+  type LoadedFiles,
   loadsState,
   type StateDeps,
   saveState,
@@ -19,8 +21,8 @@ interface StrategyDeps {
   readonly os: OperatingSystem;
   readonly connector: Connector;
   readonly draining: DrainingServers;
-  /** Reads the files on disk. */
-  readonly readConfiguration: (main: ProcessInfo) => Promise<Configuration>;
+  /** Reads the files on disk, with `changes` in their place. */
+  readonly readConfiguration: (main: ProcessInfo, changes?: ServiceChange['files']) => Promise<Configuration>;
   readonly readEnvironment: (main: ProcessInfo) => Promise<Variables>;
 }
 
@@ -43,6 +45,14 @@ export function haproxyStrategy({
     const connect = () => connector.connectToWorker(main, configuration, signal, 'any');
     return { configuration, environment, os, connect, signal };
   }
+
+  async function findLoaded(main: ProcessInfo, { files, isResumed }: ServiceChange): Promise<LoadedFiles> {
+    const { before, after } = await readConfiguration(main, files);
+    const changes = after.flatMap(({ change }) => change ?? []);
+    const isUnknown = isResumed === true || changes.some((file) => file.before === undefined && !file.isNew);
+    return { sources: isUnknown ? [] : before, isAssumed: changes.some((file) => file.isBeforeAssumed) };
+  }
+
   const versionOf = (deps: StateDeps): Promise<string> => stateVersion(deps).catch(() => '');
   /** Why the state wasn't saved before the last reload, and the version that its files had then. */
   let unsaved: { cause: string; readonly version: string } | undefined;
@@ -62,13 +72,14 @@ export function haproxyStrategy({
 
     isReloading: (main) => isReloading(main, os),
 
-    async saveState(main, signal) {
+    async saveState(main, change, signal) {
       const deps = await findStateDeps(main, signal);
       if (deps === undefined) return undefined;
       const attempt = { cause: 'it took too long', version: await versionOf(deps) };
       unsaved = attempt;
       try {
-        const isPartial = await saveState(deps);
+        const owner = await os.processes.untrustedUid(main.pid);
+        const isPartial = await saveState(deps, await findLoaded(main, change), owner);
         unsaved = undefined;
         return isPartial ? { signal: 'SIGUSR2' } : undefined;
       } catch (error) {

@@ -51,25 +51,29 @@ export const linuxFiles: OsFiles = {
     }
   },
 
-  async write(path, text, onBehalfOf) {
+  async write(path, text, { owner, onBehalfOf }) {
     const { root, inside } = splitAtRoot(path);
     const requireOwner = (uid: number): void => {
       if (onBehalfOf !== undefined && uid !== onBehalfOf)
         throw systemError('EACCES', `${inside} or its directory doesn't belong to user ${onBehalfOf}`);
     };
-    withEntry(inside, { follow: true, root }, ({ stats, directory, handle }) => {
-      if (stats !== undefined) return;
-      requireOwner(directory.stats.uid);
-      const created = openSync(handle, 'wx', 0o644);
-      try {
-        if (onBehalfOf !== undefined) fchownSync(created, onBehalfOf, -1);
-      } finally {
-        closeSync(created);
+    const found = withEntry(inside, { follow: true, root }, ({ stats, directory, handle }) => {
+      if (stats === undefined) {
+        requireOwner(directory.stats.uid);
+        const created = openSync(handle, 'wx', 0o600);
+        try {
+          if (owner !== undefined) fchownSync(created, owner, -1);
+        } finally {
+          closeSync(created);
+        }
       }
+      return { stats: lstatSync(handle), directoryUid: directory.stats.uid };
     });
     const { file, stats } = openFile(inside, constants.O_WRONLY, { follow: true, root });
     try {
-      requireOwner(stats.uid);
+      const isFound = stats.dev === found.stats.dev && stats.ino === found.stats.ino;
+      const isOwners = isFound && stats.uid === (owner ?? process.geteuid?.());
+      if (!isOwners || found.directoryUid !== onBehalfOf) requireOwner(stats.uid);
       await promisify(ftruncate)(file, 0);
       await promisify(writeToDescriptor)(file, text);
     } finally {

@@ -1,5 +1,6 @@
 import { inheritance, isBackendServer, nameOf, type Section, type Source } from './document.js';
-import type { Line } from './tokenizer.js';
+import { expand } from './listeners.js';
+import type { Line, Variables } from './tokenizer.js';
 
 const MAX_TEMPLATE_SERVERS = 10_000;
 
@@ -17,6 +18,8 @@ export interface DeclaredServer {
   readonly endpoint: string;
   /** The words after the endpoint, those of `default-server` first. */
   readonly words: readonly string[];
+  /** Whether it comes from a `server-template` without `resolvers`, and so gets its address through the runtime API. */
+  readonly isSlot: boolean;
 }
 
 export function declaredBackends(sources: readonly Source[]): readonly DeclaredBackend[] {
@@ -35,21 +38,24 @@ export function settingOf({ section, inherited }: DeclaredBackend, keyword: stri
   return section.directives.findLast(matches) ?? inherited.findLast(matches);
 }
 
-/** Leaves out a `server-template` without `resolvers`, whose servers get their addresses through the runtime API. */
-export function* declaredServers({ section, inherited }: DeclaredBackend): Generator<DeclaredServer> {
+export function* declaredServers(
+  { section, inherited }: DeclaredBackend,
+  variables?: Variables,
+): Generator<DeclaredServer> {
   const defaults: string[] = [];
-  for (const line of [...inherited, ...section.lines]) {
+  for (const written of [...inherited, ...section.lines]) {
+    const line = variables === undefined ? written : expand(written, variables);
     if (line.words[0] === 'default-server') defaults.push(...line.words.slice(1));
     else if (isBackendServer(section, line)) {
       const [, name = '', endpoint = '', ...own] = line.words;
-      yield { name, endpoint, words: [...defaults, ...own] };
+      yield { name, endpoint, words: [...defaults, ...own], isSlot: false };
     } else if (line.words[0] === 'server-template') {
       const [, prefix, range = '', endpoint = '', ...own] = line.words;
       const words = [...defaults, ...own];
       const [last = 0, first = 1] = range.split('-').map(Number).reverse();
-      const count = words.includes('resolvers') ? Math.min(last - first + 1, MAX_TEMPLATE_SERVERS) : 0;
+      const count = Math.min(last - first + 1, MAX_TEMPLATE_SERVERS);
       for (let index = 0; index < count; index++)
-        yield { name: `${prefix}${first + index}`, endpoint, words };
+        yield { name: `${prefix}${first + index}`, endpoint, words, isSlot: !words.includes('resolvers') };
     }
   }
 }

@@ -33,7 +33,9 @@ function hashedPositions(backend: DeclaredBackend | undefined): ReadonlyMap<stri
   if (backend === undefined || settingOf(backend, 'hash-type')?.words[1] !== 'consistent') return new Map();
   const [algorithm = ''] = settingOf(backend, 'balance')?.words[1]?.split('(') ?? [];
   if (!HASH_ALGORITHMS.includes(algorithm)) return new Map();
-  const numbered = [...declaredServers(backend)].filter(({ words }) => !words.includes('id'));
+  const numbered = [...declaredServers(backend)].filter(
+    ({ words, isSlot }) => !isSlot && !words.includes('id'),
+  );
   return new Map(
     numbered.flatMap(({ name, words }, position) =>
       (argumentOf(words, 'hash-key') ?? 'id').startsWith('id') ? [[name, position] as const] : [],

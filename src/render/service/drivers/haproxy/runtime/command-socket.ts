@@ -42,13 +42,15 @@ export interface RunningServer {
   readonly isChecked: boolean;
   /** 0 if checks go to `port`. */
   readonly checkPort: number;
+  /** Undefined if a state file leaves that to the configuration. */
+  readonly usesSsl: boolean | undefined;
 }
 
 /** The bit of srv_admin_state that `set server … state` sets and clears, and `disabled` in the file sets too. */
-const FORCED_MAINTENANCE = 0x01;
+export const FORCED_MAINTENANCE = 0x01;
 /** Further bits of srv_admin_state, and one of srv_check_state. */
 const ANY_MAINTENANCE = 0x63;
-const FORCED_DRAIN = 0x08;
+export const FORCED_DRAIN = 0x08;
 const CHECK_ENABLED = 0x04;
 /** The values of srv_op_state for a server that takes requests, and that of srv_check_status before the first check. */
 const STARTING_OR_RUNNING = ['1', '2'];
@@ -219,6 +221,7 @@ export function* parseServerStates(text: string): Sliced<readonly RunningServer[
       health: STARTING_OR_RUNNING.includes(field('srv_op_state')) ? up : 'down',
       isChecked,
       checkPort: Number(field('srv_check_port')),
+      usesSsl: field('srv_use_ssl') === '' ? undefined : field('srv_use_ssl') === '1',
     });
     if (budget.consume(1)) yield;
   }

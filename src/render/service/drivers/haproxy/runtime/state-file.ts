@@ -1,4 +1,5 @@
 // With `load-server-state-from-file`, a reload restores the servers from a file that HAProxy never writes itself.
+import { hash } from 'node:crypto';
 import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import type { OperatingSystem } from '../../../os/operating-system.js';
 import type { StepResult } from '../../../report/steps.js';
@@ -9,12 +10,18 @@ import {
   declaredServers,
   settingOf,
 } from '../configuration/declared-servers.js';
-import { describeStatement, findDirectives } from '../configuration/document.js';
+import { describeStatement, findDirectives, type Source } from '../configuration/document.js';
 import { expand, variablesOf } from '../configuration/listeners.js';
 import { decode, type Line, type Variables } from '../configuration/tokenizer.js';
 import { parseServerStates, type RunningServer } from './command-socket.js';
 import type { Connection } from './connection.js';
-import { inheritsAddress, outdatedSettings, rowToSave } from './state-overrides.js';
+import {
+  inheritsAddress,
+  isSet,
+  lineOfNewServer,
+  outdatedSettings,
+  runsAsDeclared,
+} from './state-overrides.js';
 
 const MAX_STATE_BYTES = 64 << 20;
 const SERVERS_PER_SLICE = 200;
@@ -30,22 +37,42 @@ export interface StateDeps {
   readonly signal: AbortSignal;
 }
 
-/** The servers of the backends that load a state, by `BACKEND/SERVER`. */
+/** The configuration that HAProxy runs with. */
+export interface LoadedFiles {
+  /** Empty if it isn't known. */
+  readonly sources: readonly Source[];
+  /** See `FileChange.isBeforeAssumed`. */
+  readonly isAssumed: boolean;
+}
+
+/** By `BACKEND/SERVER`. */
 type Servers = ReadonlyMap<string, DeclaredServer>;
+
+interface Declarations {
+  readonly servers: Servers;
+  /** For each server, a text that changes with anything but its weight, which HAProxy compares itself. */
+  readonly definitions: ReadonlyMap<string, string>;
+  /** The backends that load no state. */
+  readonly stateless: ReadonlySet<string>;
+}
 
 export function loadsState({ after }: Configuration): boolean {
   return findDirectives(after, ['load-server-state-from-file']).some(({ line }) => line.words[1] !== 'none');
 }
 
 /**
- * Writes the state of the running servers to the state files, except for what would override the configuration.
- * Resolves with whether anything had to be left out.
+ * Writes the state of the unchanged servers to the state files. `owner` is the user of HAProxy's master, unless that is root
+ * or confetd's own. Resolves with whether the whole state would have undone a change.
  */
-export async function saveState(deps: StateDeps): Promise<boolean> {
-  const { configuration, os, connect, signal } = deps;
+export async function saveState(
+  deps: StateDeps,
+  loaded: LoadedFiles,
+  owner: number | undefined,
+): Promise<boolean> {
+  const { os, connect, signal } = deps;
   const { socket, recipient } = await connect();
   const response = await socket.run(['show servers state'], signal);
-  const { header, lines, isPartial } = await runInSlices(selectState(response, configuration), () =>
+  const { header, lines, isPartial } = await runInSlices(selectState(response, deps, loaded), () =>
     os.clock.yield(),
   );
   for (const [path, backends] of findStateFiles(deps)) {
@@ -53,7 +80,7 @@ export async function saveState(deps: StateDeps): Promise<boolean> {
     await readStateFile(path, os);
     signal.throwIfAborted();
     const text = [...header, ...backends.flatMap((backend) => lines.get(backend) ?? []), ''].join('\n');
-    await os.files.write(path, text, recipient);
+    await os.files.write(path, text, { owner, onBehalfOf: recipient });
   }
   return isPartial;
 }
@@ -69,8 +96,9 @@ export async function stateVersion(deps: StateDeps): Promise<string> {
  * undefined if nothing differed from the configuration.
  */
 export async function correctLoadedState(deps: StateDeps): Promise<StepResult | undefined> {
-  const { configuration, os, connect, signal } = deps;
-  const servers = await runInSlices(findServers(configuration), () => os.clock.yield());
+  const { configuration, environment, os, connect, signal } = deps;
+  const all = await runInSlices(findServers(configuration.after, environment), () => os.clock.yield());
+  const servers = new Map([...all.servers].filter(([name]) => !all.stateless.has(name.split('/')[0] ?? '')));
   const saved = await readSavedStates(deps).catch(() => undefined);
   let result: StepResult | undefined;
   try {
@@ -87,7 +115,7 @@ export async function correctLoadedState(deps: StateDeps): Promise<StepResult | 
       result = { ok: true, text: `outdated values from its server state file: ${commands.length} corrected` };
     }
   } catch (error) {
-    const text = `its servers may have outdated ports from its server state file, and confetd can't correct them (${messageOf(error)}): compare "show servers state" with the file`;
+    const text = `its servers may have outdated settings from its server state file, and confetd can't correct them (${messageOf(error)}): compare "show servers state" with the file`;
     if (saved === undefined || findCorrections(servers, saved).length > 0) return { ok: false, text };
   }
   return findInheritedAddress(servers, saved ?? []) ?? result;
@@ -116,9 +144,11 @@ function findCorrections(servers: Servers, states: readonly RunningServer[]): re
 /** Divides the response to `show servers state` into its header and, by backend, the lines to save. */
 function* selectState(
   response: string,
-  configuration: Configuration,
+  { configuration, environment }: StateDeps,
+  loaded: LoadedFiles,
 ): Sliced<{ header: readonly string[]; lines: ReadonlyMap<string, readonly string[]>; isPartial: boolean }> {
-  const servers = yield* findServers(configuration);
+  const next = yield* findServers(configuration.after, environment);
+  const old = yield* findServers(loaded.sources, environment);
   const states = yield* parseServerStates(response);
   const [version = '', names = '', ...rest] = response.split('\n');
   const columns = names.split(' ').slice(1);
@@ -126,31 +156,59 @@ function* selectState(
   const budget = new SliceBudget(SERVERS_PER_SLICE);
   let isPartial = false;
   for (const [index, state] of states.entries()) {
-    const values = rest[index]?.split(' ') ?? [];
+    if (budget.consume(1)) yield;
+    const name = fullName(state);
+    let line = rest[index];
+    const values = line?.split(' ') ?? [];
     if (values.length !== columns.length) throw new Error('incomplete response from HAProxy');
     const row = Object.fromEntries(columns.map((column, at) => [column, values[at]]));
-    const server = servers.get(fullName(state));
-    const saved = server === undefined ? row : rowToSave(server, state, row);
-    isPartial ||= saved !== row;
+    const server = next.servers.get(name);
+    if (server !== undefined && !next.stateless.has(state.backend)) {
+      const isUnchanged =
+        old.definitions.get(name) === next.definitions.get(name) &&
+        runsAsDeclared(server, state, row) &&
+        // Only the loaded files can tell whether the addresses of checks are current.
+        !(loaded.isAssumed && (row.srv_check_addr !== '-' || row.srv_agent_port !== '0')) &&
+        // HAProxy ends a drain if the weight rises from 0.
+        !(state.isDrained && row.srv_iweight === '0');
+      // A tracking server follows only changes of health, so a saved "down" could stay forever.
+      const tracks = server.words.includes('track');
+      isPartial ||= !isUnchanged || (tracks && state.health === 'down');
+      // In a backend without a state, a runtime update removes and disables servers by maintenance.
+      const previous = old.servers.get(name);
+      const wasOut = previous === undefined || isSet(previous, 'disabled', 'enabled');
+      if (!isUnchanged || tracks)
+        line = old.stateless.has(state.backend) && wasOut ? undefined : lineOfNewServer(server, state, row);
+    }
     const ofBackend = lines.get(state.backend) ?? [];
     lines.set(state.backend, ofBackend);
-    if (saved !== undefined) ofBackend.push(columns.map((column) => saved[column]).join(' '));
-    if (budget.consume(1)) yield;
+    if (line !== undefined) ofBackend.push(line);
   }
   return { header: [version, names], lines, isPartial };
 }
 
-function* findServers({ after }: Configuration): Sliced<Servers> {
+function* findServers(sources: readonly Source[], environment: Variables): Sliced<Declarations> {
+  const variables = variablesOf(sources, environment);
+  // Only HAProxy knows which servers a condition selects.
+  const conditions = findDirectives(sources, ['.if', '.elif']).map(({ line }) => line.words);
+  const settings = conditions.length === 0 ? [] : findDirectives(sources, ['setenv', 'presetenv']);
+  const context = hash('sha256', JSON.stringify([conditions, settings.map(({ line }) => line.words)]));
   const servers = new Map<string, DeclaredServer>();
+  const definitions = new Map<string, string>();
+  const stateless = new Set<string>();
   const budget = new SliceBudget(SERVERS_PER_SLICE);
-  for (const backend of declaredBackends(after)) {
-    if ((settingOf(backend, 'load-server-state-from-file')?.words[1] ?? 'none') === 'none') continue;
-    for (const server of declaredServers(backend)) {
-      servers.set(`${backend.name}/${server.name}`, server);
+  for (const backend of declaredBackends(sources)) {
+    if ((settingOf(backend, 'load-server-state-from-file')?.words[1] ?? 'none') === 'none')
+      stateless.add(backend.name);
+    for (const server of declaredServers(backend, variables)) {
+      const name = `${backend.name}/${server.name}`;
+      const words = server.words.filter((word, at, all) => word !== 'weight' && all[at - 1] !== 'weight');
+      servers.set(name, server);
+      definitions.set(name, [definitions.get(name) ?? context, server.endpoint, ...words].join(' '));
       if (budget.consume(1)) yield;
     }
   }
-  return servers;
+  return { servers, definitions, stateless };
 }
 
 function fullName({ backend, name }: RunningServer): string {

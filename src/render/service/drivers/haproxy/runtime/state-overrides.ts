@@ -1,41 +1,40 @@
-// HAProxy silently prefers much of a server's saved state to its configuration: the ports, the address of a host name,
-// the addresses of checks, and "down". These functions find the states that would thus undo a change.
+// HAProxy silently prefers much of a server's saved state to its configuration: the ports, TLS, the address of a host name,
+// the addresses of checks, and "down". These functions keep a state from undoing a change.
 import { isIP, SocketAddress } from 'node:net';
+import { SERVER_KEYWORDS } from '../configuration/allowlist.js';
 import type { DeclaredServer } from '../configuration/declared-servers.js';
 import { argumentOf } from '../configuration/tokenizer.js';
-import type { RunningServer } from './command-socket.js';
-
-/** A line of a state file, by the names of its columns. */
-export type StateRow = Readonly<Record<string, string | undefined>>;
+import { FORCED_DRAIN, FORCED_MAINTENANCE, type RunningServer } from './command-socket.js';
 
 /** The bit of srv_admin_state for `disabled` in the configuration. */
 const CONFIGURED_MAINTENANCE = 0x04;
 
+/** A line of a state file, by the names of its columns. */
+export type StateRow = Readonly<Record<string, string | undefined>>;
+
+/** Whether a server runs as it is declared, as far as HAProxy shows that. An edit or a command may have changed it. */
+export function runsAsDeclared(server: DeclaredServer, state: RunningServer, row: StateRow): boolean {
+  if (wasDisabled(row) && state.disabled && !isSet(server, 'disabled', 'enabled')) return false;
+  return !hasOtherHost(server, state) && outdatedSettings(server, state).length === 0;
+}
+
 /**
- * Returns the row to save for a server: the same object unless the configuration has changed the server. A changed server
- * gets no row, and so starts like a new one, unless an operator has taken it out of service.
+ * Returns the line for a server that is to start like a new one: none, unless an operator has taken the server out of
+ * service. It then has only the columns that HAProxy requires, with the values of a server that is up and not yet checked.
  */
-export function rowToSave(server: DeclaredServer, state: RunningServer, row: StateRow): StateRow | undefined {
-  const wasDisabled = (Number(row.srv_admin_state) & CONFIGURED_MAINTENANCE) !== 0;
-  if (wasDisabled && state.disabled && !isSet(server, 'disabled', 'enabled')) return undefined;
-  if (
-    !hasOtherHost(server, state) &&
-    !hasOtherChecks(server, row) &&
-    outdatedSettings(server, state).length === 0
-  )
-    return row;
-  if (!state.disabled && !state.isDrained) return undefined;
-  // With "-" and 0, HAProxy takes the values of the configuration.
-  return {
-    ...row,
-    srv_addr: '-',
-    srv_fqdn: '-',
-    srv_port: String(portOf(server) ?? state.port),
-    srv_check_addr: '-',
-    srv_check_port: '0',
-    srv_agent_addr: '-',
-    srv_agent_port: '0',
-  };
+export function lineOfNewServer(
+  server: DeclaredServer,
+  state: RunningServer,
+  row: StateRow,
+): string | undefined {
+  const isInMaintenance = state.disabled && !wasDisabled(row);
+  if (!isInMaintenance && !state.isDrained) return undefined;
+  const names = `${state.backendId} ${state.backend} ${state.id} ${state.name}`;
+  const adminState = isInMaintenance ? FORCED_MAINTENANCE : FORCED_DRAIN;
+  // HAProxy always takes this column for the port, or for the offset in `:+N`.
+  const port = /\$|:-/.test(server.endpoint) ? state.port : (/:\+?(\d+)$/.exec(server.endpoint)?.[1] ?? 0);
+  // With "-", and with two equal weights, HAProxy takes the values of the configuration.
+  return `${names} - 2 ${adminState} 1 1 0 1 0 0 0 0 0 0 - ${port} -`;
 }
 
 /** Whether a server that is loaded with this state gets the address of its previous host for its new host name. */
@@ -47,6 +46,7 @@ export function inheritsAddress(server: DeclaredServer, saved: RunningServer): b
 /** The arguments of the `set server` commands that bring a server with this state to its configuration. */
 export function outdatedSettings(server: DeclaredServer, running: RunningServer): readonly string[] {
   const { words } = server;
+  if (server.isSlot) return [];
   const port = portOf(server);
   const checkPort = numberOf(argumentOf(words, 'port'));
   const found: string[] = [];
@@ -55,6 +55,10 @@ export function outdatedSettings(server: DeclaredServer, running: RunningServer)
   // `addr` can set the check's port too.
   if (!mayHave(server, 'port') && !mayHave(server, 'addr') && running.checkPort !== 0)
     found.push('check-port 0');
+  // QUIC implies TLS.
+  const usesSsl = isSet(server, 'ssl', 'no-ssl') || server.endpoint.startsWith('quic');
+  if (running.usesSsl === !usesSsl && !words.some((word) => word.includes('$')))
+    found.push(`ssl ${usesSsl ? 'on' : 'off'}`);
   const isMonitored =
     (running.isChecked && mayHave(server, 'check')) ||
     words.includes('track') ||
@@ -63,24 +67,18 @@ export function outdatedSettings(server: DeclaredServer, running: RunningServer)
   return found;
 }
 
+function wasDisabled(row: StateRow): boolean {
+  return (Number(row.srv_admin_state) & CONFIGURED_MAINTENANCE) !== 0;
+}
+
 function hasOtherHost(server: DeclaredServer, { address, hostName }: RunningServer): boolean {
   const host = hostOf(server);
-  if (host === undefined) return false;
+  if (host === undefined || server.isSlot) return false;
   return isIP(host) === 0 ? host.toLowerCase() !== hostName.toLowerCase() : isOtherAddress(host, address);
 }
 
-function hasOtherChecks(server: DeclaredServer, row: StateRow): boolean {
-  const agentPort = numberOf(argumentOf(server.words, 'agent-port'));
-  return (
-    isOtherAddress(argumentOf(server.words, 'addr'), row.srv_check_addr) ||
-    (!mayHave(server, 'addr') && isIP(row.srv_check_addr ?? '') !== 0) ||
-    isOtherAddress(argumentOf(server.words, 'agent-addr'), row.srv_agent_addr) ||
-    (agentPort !== undefined && agentPort !== Number(row.srv_agent_port ?? agentPort))
-  );
-}
-
 /** False unless both are IP addresses. */
-function isOtherAddress(address = '', saved = ''): boolean {
+function isOtherAddress(address: string, saved: string): boolean {
   if (address === saved || isIP(address) === 0 || isIP(saved) === 0) return false;
   return isIP(address) === 4 || new SocketAddress({ address, family: 'ipv6' }).address !== saved;
 }
@@ -104,6 +102,7 @@ function mayHave({ words }: DeclaredServer, keyword: string): boolean {
   return words.some((word) => word === keyword || word.includes('$'));
 }
 
-function isSet({ words }: DeclaredServer, keyword: string, opposite: string): boolean {
-  return words.lastIndexOf(keyword) > words.lastIndexOf(opposite);
+export function isSet({ words }: DeclaredServer, keyword: string, opposite: string): boolean {
+  const keywords = words.filter((_, at) => SERVER_KEYWORDS.get(words[at - 1] ?? '') !== 1);
+  return keywords.lastIndexOf(keyword) > keywords.lastIndexOf(opposite);
 }
