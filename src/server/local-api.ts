@@ -2,8 +2,9 @@ import type { Socket } from 'node:net';
 import { isTrusted } from '../lib/fs/index.js';
 import { ConfetdError } from '../lib/index.js';
 import { type Clock, type Log, withTimeout } from '../lib/io/index.js';
-import { importSocketOwner } from '../lib/linux/index.js';
+import { type ConnectionOwner, importSocketOwner } from '../lib/linux/index.js';
 import type { AdminGroup } from './authorization/admin-group.js';
+import { localRootConnections } from './authorization/connection-accounts.js';
 import { endWithError } from './grpc/response.js';
 import { toGrpcStatus } from './grpc/status.js';
 import { DEFAULT_HTTP2_LIMITS } from './http2/limits.js';
@@ -43,8 +44,10 @@ export class LocalApi {
   }
 
   async accept(socket: Socket): Promise<void> {
-    const denial = await this.#denial(socket);
+    const owner = (await importSocketOwner()).socketOwner(socket);
+    const denial = await this.#denial(socket, owner);
     if (socket.destroyed) return;
+    if (owner.kind === 'local' && owner.uid === 0) localRootConnections.add(socket);
     markAsUnix(socket);
     this.#http2.accept(socket, (stream) => {
       if (denial !== undefined) this.#fail(stream, new ConfetdError('permission_denied', denial));
@@ -58,10 +61,9 @@ export class LocalApi {
   }
 
   /** The socket's mode keeps others out, but a session retains a group from which its account has been removed. */
-  async #denial(socket: Socket): Promise<string | undefined> {
+  async #denial(socket: Socket, owner: ConnectionOwner): Promise<string | undefined> {
     const { adminGroup } = this.#options;
     if (adminGroup !== undefined) return await adminGroup.denial(socket);
-    const owner = (await importSocketOwner()).socketOwner(socket);
     // Only Linux tells the account; elsewhere, the mode alone decides.
     if (owner.kind !== 'local' || isTrusted(owner.uid)) return undefined;
     return "confetd: this socket is only for root and the daemon's account: use sudo";

@@ -26,6 +26,9 @@ interface CachedName {
 
 const accountNames = new WeakMap<object, string>();
 
+/** The connections that root has made to the local socket. */
+export const localRootConnections = new WeakSet<object>();
+
 /** What {@link ConnectionAccounts.identify} has found; undefined for a client on another host. */
 export function accountNameOf(socket: object): string | undefined {
   return accountNames.get(socket);

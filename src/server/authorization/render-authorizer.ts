@@ -5,6 +5,7 @@ import {
   type Caller,
   type KeyAccess,
   type Principal,
+  ROOT,
 } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { UNIX_CLIENT } from '../listener/unix-socket.js';
@@ -29,13 +30,22 @@ export interface RenderRules {
   isUser(principal: Principal): boolean;
 }
 
-/** Authorizes by the cluster's users and roles, in a daemon with a member. */
+/**
+ * Authorizes by the cluster's users and roles, in a daemon with a member. On the local socket, root acts as the user root
+ * unless it has logged in, because a login needs a majority.
+ */
 export function memberRenderAuthorizer(
   gate: MemberGate,
   member: Pick<MemberService, 'authRules' | 'hasVersions'>,
 ): RenderAuthorizer {
   return {
-    method: (spec) => gate.method({ ...spec, learner: () => true }),
+    method(spec) {
+      const forUsers = gate.method({ ...spec, learner: () => true });
+      const forRoot = gate.method({ ...spec, learner: () => true, guest: ROOT });
+      const invoke = (...[request, caller]: Parameters<typeof forUsers>) =>
+        (caller?.isLocalRoot === true ? forRoot : forUsers)(request, caller);
+      return Object.assign(invoke, { permission: spec.permission });
+    },
     ...userRules(member.authRules, (range) => member.hasVersions(range)),
   };
 }

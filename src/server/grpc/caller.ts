@@ -3,7 +3,11 @@ import { unescape as percentDecoded } from 'node:querystring';
 import { USER_HEADER } from '../../lib/index.js';
 import { importSocketOwner } from '../../lib/linux/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
-import { accountNameOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.js';
+import {
+  accountNameOf,
+  FORWARDING_HEADERS,
+  localRootConnections,
+} from '../authorization/connection-accounts.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import { peerCommonName } from '../http/caller.js';
 import type { Http2Stream } from '../http2/stream.js';
@@ -43,6 +47,10 @@ export class GrpcCaller implements Caller {
   get accountName(): string | undefined {
     const name = accountNameOf(this.#stream.socket);
     return name === undefined || this.#isForwarded ? undefined : name;
+  }
+
+  get isLocalRoot(): boolean {
+    return localRootConnections.has(this.#stream.socket) && !this.#isForwarded;
   }
 
   get #isForwarded(): boolean {

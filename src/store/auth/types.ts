@@ -49,6 +49,8 @@ export interface Caller {
   readonly pageToken?: string | undefined;
   /** The name of the client's Unix account, if it runs on this host. Names an author, and must not grant anything. */
   readonly accountName?: string | undefined;
+  /** Whether the client is root on the daemon's local socket, and hasn't marked the request as forwarded. */
+  readonly isLocalRoot?: boolean;
   /** The client's Unix user ID, if it runs on this host and the ID can be determined. */
   account?(): Promise<number | undefined>;
   /**

@@ -116,17 +116,19 @@ test('clients of another store answer, and the endpoint of that store leads to t
   }
 });
 
-test('the socket of a member serves no keys, and requires a user as its port does', async () => {
+test('the socket of a member serves no keys, and requires a user from all but root', async () => {
   const host = newHost();
   const member = await startMember({ args: ['--confdir', '.'], cwd: host.cwd, env: host.env });
   await enableAuth(member, 'put /a two');
-  expect(await host.ctl('status --local')).toMatchObject(failsWith('user name is empty'));
+  const isRoot = process.geteuid?.() === 0;
+  expect(await host.ctl('status --local')).toMatchObject(isRoot ? upToDate : failsWith('user name is empty'));
   expect(await host.ctl('wait --local --user root:pw')).toMatchObject({ exitCode: 0 });
   expect(host.content()).toBe('two');
   const path = join(host.env.CONFETD_RUNTIME_DIR, `confetd-${process.geteuid?.()}`, ...host.sockets());
-  expect(await host.ctl(`get /a --user root:pw --endpoints unix://${path}`)).toMatchObject(
-    failsWith("use the store's endpoints"),
-  );
+  for (const user of ['', ' --user root:pw'])
+    expect(await host.ctl(`get /a --endpoints unix://${path}${user}`)).toMatchObject(
+      failsWith("use the store's endpoints"),
+    );
 });
 
 test('a new member that waits for its cluster says so', async () => {

@@ -1,4 +1,6 @@
 import { chmodSync, chownSync, mkdirSync, readdirSync } from 'node:fs';
+import { connect } from 'node:http2';
+import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { issue } from '../../support/certificates.js';
@@ -48,6 +50,7 @@ function runtimeRoot(mode: number) {
 
 const shows = (text: string) => ({ code: 0, stdout: expect.stringContaining(text) });
 const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
+const NO_USER = 'user name is empty';
 const QUICK_STATUS = 'status --local --dial-timeout 100ms';
 
 describe.skipIf(!CAN_ISOLATE)('the local socket', () => {
@@ -97,22 +100,63 @@ describe.skipIf(!CAN_ISOLATE)('the local socket', () => {
     expect((await ctl(STRANGER, 'wait --drain=127.0.0.1:1')).stderr).not.toContain('this socket');
   });
 
+  test('needs no user from root, but from all others, on the port, and for forwarded requests', async () => {
+    const { root, start, ctl, createFor } = runtimeRoot(LIKE_RUN);
+    const RUNTIME_DIRECTORY = createFor(SERVICE, 'confetd');
+    const dataDir = scratch();
+    chownSync(dataDir, SERVICE, SERVICE);
+    const dest = await start(SERVICE, `--data-dir ${dataDir} --admin-group test-admin`, {
+      RUNTIME_DIRECTORY,
+    });
+    for (const line of ['user add root:pw', 'user grant-role root root', 'user add web:pw', 'auth enable'])
+      expect(await ctl(ROOT, line)).toMatchObject({ code: 0 });
+    for (const line of [`why --local --reveal ${dest}`, `pause ${dest}`, `resume ${dest}`, 'status'])
+      expect(await ctl(ROOT, line)).toMatchObject(shows(dest));
+    expect(await ctl(ROOT, 'pause --user web:pw')).toMatchObject(failsWith('permission denied'));
+    for (const caller of [ADMIN, SERVICE])
+      expect(await ctl(caller, 'pause')).toMatchObject(failsWith(NO_USER));
+    for (const line of ['pause --endpoints 127.0.0.1:2379', 'pause --hosts *', 'get /a'])
+      expect(await ctl(ROOT, line)).toMatchObject(failsWith(NO_USER));
+
+    const [name = ''] = readdirSync(join(root, 'confetd')).filter((one) => one.endsWith('.sock'));
+    const session = connect('http://localhost', {
+      createConnection: () => createConnection(join(RUNTIME_DIRECTORY, name)),
+    });
+    onTestFinished(() => session.destroy());
+    const errorOf = (headers: object) =>
+      new Promise((resolve, reject) => {
+        const call = { ':method': 'POST', ':path': '/confetdpb.Render/Status' };
+        session
+          .request({ ...call, 'content-type': 'application/grpc', ...headers })
+          .on('response', (response) => resolve(response['grpc-message'] ?? ''))
+          .on('error', reject)
+          .end(Buffer.alloc(5));
+      });
+    expect(await errorOf({})).toBe('');
+    for (const header of ['via', 'grpcgateway-accept', 'forwarded', 'x-forwarded-for'])
+      expect(await errorOf({ [header]: 'a' })).toContain(NO_USER);
+  });
+
   test('is no way around client certificates, which can still name a user', async () => {
-    const { start, ctl } = runtimeRoot(LIKE_RUN);
+    const { start, ctl, createFor } = runtimeRoot(LIKE_RUN);
     const ca = await issue('ca', { ca: true });
     const { crt, key } = await issue('root', { by: ca, hosts: ['127.0.0.1'] });
     const certs = directoryWith({ ca: ca.crt, crt, key });
     const serverTls = `--trusted-ca-file ${certs}/ca --cert-file ${certs}/crt --key-file ${certs}/key`;
     const clientTls = `--cacert ${certs}/ca --cert ${certs}/crt --key ${certs}/key`;
     const url = 'https://127.0.0.1:2379';
+    const dataDir = scratch();
+    for (const path of [dataDir, certs, ...readdirSync(certs).map((name) => join(certs, name))])
+      chownSync(path, SERVICE, SERVICE);
     const dest = await start(
-      ROOT,
-      `--data-dir ${scratch()} --admin-group test-admin --listen-client-urls ${url} --advertise-client-urls ${url} --client-cert-auth ${serverTls}`,
+      SERVICE,
+      `--data-dir ${dataDir} --admin-group test-admin --listen-client-urls ${url} --advertise-client-urls ${url} --client-cert-auth ${serverTls}`,
+      { RUNTIME_DIRECTORY: createFor(SERVICE, 'confetd') },
     );
     expect(await ctl(ROOT, 'status --local')).toMatchObject(shows(dest));
     expect(await ctl(ADMIN, QUICK_STATUS)).toMatchObject(failsWith('127.0.0.1:2379'));
     for (const line of ['user add root:pw', 'user grant-role root root', 'auth enable'])
       expect(await ctl(ROOT, `${line} ${clientTls}`)).toMatchObject({ code: 0 });
-    expect(await ctl(ROOT, `status --local ${clientTls}`)).toMatchObject(shows(dest));
+    expect(await ctl(SERVICE, `status --local ${clientTls}`)).toMatchObject(shows(dest));
   });
 });

@@ -1,7 +1,7 @@
 // Without a majority, etcd's API only lets requests time out. So confetctl asks the member whom it can reach.
 
 import { describeLostMajority } from '../../../fleet/index.js';
-import { codeOf, messageOf } from '../../../lib/index.js';
+import { codeOf, messageOf, parseUnixUrl } from '../../../lib/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import type { ClusterViewResponse } from '../../../proto/generated/cluster_view.js';
 import { EXIT, exitCodeOf, failure } from '../../exit-error.js';
@@ -14,6 +14,9 @@ export const MAJORITY_ADVICE = [
   'Start confetd on the missing members, and check that their peer ports can be reached.',
   'Until then, no key can be changed, and all files stay as they are. If the members are lost, see docs/how-to/recover.md.',
 ];
+
+const LOGIN_ADVICE =
+  "A login needs a majority. For this host's files and hooks, run the command as root, without --user or ETCDCTL_USER.";
 
 type Caller = Pick<Invocation, 'globals' | 'deps'>;
 
@@ -66,7 +69,9 @@ export async function explainFailure(invocation: Invocation, error: unknown): Pr
   const effect = isTimeout
     ? 'The request has timed out. If it was a write, it may still be applied.'
     : messageOf(error);
-  return failure([cause, effect, ...MAJORITY_ADVICE].join('\n'));
+  const { user, endpoints } = invocation.globals;
+  const isLocalLogin = user !== '' && endpoints.every((endpoint) => parseUnixUrl(endpoint) !== undefined);
+  return failure([cause, effect, ...(isLocalLogin ? [LOGIN_ADVICE] : []), ...MAJORITY_ADVICE].join('\n'));
 }
 
 /** Prints the warning of a command that keeps trying, and then the missing members if the cluster has no majority. */
