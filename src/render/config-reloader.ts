@@ -69,14 +69,15 @@ export class ConfigReloader {
     await this.reload();
   }
 
-  /** Loads conf.d and the templates. Never rejects: a failure is logged and retried. */
-  reload(): Promise<void> {
+  /** Loads conf.d and the templates, once `after` has resolved. Never rejects: a failure is logged and retried. */
+  reload(after?: Promise<unknown>): Promise<void> {
     this.#notice();
     this.#loads++;
     return this.#loadMutex.run(async () => {
       const before = this.#loaded;
       const noticed = this.#takeNoticed();
       try {
+        if (after !== undefined) await after;
         // The status must have the new digest by the time of the event that announces the configuration.
         const digest = await this.#deps.confdir.digest();
         this.#loaded = { ...before, digest };

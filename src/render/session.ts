@@ -272,9 +272,11 @@ export class RendererSession {
     });
   }
 
-  /** Reads conf.d, the templates and the polled inputs again, as on SIGHUP. */
+  /** Reads conf.d, the templates and the polled inputs again, and reloads the supervised program, as on SIGHUP. */
   async reload(): Promise<void> {
-    await this.#reloader.reload();
+    const signalled = this.renderer.controls.signalSupervised();
+    await this.#reloader.reload(signalled);
+    (await signalled)();
     void this.#requestReread();
   }
 

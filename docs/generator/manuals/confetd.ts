@@ -100,7 +100,10 @@ const SUPERVISED_COMMAND = section(
 const SIGNALS = section(
   'Signals',
   terms([
-    ['SIGHUP', 'confetd reads conf.d, templates, helpers, services and polled inputs again'],
+    [
+      'SIGHUP',
+      'confetd reads conf.d, templates, helpers, services and polled inputs again. It also checks and reloads a supervised program, once and with the files on disk, if that is the `service` of a file, or gets a `reload_signal` for one. It never restarts the program for this, tries no rejected content again, and leaves the program alone while one of its files is paused. On a terminal, SIGHUP stops confetd instead',
+    ],
     [
       'SIGTERM, SIGINT',
       'confetd shuts down, after waiting up to --shutdown-timeout for a running reload. If it has to interrupt the reload, it repeats the reload at its next start. A second signal ends confetd immediately',

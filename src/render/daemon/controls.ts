@@ -1,7 +1,7 @@
 import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
 import { type ManagedFile, refusedContent } from '../desired/index.js';
 import { stateOf } from '../model/index.js';
-import { factsOf } from '../reconcile/index.js';
+import { factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { currentRange, type DaemonParts } from './parts.js';
 
 /** Number of records that are written at the same time. */
@@ -98,6 +98,28 @@ export class FileControls {
     for (const file of files.filter(needsReload)) controller.groupOf(file)?.requestReload(file);
     this.#tryAgain(files, 'retry');
     return files.map((file) => file.dest);
+  }
+
+  /**
+   * Has the supervised program checked and reloaded, unless one of its files is paused. The reload begins with the next
+   * change of its files, or when the returned function is called, so that both share one reload.
+   */
+  async signalSupervised(): Promise<() => void> {
+    const { controller, pauses } = this.#parts;
+    const found = await Promise.all(
+      [...controller.serviceGroups].map(async (group) => ((await group.runsSupervised()) ? group : [])),
+    );
+    const groups = found.flat();
+    const hasPause = ({ managedFiles }: ReloadGroup): boolean =>
+      [...managedFiles].some(({ dest }) => pauses.reason(dest) !== undefined);
+    if (groups.some(hasPause)) return () => {};
+    // If the command runs a service, its own reload signal would reach that service a second time.
+    const services = groups.filter(({ managedFiles }) => !managedFiles.resources[0]?.service?.isSupervised);
+    const signalled = services.length > 0 ? services : groups;
+    for (const group of signalled) group.signal();
+    return () => {
+      for (const { key } of signalled) controller.wake(key);
+    };
   }
 
   /** Sets the timer for the next pause that ends by itself. Must also be called once the saved pauses are loaded. */

@@ -135,6 +135,7 @@ const loaded: v.GenericSchema<unknown, Loaded | undefined> = v.fallback(
         reloader: text,
         isRestarting: flag,
         isRequested: flag,
+        isOnlySignalled: flag,
         wasDisturbed: flag,
         rolledBack: text,
         failure: reason,

@@ -36,6 +36,8 @@ export interface Outdated {
   readonly isRestarting: boolean;
   /** An operator has asked for the reload, and it hasn't been tried since. */
   readonly isRequested: boolean;
+  /** Only a SIGHUP has made the reload due: the service has the applied content, and must not be restarted for this. */
+  readonly isOnlySignalled: boolean;
   /** The last reload has succeeded, but the file was written to while it ran. */
   readonly wasDisturbed: boolean;
   /** If the file in place is a restored one: the digest of the change that was rolled back. Otherwise ''. */
@@ -50,6 +52,7 @@ export const OUTDATED: Outdated = {
   reloader: '',
   isRestarting: false,
   isRequested: false,
+  isOnlySignalled: false,
   wasDisturbed: false,
   rolledBack: '',
   failure: undefined,

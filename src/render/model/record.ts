@@ -195,6 +195,8 @@ export type RecordUpdate = { readonly dest: string } & (
   | { readonly type: 'Outdated'; readonly isReset?: boolean; readonly item?: Item | undefined }
   /** An operator has asked for a reload. */
   | { readonly type: 'Requested' }
+  /** confetd has got a SIGHUP, and nothing else has made a reload of the file due. */
+  | { readonly type: 'Signalled' }
   /** A due reload wasn't run, because the files in place fail their checks. */
   | { readonly type: 'CheckFailed'; readonly failure: Reason }
   /** A reload, or the restart of a service, is about to begin. */
@@ -275,7 +277,7 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
         acceptedContent: record.acceptedContent === update.version.sha256 ? record.acceptedContent : '',
         item: update.item,
         isCreated: record.isCreated || update.isCreated,
-        loaded: loaded?.is === 'Outdated' ? { ...loaded, rolledBack: '' } : loaded,
+        loaded: loaded?.is === 'Outdated' ? { ...loaded, rolledBack: '', isOnlySignalled: false } : loaded,
       };
     case 'Restored':
       return {
@@ -283,7 +285,9 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
         applied: update.version,
         // The next process finds the due reload of a new item only if its record names the item.
         item: record.item ?? update.item,
-        loaded: update.isNotified ? { ...outdated, rolledBack: update.digest } : loaded,
+        loaded: update.isNotified
+          ? { ...outdated, rolledBack: update.digest, isOnlySignalled: false }
+          : loaded,
       };
     case 'Rejected':
       return { rejection: update.rejection };
@@ -291,11 +295,13 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
       return { [update.kind]: update.command };
     case 'Outdated':
       return {
-        loaded: update.isReset === true ? { ...outdated, interruptions: 0 } : outdated,
+        loaded: { ...outdated, isOnlySignalled: false, ...(update.isReset === true && { interruptions: 0 }) },
         item: update.item ?? record.item,
       };
     case 'Requested':
-      return { loaded: { ...outdated, interruptions: 0, isRequested: true } };
+      return { loaded: { ...outdated, interruptions: 0, isRequested: true, isOnlySignalled: false } };
+    case 'Signalled':
+      return { loaded: { ...OUTDATED, isOnlySignalled: true } };
     case 'CheckFailed':
       return { loaded: { ...outdated, isRequested: false, failure: update.failure } };
     case 'Reloading': {

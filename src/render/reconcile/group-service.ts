@@ -1,7 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../lib/index.js';
 import { type ManagedFile, type Pauses, reloaderOf } from '../desired/index.js';
 import { afterObservation, hasMissedFile, isReloadDue, type Policy } from '../model/index.js';
-import type { Health, Probe } from '../service/index.js';
+import { type Health, loadingOf, type Probe } from '../service/index.js';
 import type { Change } from './change.js';
 import type { Activator, Reloader } from './commands/activator.js';
 import { type GroupFiles, groupKeyOf } from './group-files.js';
@@ -61,6 +62,16 @@ export class GroupService {
     for (const file of this.#managedFiles.unloaded)
       if (this.#isDue(file) && !file.isReloadExhausted) return true;
     return false;
+  }
+
+  /** The files that the service reads in its usual reload; none if it can only be restarted. */
+  get reloadableFiles(): readonly ManagedFile[] {
+    const spec = this.reloader?.spec;
+    if (typeof spec?.reload !== 'object') return [];
+    return [...this.#managedFiles].filter(
+      ({ resource, record }) =>
+        record.value.applied?.sha256 && isDeepStrictEqual(loadingOf(spec, resource).reload, spec.reload),
+    );
   }
 
   /** The reloader for a batch. The settings of a file that changes take precedence over those of the others. */

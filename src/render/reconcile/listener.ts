@@ -4,7 +4,15 @@ import type { Clock } from '../../lib/io/index.js';
 import type { Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import type { Evaluation, ManagedFile, WarningTopic } from '../desired/index.js';
-import type { Activity, CommandKind, Reload, RenderEvent, ShownWarning, Warning } from '../model/index.js';
+import type {
+  Activity,
+  CommandKind,
+  Reason,
+  Reload,
+  RenderEvent,
+  ShownWarning,
+  Warning,
+} from '../model/index.js';
 import type { Change } from './change.js';
 import type { GroupReport, ReportedGroup } from './reports.js';
 
@@ -14,8 +22,8 @@ export interface Listener {
   /** Something has begun that may take a while. */
   activity(activity: Activity): void;
   onCommandEnded(kind: CommandKind, durationMs: number): void;
-  /** A file has a warning that it didn't have before. */
-  onWarning(file: ManagedFile, warning: Warning): void;
+  /** A file has a warning that it didn't have before, or a problem that no result reports. */
+  onWarning(file: ManagedFile, warning: Warning | Reason): void;
   /** A change of a file has brought a new warning of its service. */
   onServiceWarning(file: ManagedFile, warning: ShownWarning): void;
   onEvaluated(file: ManagedFile, evaluation: Readonly<Evaluation>): void;

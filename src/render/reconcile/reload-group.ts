@@ -119,6 +119,8 @@ export class ReloadGroup {
   readonly #stalled = new Set<ManagedFile>();
   /** See {@link requestReload}. */
   readonly #requested = new Set<string>();
+  /** See {@link signal}. */
+  #isSignalled = false;
   /** The generation of the service in which all files were last looked at. */
   #scannedGeneration: string | undefined;
 
@@ -322,6 +324,26 @@ export class ReloadGroup {
     this.wake();
   }
 
+  /** See `Service.runsSupervised`. */
+  async runsSupervised(): Promise<boolean> {
+    return (await this.#service.reloader?.service.runsSupervised?.()) === true;
+  }
+
+  /** Makes the next reconcile check the files in place and reload the service, if that takes no restart. Starts none. */
+  signal(): void {
+    this.#isSignalled = true;
+  }
+
+  #recordSignal(): void {
+    // A reload that is due for another reason stays as it is.
+    const files = this.#service.reloadableFiles.filter(
+      (file) => file.outdated?.isOnlySignalled === true || !this.#service.awaitsReload(file),
+    );
+    this.#records.write(files.map(({ dest }) => ({ dest, type: 'Signalled' })));
+    this.#pacing.endBackoff();
+    this.#isSignalled = false;
+  }
+
   /** Asks the service whether it runs, unless it is being reloaded. Returns whether the answer has changed. */
   async checkHealth(): Promise<boolean> {
     const isChanged = await this.#service.checkHealth();
@@ -430,6 +452,7 @@ export class ReloadGroup {
     const requested = [...this.#requested].filter((dest) => this.managedFiles.get(dest) !== undefined);
     this.#records.write(requested.map((dest) => ({ dest, type: 'Requested' })));
     this.#requested.clear();
+    if (this.#isSignalled) this.#recordSignal();
     this.#wake = 'no';
 
     const taken = new Map<ManagedFile, Dirty>();

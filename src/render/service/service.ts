@@ -30,6 +30,8 @@ import type {
 export interface Service {
   /** Observes the service without changing it, and without waiting for an activation in progress. */
   health(): Promise<Health>;
+  /** Whether it is the supervised command, or a program that the command has started, and is running. */
+  runsSupervised?(): Promise<boolean>;
   /**
    * Returns the context for a check with this `check_user`. Unlike the other calls, it rejects if the service couldn't be
    * started because an account or an environment file is missing. Only a service with a recipe has this method.

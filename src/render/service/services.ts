@@ -169,6 +169,12 @@ class ManagedService implements Service {
     return health.status === 'stopped' && state.hasCrashed ? { ...health, status: 'crashed' } : health;
   }
 
+  async runsSupervised(): Promise<boolean> {
+    if (this.#os.supervised === undefined) return false;
+    const { status } = await this.health();
+    return this.#observer.isSupervised && (status === 'running' || status === 'unknown');
+  }
+
   async checkContext(user: string): Promise<CheckContext> {
     const spec = await this.#locate();
     // Observing the process may also detect its unit.

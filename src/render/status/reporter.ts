@@ -88,7 +88,7 @@ export class Reporter implements Listener {
     this.meters.observe(kind, durationMs);
   }
 
-  onWarning({ resource }: ManagedFile, warning: Warning): void {
+  onWarning({ resource }: ManagedFile, warning: Warning | Reason): void {
     this.#warn(resource, warning);
   }
 

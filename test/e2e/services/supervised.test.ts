@@ -1,6 +1,8 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { issue } from '../../support/certificates.js';
 import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { SUPERVISED_STARTED } from '../../support/messages.js';
 import { peer, peers } from '../../support/peers.js';
@@ -67,6 +69,71 @@ describe.skipIf(!peers('nginx'))('nginx behind a supervised start script', () =>
     await nginx.serves('2');
     expect(starts(daemon)).toBe(1);
   });
+
+  test.each(['', '[exec]\nreload_signal = "SIGHUP"\n'])(
+    'is checked and reloaded once for a SIGHUP to confetd, unless a file is paused: %j',
+    async (exec) => {
+      const nginx = await host(exec);
+      const { directory } = nginx;
+      const port = await claimPort();
+      const renew = async (name: string) => {
+        const { crt, key } = await issue(name, { hosts: ['127.0.0.1'] });
+        writeFiles(directory, { 'site.pem': crt + key });
+      };
+      const served = () =>
+        new Promise((resolve, reject) => {
+          const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false }, () => {
+            resolve(socket.getPeerCertificate().subject.CN);
+            socket.destroy();
+          }).on('error', reject);
+        });
+      await renew('first');
+      const daemon = await supervise(nginx);
+      const ctl = async (...args: string[]) => (await daemon.confetctl(...args)).code;
+      const tls = `; listen 127.0.0.1:${port} ssl; ssl_certificate site.pem; ssl_certificate_key site.pem`;
+      expect(await ctl('put', '--wait', '/main/listen', `rcvbuf=64k${tls}`)).toBe(0);
+      const pid = nginx.pid();
+      const hangUp = async () => {
+        const count = () => daemon.process.output.split('SIGHUP: ').length;
+        const before = count();
+        daemon.process.signal('SIGHUP');
+        await eventually(() => expect(count()).toBeGreaterThan(before));
+        return await ctl('wait', '--local');
+      };
+
+      const reloads = () => daemon.process.output.match(/nginx uses the files|SIGHUP to nginx/g)?.length ?? 0;
+      const earlier = reloads();
+
+      await renew('second');
+      expect(await hangUp()).toBe(0);
+      await eventually(async () => expect(await served()).toBe('second'));
+
+      writeFiles(directory, { 'site.pem': 'broken' });
+      expect([await hangUp(), await served()]).toEqual([1, 'second']);
+      await daemon.process.printed('cannot load certificate');
+      await renew('third');
+      expect(await hangUp()).toBe(0);
+      await eventually(async () => expect(await served()).toBe('third'));
+
+      await renew('fourth');
+      expect(await ctl('pause', join(directory, 'page.conf'))).toBe(0);
+      await hangUp();
+      expect([await served(), reloads() - earlier, nginx.pid(), starts(daemon)]).toEqual([
+        'third',
+        2,
+        pid,
+        1,
+      ]);
+
+      // Only a restart would remove this option, and the service has allow_restart.
+      expect(await ctl('resume', join(directory, 'page.conf'))).toBe(0);
+      const config = readFileSync(join(directory, 'nginx.conf'), 'utf8');
+      writeFiles(directory, { 'nginx.conf': config.replace('rcvbuf=64k', '') });
+      await hangUp();
+      await eventually(async () => expect(await served()).toBe('fourth'));
+      expect([nginx.pid(), starts(daemon)]).toEqual([pid, 1]);
+    },
+  );
 
   test('isn’t started a second time because of a PID file that is left over', async () => {
     const nginx = await host();

@@ -31,7 +31,15 @@ import { asInPlace, findEditedFiles, runVerifyCommands } from './verify.js';
 
 type LoadParts = Pick<
   GroupParts,
-  'managedFiles' | 'records' | 'service' | 'pacing' | 'checker' | 'activator' | 'disk' | 'stopping'
+  | 'managedFiles'
+  | 'records'
+  | 'service'
+  | 'pacing'
+  | 'checker'
+  | 'activator'
+  | 'disk'
+  | 'listener'
+  | 'stopping'
 >;
 
 /**
@@ -135,7 +143,7 @@ async function activateChanges(
       const { revision, sha256 } = desired.version;
       const described = describeChange(change, sets, reloader);
       // If an earlier change is still to be loaded, the service doesn't run with the applied content.
-      const before = file.outdated === undefined ? described.before : undefined;
+      const before = file.outdated?.isOnlySignalled === false ? undefined : described.before;
       return { ...described, before, file, revision, sha256, restoreOnFailure };
     }),
     ...(await Promise.all(others.map((file) => describeInPlace(file, batch, reloader, group)))),
@@ -164,7 +172,7 @@ async function reloadInPlace(
   group: LoadParts,
   isRollback: boolean,
 ): Promise<Reload | undefined> {
-  const { service, checker, records, disk, stopping } = group;
+  const { service, checker, records, disk, listener, stopping } = group;
   const due = service.dueFiles;
   const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
   // Restored files have passed their checks before. But a reload also reads what others have edited, and a service that is
@@ -177,7 +185,11 @@ async function reloadInPlace(
   );
   if (failure !== undefined) {
     const failed = due.map(({ dest }): RecordUpdate => ({ dest, type: 'CheckFailed', failure }));
-    if (!stopping.aborted) records.write([...updates, ...failed]);
+    if (stopping.aborted) return undefined;
+    // The sender of a signal gets no answer, so the log has to say why nothing was reloaded.
+    const signalled = due.find(({ dest, outdated }) => failures.has(dest) && outdated?.isOnlySignalled);
+    if (signalled && signalled.outdated?.failure === undefined) listener.onWarning(signalled, failure);
+    records.write([...updates, ...failed]);
     return undefined;
   }
 
@@ -268,16 +280,19 @@ async function describeInPlace(
   // The reload is repeated once a read succeeds. An earlier read must not count for that.
   if (isUnreadable) file.destination.invalidate();
   const after = isUnreadable ? undefined : found?.content;
+  const isOnlySignalled = file.outdated?.isOnlySignalled === true;
+  const isLoaded = isOnlySignalled && file.destination.disk?.sha256 === applied?.sha256;
+  const loaded = isLoaded ? after : undefined;
   return {
     file,
     dest,
     role: recordedRole ?? (change?.resource ?? inRole(resource, [after])).role,
-    allowsRestart: resource.allowsRestart && !isUnreadable,
+    allowsRestart: resource.allowsRestart && !isUnreadable && !isOnlySignalled,
     revision: applied?.revision ?? 0,
     sha256: applied?.sha256,
     restoreOnFailure: false,
     // After a rollback, the service has last loaded the rejected content.
-    before: change?.swappedAtMs === undefined ? undefined : change.desired.content,
+    before: change?.swappedAtMs === undefined ? loaded : change.desired.content,
     isBeforeAssumed: !batch.hasReloaded,
     after,
     isUnreadable,

@@ -79,6 +79,10 @@ export class SupervisedService implements Service {
       : { status: 'unknown', reason: 'it is being restarted' };
   }
 
+  async runsSupervised(): Promise<boolean> {
+    return (await this.#deps.program.state()).is === 'running';
+  }
+
   async prepare(_files: readonly FileChange[], probes = defaultProbes(this.#spec)): Promise<Preparation> {
     const { os, program } = this.#deps;
     const { is } = await program.state();

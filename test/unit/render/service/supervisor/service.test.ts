@@ -130,3 +130,40 @@ describe('the supervised command as a service', () => {
     expect([none.rig.out('x'), none.loads]).toEqual(['2', []]);
   });
 });
+
+describe('a SIGHUP to confetd', () => {
+  const hangUp = async (rig: Rig, meanwhile?: () => Promise<unknown>): Promise<void> => {
+    await rig.advance(1_000);
+    const begin = await rig.renderer.controls.signalSupervised();
+    await meanwhile?.();
+    begin();
+    await rig.renderer.idle();
+  };
+
+  it('reloads the command once, also together with a change', async () => {
+    const { rig, loads } = await supervised({ reloadSignal: 'SIGUSR1' });
+    await hangUp(rig);
+    await hangUp(rig, () => rig.put({ '/x': '2' }));
+    await rig.advance(60_000);
+    expect(loads).toEqual(['SIGUSR1 1 1', 'SIGUSR1 2 1']);
+  });
+
+  it('doesn’t try a rejected content again', async () => {
+    const { rig, loads } = await supervised({ reloadSignal: 'SIGUSR1', probe });
+    await rig.put({ '/x': 'ill' });
+    await hangUp(rig);
+    expect(loads).toEqual(['SIGUSR1 ill 1', 'SIGUSR1 1 1', 'SIGUSR1 1 1']);
+    expect(rig.status('x').state).toBe('failed');
+  });
+
+  it('leaves a command alone that can only be restarted, or has a paused file', async () => {
+    const restarted = await supervised();
+    const paused = await supervised({ reloadSignal: 'SIGUSR1' });
+    await paused.rig.renderer.controls.pause('/out/y', 0);
+    for (const { rig, loads } of [restarted, paused]) {
+      await hangUp(rig);
+      await rig.advance(60_000);
+      expect(loads).toEqual([]);
+    }
+  });
+});
