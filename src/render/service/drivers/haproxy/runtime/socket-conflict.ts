@@ -5,6 +5,8 @@ import type { SettingOrigin } from '../../../types.js';
 
 /** The flags of a listening socket in /proc/net/unix. */
 const LISTENING_FLAGS = '00010000';
+/** Its flags, inode and path. The inode is padded to five columns, and the path may have spaces. */
+const TABLE_ROW = /^\s*(?:\S+ +){3}(\S+) +\S+ +\S+ +(\d+) (.*)$/;
 const MAX_TABLE_BYTES = 16 << 20;
 
 /**
@@ -22,9 +24,9 @@ export async function findSocketConflicts(
   const own = await socketsOfTree(main, os);
   const foreign = new Set<string>();
   for (const line of table.split('\n')) {
-    const [, , , flags, , , inode, ...words] = line.trim().split(' ');
+    const [, flags, inode, name = ''] = TABLE_ROW.exec(line) ?? [];
     // HAProxy creates a socket under a temporary name, which the table keeps after it was renamed.
-    const path = words.join(' ').replace(/\.\d+\.tmp$/, '');
+    const path = name.replace(/\.\d+\.tmp$/, '');
     if (flags === LISTENING_FLAGS && !own.has(Number(inode))) foreign.add(path);
   }
   for (const { path, ...origin } of added) {
