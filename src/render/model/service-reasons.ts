@@ -20,8 +20,13 @@ export function rejectionWarning({ rejection, isGone, isRepair }: ChangeFacts): 
   return { code: 'Unverified', service: rejection.service, detail };
 }
 
-export function crashOf(service: string, { status, reason: detail }: Health): Reason | undefined {
-  return status === 'crashed' ? { code: 'ServiceCrashed', service, detail } : undefined;
+export function crashOf(
+  service: string,
+  { status, reason: detail, needsOperator }: Health,
+): Reason | undefined {
+  return status === 'crashed'
+    ? { code: 'ServiceCrashed', service, detail, ...(needsOperator && { needsOperator }) }
+    : undefined;
 }
 
 /**

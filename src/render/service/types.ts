@@ -64,7 +64,7 @@ export interface ServiceSpec {
   readonly localAddresses?: readonly string[];
   /** Starts the service where systemd doesn't manage it; undefined if confetd can't. */
   readonly startCmd: CommandSpec | undefined;
-  /** Whether `startCmd` comes from the file that names the `driver`, so that `Driver.startCommand` may replace it. */
+  /** Whether `startCmd` comes from the file that names the `driver`, so that `Driver.startCommand` replaces it. */
   readonly hasDriverStart?: boolean | undefined;
   /** Whether its PID file stays after a clean stop. Without a unit, a stop then looks like a crash. */
   readonly keepsPidFile?: boolean | undefined;
@@ -343,6 +343,8 @@ export interface Health {
   readonly status: 'running' | 'stopped' | 'crashed' | 'unknown';
   /** A message for the operator, such as `nginx.service is failed`. It never quotes the service or its files. */
   readonly reason: string;
+  /** With `crashed`: a retry can't start the service, and `reason` says what to do instead. */
+  readonly needsOperator?: boolean | undefined;
   /**
    * Identifies the main process, and its current workers if a reload replaces those. So it differs after anybody has
    * started the service, or has reloaded one with workers. Undefined unless it has a process.

@@ -1,4 +1,4 @@
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { claimPort, eventually } from '../../support/daemon.js';
 import { Instance, type Setup } from './instance.js';
@@ -96,3 +96,36 @@ describe.each(await haproxyPrograms())('HAProxy $version, which loads slowly', (
     expect(await ask()).toBe('new');
   });
 });
+
+test.each(await haproxyPrograms())(
+  'confetd reports what a reload of HAProxy $version keeps',
+  async (program) => {
+    const files = (mode: string, line: string) => ({
+      'haproxy.cfg': `global
+  nbthread 1
+  maxconn 100
+  stats socket unix@admin.sock mode ${mode}
+  ${line}
+  description "v\${V}"
+`,
+    });
+    const haproxy = await Instance.start(program, files('666', 'setenv V 1'));
+    onTestFinished(() => haproxy.stop());
+    const isReported = async (mode: string, line: string): Promise<boolean> => {
+      const { status, notInEffect } = await haproxy.apply(files(mode, line));
+      expect(status).toBe('active');
+      return notInEffect?.size === 1;
+    };
+    for (const [line, value] of [
+      ['setenv V 2', '2'],
+      ['presetenv V 3', '3'],
+      ['setenv V 4', '4'],
+      ['', ''],
+    ] as const) {
+      const reported = await isReported('666', line);
+      expect(reported).toBe(!(await haproxy.command('show info')).includes(`description: v${value}\n`));
+    }
+    expect(await isReported('600', 'setenv V 1')).toBe(true);
+    expect(statSync(haproxy.path('admin.sock')).mode & 0o777).toBe(0o666);
+  },
+);

@@ -235,12 +235,14 @@ export const FAILED = {
   ...NOT_LOADED,
 
   /** The service has exited, or keeps exiting, since it loaded the files. */
-  ServiceCrashed: entry<OfService>({
+  ServiceCrashed: entry<OfService & { needsOperator?: true }>({
     summary: 'its service has crashed',
     message: ({ service, detail }) =>
       `${service} has crashed: ${detail}. If the last change caused that, correct or undo it`,
-    steps: ({ service }, situation) => [
-      run(`To start ${service} with the files as they are`, 'retry', situation.dest),
+    steps: ({ service, needsOperator }, situation) => [
+      ...(needsOperator
+        ? []
+        : [run(`To start ${service} with the files as they are`, 'retry', situation.dest)]),
       ...undoSteps(situation),
     ],
   }),

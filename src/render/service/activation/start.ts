@@ -44,7 +44,7 @@ export async function start(
     spec,
     os,
     inspector,
-    commandFrom: (argv: readonly string[]) => task.driver.startCommand?.(argv),
+    driver: task.driver,
     unit,
     lastMain: state.lastMain,
     exitedPid,
@@ -64,9 +64,7 @@ export async function start(
   if (signal.aborted) return { result: resultOf(task, 'unverified', STOPPING, { output, notified: true }) };
   state.hasCrashed = appearsStopped(await findCurrent(task));
   // A new file isn't rolled back merely because confetd has no way to start the service.
-  const canStart =
-    unit !== undefined || spec.isSupervised === true || (spec.startCmd !== undefined && !isInOtherContainer);
-  const status = change.purpose === 'rollback' || canStart ? 'rejected' : 'stopped';
+  const status = change.purpose === 'rollback' || started.needsOperator !== true ? 'rejected' : 'stopped';
   return { result: resultOf(task, status, reason, { output, notified: true }) };
 }
 

@@ -16,7 +16,7 @@ import { findUnit } from '../process/systemd.js';
 import { terminateProcesses } from '../process/terminate.js';
 import type { CheckContext, ReloadCommand, ServiceChange, ServiceSpec } from '../types.js';
 import { describeDenial } from './denial.js';
-import { hasSupervisor } from './start.js';
+import { findStartCommand, hasSupervisor, type Restarter } from './start.js';
 
 /** Time for a new process to install its signal handlers. nginx first spends 2.5 s retrying a port that is in use. */
 const SIGNAL_HANDLER_TIMEOUT_MS = 3_000;
@@ -27,6 +27,8 @@ interface ReloadTask {
   readonly inspector: StartInspector;
   readonly change: Pick<ServiceChange, 'files'>;
 }
+
+type RestartTask = ReloadTask & { readonly driver: Restarter };
 
 export interface ReloadResult {
   readonly ok: boolean;
@@ -59,14 +61,14 @@ export async function canRestart(
  * stopped instead, and the caller starts it.
  */
 export async function reload(
-  task: ReloadTask,
+  task: RestartTask,
   main: ProcessInfo,
   signal: AbortSignal,
 ): Promise<ReloadResult> {
   const { spec, os } = task;
   if (spec.reload === undefined)
     return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
-  if (spec.reload === 'restart') return stop(main, spec, os);
+  if (spec.reload === 'restart') return stop(main, task);
   if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, os, signal);
   return reloadByCommand(spec.reload, task, main, signal);
 }
@@ -151,9 +153,11 @@ export async function sendSignal(
  * Stops a service, provided that it can be started again. The stop can't be aborted, because nothing else would start
  * the service.
  */
-async function stop(main: ProcessInfo, spec: ServiceSpec, os: OperatingSystem): Promise<ReloadResult> {
-  if (spec.startCmd === undefined && !(await hasSupervisor(main, os))) {
-    const text = `it has to be restarted, and ${spec.name} has no start_cmd`;
+async function stop(main: ProcessInfo, task: RestartTask): Promise<ReloadResult> {
+  const { spec, os } = task;
+  const start = await findStartCommand(task);
+  if ('problem' in start && !(await hasSupervisor(main, os))) {
+    const text = `it has to be restarted, and ${start.problem}`;
     return { ok: false, text, output: '', notified: false };
   }
   try {

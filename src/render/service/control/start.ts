@@ -10,7 +10,7 @@ import { isWorker, runsProgram } from '../process/search.js';
 import { findUnit, resetStartLimit, type Unit, unitsToStart } from '../process/systemd.js';
 import { terminateProcesses } from '../process/terminate.js';
 import type { Address } from '../recipe/addresses.js';
-import type { ServiceSpec } from '../types.js';
+import type { CheckContext, ServiceSpec } from '../types.js';
 import { describeDenial } from './denial.js';
 
 /** Time for orphaned workers to finish their requests. */
@@ -25,6 +25,17 @@ const SUPERVISOR_TIMEOUT_MS = 2_000;
  */
 const SUPERVISORS = ['supervisord', 'circusd', 'monit', 'dinit'];
 
+/** What a driver knows about starting its service again. */
+export interface Restarter {
+  /**
+   * Returns the command from the arguments that the last main process had. The recipe's `start_cmd` is then never run,
+   * because it may lack some of them.
+   */
+  startCommand?(argv: readonly string[]): CommandSpec | undefined;
+  /** The variables that the last main process had from its files. A start must not get them back. */
+  assignedVariables?(): ReadonlySet<string>;
+}
+
 export interface StartTask {
   readonly spec: ServiceSpec;
   /** PID of the main process that has exited, if it is known. */
@@ -32,8 +43,7 @@ export interface StartTask {
   /** The addresses that the service listens on. */
   readonly addresses: readonly Address[];
   readonly os: OperatingSystem;
-  /** See `Driver.startCommand`. */
-  readonly commandFrom: (argv: readonly string[]) => CommandSpec | undefined;
+  readonly driver: Restarter;
   readonly inspector: StartInspector;
   /** The unit of the service, if systemd manages it. */
   readonly unit: Unit | undefined;
@@ -45,6 +55,11 @@ export interface StartTask {
   readonly find: () => Promise<ProcessInfo | undefined>;
 }
 
+interface StartCommand {
+  readonly command: CommandSpec;
+  readonly context: CheckContext | undefined;
+}
+
 interface StartResult {
   readonly ok: boolean;
   /** Such as `nginx -c /etc/nginx/nginx.conf: process 123`. */
@@ -52,6 +67,8 @@ interface StartResult {
   readonly output: string;
   /** Whether confetd isn't allowed to start the service, so that nothing has happened to it. */
   readonly isDenied?: boolean;
+  /** Whether confetd has no way to start the service. */
+  readonly needsOperator?: boolean;
   /** Undefined if the service couldn't be started, or is a unit without a process. */
   readonly main?: ProcessInfo;
   /** The command that has started the service. It may still be running, and must be closed. */
@@ -76,9 +93,10 @@ export async function startService(task: StartTask, signal: AbortSignal): Promis
     if (main !== undefined)
       return { ok: true, text: `its supervisor has started process ${main.pid}`, output: '', main };
   }
-  if (spec.startCmd === undefined)
-    return { ok: false, text: `${spec.name} has no start_cmd: start it by hand`, output: '' };
-  return startCommand(spec.startCmd, task, signal);
+  const found = await findStartCommand(task);
+  if ('problem' in found)
+    return { ok: false, text: `${found.problem}: start it by hand`, output: '', needsOperator: true };
+  return startCommand(found, task, signal);
 }
 
 /** Whether the parent of a main process is likely to restart it when it exits. */
@@ -110,7 +128,12 @@ async function restartCommand(
 async function waitForContainer(task: StartTask, signal: AbortSignal): Promise<StartResult> {
   const main = await waitForMain(task, SUPERVISOR_TIMEOUT_MS, signal);
   return main === undefined
-    ? { ok: false, text: `${task.spec.name} has its own container: start that`, output: '' }
+    ? {
+        ok: false,
+        text: `${task.spec.name} has its own container: start that`,
+        output: '',
+        needsOperator: true,
+      }
     : { ok: true, text: `its container has started process ${main.pid}`, output: '', main };
 }
 
@@ -131,18 +154,30 @@ async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Prom
   return { ok: (await findUnit(spec, os, signal))?.state === 'active', text, output };
 }
 
-/** Runs the start command with what is known of the last main process: its account, variables, directory and options. */
-async function launch(
-  startCmd: CommandSpec,
-  { os, spec, commandFrom, inspector }: StartTask,
-): Promise<{ readonly name: string; readonly launched: LaunchedCommand }> {
+/** The start command, with what is known of the last main process: its account, variables, directory and options. */
+export async function findStartCommand({
+  spec,
+  driver,
+  inspector,
+}: Pick<StartTask, 'spec' | 'driver' | 'inspector'>): Promise<StartCommand | { readonly problem: string }> {
+  const { name, startCmd, checkUser = UNIT_USER } = spec;
+  if (startCmd === undefined) return { problem: `${name} has no start_cmd` };
+  const needsArguments = spec.hasDriverStart === true && driver.startCommand !== undefined;
   // A service that ran without privileges must not come back as root. With a named `check_user`, it drops them itself.
-  const context =
-    (spec.checkUser ?? UNIT_USER) === UNIT_USER
-      ? await inspector.context(spec, UNIT_USER, undefined)
-      : undefined;
-  const argv = context && spec.hasDriverStart === true ? inspector.lastArguments(context) : [];
-  const command = commandFrom(argv) ?? startCmd;
+  if (checkUser !== UNIT_USER && !needsArguments) return { command: startCmd, context: undefined };
+  const context = await inspector.context(spec, UNIT_USER, undefined);
+  const command = needsArguments ? driver.startCommand?.(inspector.lastArguments(context)) : startCmd;
+  if (command === undefined) return { problem: `confetd doesn't know the command line of ${name}` };
+  const variables = Object.entries(context.variables).filter(
+    ([key]) => !driver.assignedVariables?.().has(key),
+  );
+  return { command, context: { ...context, variables: Object.fromEntries(variables) } };
+}
+
+async function launch(
+  { command, context }: StartCommand,
+  { os }: StartTask,
+): Promise<{ readonly name: string; readonly launched: LaunchedCommand }> {
   const launched = await os.launch(command, context);
   const poll: LaunchedCommand['poll'] = async () => {
     const { exitCode, output } = await launched.poll();
@@ -151,13 +186,9 @@ async function launch(
   return { name: commandTitle(command), launched: { ...launched, poll } };
 }
 
-async function startCommand(
-  startCmd: CommandSpec,
-  task: StartTask,
-  signal: AbortSignal,
-): Promise<StartResult> {
+async function startCommand(found: StartCommand, task: StartTask, signal: AbortSignal): Promise<StartResult> {
   const { spec } = task;
-  const { name, launched } = await launch(startCmd, task);
+  const { name, launched } = await launch(found, task);
   const hasFailed = async (): Promise<boolean> => ((await launched.poll()).exitCode ?? 0) !== 0;
   const main = await waitForMain(task, spec.reloadTimeoutMs, signal, hasFailed);
   const { exitCode, output } = await launched.poll();

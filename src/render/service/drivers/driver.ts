@@ -1,4 +1,4 @@
-import type { CommandSpec } from '../../../lib/subprocess/index.js';
+import type { Restarter } from '../control/start.js';
 import type { ListedServer, LoadBalancer } from '../drain/types.js';
 import type { ProcessInfo } from '../os/operating-system.js';
 import type { Running } from '../process/find.js';
@@ -20,7 +20,7 @@ import type {
  * `haproxy/` parse the configuration, and `recipe/` follows the patterns of a recipe. A driver reports facts,
  * and `plan/decide.ts` chooses what to do. There is one instance for each service.
  */
-export interface Driver extends LoadBalancer {
+export interface Driver extends LoadBalancer, Restarter {
   /**
    * Whether an error at a reload means that the service has loaded none of the files. Other services may log an error for
    * a setting that takes a restart, and load the rest.
@@ -43,8 +43,6 @@ export interface Driver extends LoadBalancer {
    * concurrently, so it has to be cheap. Never rejects.
    */
   locate(spec: ServiceSpec, main: ProcessInfo | undefined): Promise<ServiceSpec>;
-  /** Returns the command that starts the service again, from the arguments that its last main process had. */
-  startCommand?(argv: readonly string[]): CommandSpec | undefined;
   /** The account of the workers, as `USER` or `USER:GROUP`. Undefined if it is that of the main process, or unknown. */
   workerUser?(spec: ServiceSpec): Promise<string | undefined>;
   /**

@@ -265,7 +265,7 @@ function healthWithoutProcess(lookup: NotRunning): Health {
   const socket =
     lookup.state === 'stopped' ? lookup.unit?.sockets?.find(({ hasFailed }) => !hasFailed) : undefined;
   return socket === undefined
-    ? { status: statusWithoutProcess(lookup), reason: lookup.reason }
+    ? { status: statusWithoutProcess(lookup), reason: lookup.reason, needsOperator: lookup.needsOperator }
     : { status: 'running', reason: `${socket.name} starts it on demand` };
 }
 

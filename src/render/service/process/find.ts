@@ -38,6 +38,8 @@ export interface NotRunning {
   readonly exitedPid: number | undefined;
   /** With `crashed`: a stop on purpose would look the same. */
   readonly mayBeStopped?: boolean;
+  /** See `Health`. */
+  readonly needsOperator?: boolean;
 }
 
 /**
@@ -117,8 +119,17 @@ export async function findMainProcess(
   const hint = pids === '' ? '' : `; if it is process ${pids}, ${pidFileHint(spec)}`;
   const reason = `${unit === undefined ? file.problem : describeUnit(unit)}${hint}`;
   if (hasCrashed && unit === undefined && spec.keepsPidFile === true && spec.isSupervised !== true) {
-    const advice = 'If you have stopped it, remove that file. If not, start it with `confetctl retry`';
-    return { state: 'crashed', reason: `${reason}. ${advice}`, unit, exitedPid, mayBeStopped: true };
+    const needsOperator = spec.hasDriverStart === true && lastSeen === undefined;
+    const means = needsOperator ? "by hand: confetd hasn't seen its command line" : 'with `confetctl retry`';
+    const advice = `If you have stopped it, remove that file. If not, start it ${means}`;
+    return {
+      state: 'crashed',
+      reason: `${reason}. ${advice}`,
+      unit,
+      exitedPid,
+      mayBeStopped: true,
+      needsOperator,
+    };
   }
   return { state: hasCrashed ? 'crashed' : 'stopped', reason, unit, exitedPid };
 }

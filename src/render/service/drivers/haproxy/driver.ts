@@ -5,6 +5,7 @@ import { UNIT_USER } from '../../check/context.js';
 import type { StartInspector } from '../../check/inspector.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
 import { withoutReplacedMounts } from '../../process/copies.js';
+import { processKey } from '../../process/tree.js';
 import { createProofStrategy } from '../../proof/select.js';
 import { addedAddresses, type FileAddress } from '../../recipe/addresses.js';
 import type { ServiceSpec } from '../../types.js';
@@ -40,6 +41,14 @@ import { readRouting, routesWith } from './runtime/routing.js';
 import { findSocketConflicts } from './runtime/socket-conflict.js';
 import { type ReportSource, SocketReports } from './runtime/workers.js';
 import { findShadowed } from './shadowing.js';
+import {
+  compareWith,
+  findAssigned,
+  findReported,
+  inheritedVariables,
+  keptPermissions,
+  keptVariables,
+} from './startup-settings.js';
 import { haproxyStrategy } from './strategy.js';
 import { readHaproxyWarnings } from './warnings.js';
 
@@ -55,6 +64,8 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
   const connector = new Connector(socket, os);
   const draining = new DrainingServers(os.clock);
   const planner = new UpdatePlanner(os, connector, draining);
+  /** The variables that the files have changed in the last master that was seen. */
+  let assigned = { process: '', names: new Set<string>() };
 
   /** By the command line of the main process, or else by the settings of the resource and the unit. */
   async function findInvocation(spec: ServiceSpec, main: ProcessInfo | undefined): Promise<Invocation> {
@@ -111,6 +122,44 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
       localAddresses: addedAddresses({ before: addresses.before, after: local }),
       ...(conflicts && { conflicts }),
     };
+  }
+
+  async function analyzeSettings(
+    change: AnalyzedChange,
+    configuration: Configuration,
+    isUpdate: boolean,
+  ): Promise<Analysis['startupSettings']> {
+    const { spec, main } = change;
+    const { before, after } = configuration;
+    // An update changes no socket and no variable.
+    if (isUpdate && change.files.every(({ notInEffect }) => notInEffect === undefined))
+      return compareWith([]);
+    const unknown: Variables = () => undefined;
+    const environment = () => readEnvironment(change).catch(() => unknown);
+    if (main === undefined) {
+      for (const name of findAssigned(before, await environment())) assigned.names.add(name);
+      return compareWith([]);
+    }
+    const master = await processes.start(main.pid);
+    const variables = listenersHaveVariables([...before, ...after]) ? await environment() : unknown;
+    const sockets = {
+      before: findListeners(before, variables).unix,
+      after: findListeners(after, variables).unix,
+    };
+    const finders = [await keptPermissions(configuration, sockets, master, os)];
+
+    if (assigned.process !== processKey(main)) assigned = { process: processKey(main), names: new Set() };
+    const inherited = inheritedVariables(master);
+    if (inherited === undefined) return compareWith(finders);
+    for (const name of [...findAssigned(before, inherited), ...findReported(configuration, change.files)])
+      assigned.names.add(name);
+    if (assigned.names.size > 0) {
+      // Only a unit shows what a variable was before the files changed it.
+      const hasUnit = (await inspector.unit(spec).catch(() => undefined)) !== undefined;
+      const initial = hasUnit ? await environment() : unknown;
+      finders.push(keptVariables(configuration, assigned.names, { inherited, initial }));
+    }
+    return compareWith(finders);
   }
 
   async function chooseMethod(
@@ -175,6 +224,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     survivesReloads: true,
     oldWorkersSetting: 'hard-stop-after',
     startCommand: withoutTakeover,
+    assignedVariables: () => assigned.names,
     readWarnings: readHaproxyWarnings,
 
     async listenAddresses(spec) {
@@ -297,8 +347,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
               .filter((file) => file.change === undefined)
               .map(({ name, document }) => [name, hash('sha256', document.content)]),
           ),
-        // A reload replaces the worker, and with it all settings.
-        startupSettings: () => ({ state: 'same', loaded: '', example: '' }),
+        startupSettings: await analyzeSettings(change, configuration, method.update !== undefined),
       };
     },
   };

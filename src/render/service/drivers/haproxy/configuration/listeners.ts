@@ -14,10 +14,14 @@ export interface NetworkListener {
   readonly source: Source;
 }
 
+/** As they are written. Of `uid` and `user`, at most one is set, and so it is with `gid` and `group`. */
+type Permissions = Partial<Record<'mode' | 'uid' | 'user' | 'gid' | 'group', string | undefined>>;
+
 export interface UnixListener {
   readonly path: string;
   /** The `level` of a `stats socket`; undefined for other sockets. */
   readonly level: string | undefined;
+  readonly permissions: Permissions;
   readonly source: Source;
 }
 
@@ -56,6 +60,7 @@ export function findListeners(sources: readonly Source[], environment: Variables
   );
   const hasQuic = !settings.some(({ words }) => words[0] !== 'unix-bind' && words[1] !== 'on');
   const unixPrefix = settings.map(({ words }) => argumentOf(words, 'prefix')).findLast(Boolean) ?? '';
+  const unixOptions = settings.flatMap((line) => expand(line, variables).words);
   const network: NetworkListener[] = [];
   const unix: UnixListener[] = [];
   for (const statement of findDirectives(sources, LISTENING_KEYWORDS)) {
@@ -74,6 +79,8 @@ export function findListeners(sources: readonly Source[], environment: Variables
         unix.push({
           path,
           level: words[0] === 'stats' ? (argumentOf(options, 'level') ?? 'operator') : undefined,
+          // A `stats socket` takes only the prefix from `unix-bind`.
+          permissions: permissionsOf(words[0] === 'stats' ? options : [...unixOptions, ...options]),
           source,
         });
         continue;
@@ -86,6 +93,22 @@ export function findListeners(sources: readonly Source[], environment: Variables
     }
   }
   return { network, unix };
+}
+
+/** The last option counts. */
+function permissionsOf(options: readonly string[]): Permissions {
+  const permissions: Permissions = {};
+  for (let at = 0; at < options.length; at++) {
+    const option = options[at];
+    // The values of these may look like an option, as in `level user`.
+    if (option === 'level' || option === 'name') at++;
+    else if (option === 'mode') permissions.mode = options[++at];
+    else if (option === 'uid' || option === 'user')
+      Object.assign(permissions, { uid: undefined, user: undefined, [option]: options[++at] });
+    else if (option === 'gid' || option === 'group')
+      Object.assign(permissions, { gid: undefined, group: undefined, [option]: options[++at] });
+  }
+  return permissions;
 }
 
 /** The position of the addresses among the words of a line, if it opens sockets. */

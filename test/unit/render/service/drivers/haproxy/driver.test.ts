@@ -203,7 +203,7 @@ test('only a .cfg file that isn’t part of the configuration is possibly unused
 test('a Unix socket that another process listens on is a conflict', async () => {
   const files = change('frontend f\n bind :80\n', 'frontend f\n bind :80,"unix@/run/other.sock"\n');
   const findConflict = async (path: string) => {
-    const table = `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01 77 ${path}\n`;
+    const table = `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01    77 ${path}\n`;
     host.texts.set(`/proc/${main.pid}/net/unix`, table);
     return shownConflicts(await rig.analyze(files, main)).get(CONFIG);
   };
@@ -211,6 +211,89 @@ test('a Unix socket that another process listens on is a conflict', async () => 
   // Another HAProxy's socket still has its temporary name there.
   expect(await findConflict('/run/other.sock.123.tmp')).toContain(`${SOCKET_IN_USE} /run/other.sock`);
   expect(await findConflict('/run/another.sock')).toBeUndefined();
+});
+
+describe('a reload', () => {
+  const process = {
+    uid: 0,
+    gid: 0,
+    groups: [],
+    hasChangedUser: false,
+    mayBindLowPorts: true,
+    directory: '/',
+  };
+  /** `variables` are those of a master that keeps them. */
+  async function compare(before: string, after: string, variables?: string, loaded = '') {
+    const environment = variables === undefined ? [] : ['HAPROXY_CFGFILES=x', ...variables.split(' ')];
+    main.start = { ...process, environment, commandLine: 'haproxy', argv: ['haproxy'] };
+    const [changed] = change(`global\n${before}\n`, `global\n${after}\n`) as [FileChange];
+    const kept = {
+      cause: 'settings',
+      reason: '',
+      role: '',
+      process: '',
+      settings: loaded,
+      content: '',
+    } as const;
+    const file = { ...changed, notInEffect: loaded === '' ? undefined : kept };
+    return (await host.finish(rig.analyze([file], main))).startupSettings(file, 'before', loaded);
+  }
+  const bind = (options: string): string => `frontend f\nbind /a ${options}`;
+  const TEST = '\n.if defined(V)\n.endif';
+  const USE = '\nnode "$V"';
+
+  test.each([
+    ['stats socket /a mode 666', 'stats socket /a mode 600', 'different'],
+    ['stats socket /a level user mode 666', 'stats socket /a level user mode 600', 'different'],
+    ['stats socket /a level user', 'stats socket /a level admin', 'same'],
+    ['stats socket /a mode 666', 'stats socket /b mode 600', 'same'],
+    ['stats socket /a', 'unix-bind mode 600\nstats socket /a', 'same'],
+    [bind(''), `unix-bind mode 600\n${bind('')}`, 'different'],
+    [bind('mode 600'), `unix-bind mode 666\n${bind('mode 0600')}`, 'same'],
+    [bind(''), bind('group web'), 'different'],
+    [bind(''), bind('user nobody'), 'different'],
+    [bind('gid 33'), bind('group web uid 0'), 'same'],
+  ])('from %j to %j leaves the socket %s', async (before, after, state) => {
+    host.groups.set('web', 33);
+    expect(await compare(before, after)).toMatchObject({ state });
+  });
+
+  test.each([
+    [`setenv V 1${TEST}`, TEST, 'V=1', 'different'],
+    [`setenv V 1${TEST}`, TEST, undefined, 'same'],
+    [`setenv V 1${USE}`, `setenv V 2${USE}`, 'V=1', 'same'],
+    [`setenv V 1${TEST}`, `unsetenv V${TEST}`, 'V=1', 'same'],
+    ['setenv V 1', '# "$V" defined(V)', 'V=1', 'same'],
+    ['setenv V 1', 'set-var proc.v env(V)', 'V=1', 'different'],
+    [`presetenv V 1${USE}`, `presetenv V 2${USE}`, 'V=1', 'different'],
+    [`presetenv V 1${TEST}`, `presetenv V 2${TEST}`, 'V=1', 'same'],
+    [`presetenv V 1${USE}`, `presetenv V 2${USE}`, 'V=own', 'same'],
+    ['', USE, 'V=own', 'same'],
+    [`setenv V "$W"${USE}`, `setenv V "$W"${USE}\n#`, 'V=own W=own', 'same'],
+    [`setenv V "\${V-1}"${USE}`, `setenv V "\${V-1}"${USE}\n#`, 'V=1', 'same'],
+    [`presetenv V é${USE}`, `presetenv V é${USE}\n#`, 'V=é', 'same'],
+  ])('from %j to %j with %s leaves the variable %s', async (before, after, variables, state) => {
+    expect(await compare(before, after, variables)).toMatchObject({ state });
+  });
+
+  test('keeps a variable that nothing reads until a later change', async () => {
+    expect(await compare('setenv V 1', '', 'V=1')).toMatchObject({ state: 'same' });
+    expect(await compare('', TEST, 'V=1')).toMatchObject({ state: 'different', example: 'the variable V' });
+  });
+
+  test.each([
+    [bind('mode 666'), bind('mode 600')],
+    [`setenv V 1${USE}`, USE],
+  ])('keeps %j across later changes and a restart of confetd, until it is back', async (first, second) => {
+    const { loaded } = await compare(first, second, 'V=1');
+    rig = new DriverRig(host);
+    expect(await compare(second, `${second}\n#`, 'V=1', loaded)).toMatchObject({
+      state: 'different',
+      loaded,
+    });
+    expect(rig.driver.assignedVariables?.().has('V')).toBe(second === USE);
+    expect(await compare(second, first, 'V=1', loaded)).toMatchObject({ state: 'same' });
+  });
 });
 
 test('if the default PID file is missing, that of the command line or the configuration is used', async () => {

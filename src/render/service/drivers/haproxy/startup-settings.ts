@@ -1,0 +1,154 @@
+// What a reload of HAProxy doesn't change: it keeps the sockets that are open, and up to 3.0 the variables that are set.
+import { hash } from 'node:crypto';
+import { parseAssignments } from '../../check/environment-file.js';
+import type { OperatingSystem, ProcessStart } from '../../os/operating-system.js';
+import type { FileChange } from '../../types.js';
+import type { Analysis, StartupSettings } from '../driver.js';
+import type { Configuration } from './configuration/configuration.js';
+import { findDirectives, type Source } from './configuration/document.js';
+import { expand, type UnixListener, variablesOf } from './configuration/listeners.js';
+import { tokenize, type Variables } from './configuration/tokenizer.js';
+
+/** Finds the settings of a file that a reload leaves as they were. `loaded` has the `entry` of each earlier result. */
+type FindKept = (
+  file: FileChange,
+  base: 'before' | 'after',
+  loaded: readonly string[],
+) => readonly { readonly entry: string; readonly example: string }[];
+
+export function compareWith(finders: readonly FindKept[]): Analysis['startupSettings'] {
+  return (file, base, loaded): StartupSettings => {
+    const kept = finders.flatMap((find) => find(file, base, loaded.split(' ')));
+    return {
+      state: kept.length > 0 ? 'different' : 'same',
+      loaded: kept.map(({ entry }) => entry).join(' '),
+      example: kept[0]?.example ?? '',
+    };
+  };
+}
+
+const idOf = (text: string): string => hash('sha256', text).slice(0, 16);
+
+/** HAProxy sets the mode, owner and group of a Unix socket only when it creates it. An entry is `PATH=PERMISSIONS`. */
+export async function keptPermissions(
+  { after: sources }: Configuration,
+  sockets: Readonly<Record<'before' | 'after', readonly UnixListener[]>>,
+  master: ProcessStart | undefined,
+  { accounts }: OperatingSystem,
+): Promise<FindKept> {
+  const ids = new Map<string, string>();
+  const identify = async ({ permissions }: UnixListener): Promise<string> => {
+    const { mode = '0', uid, gid, user, group } = permissions;
+    const key = JSON.stringify(permissions);
+    if (!ids.has(key)) {
+      const userId =
+        user === undefined
+          ? (uid ?? master?.uid)
+          : ((await accounts.user(user).catch(() => undefined))?.uid ?? user);
+      const groupId =
+        group === undefined
+          ? (gid ?? master?.gid)
+          : ((await accounts.group(group).catch(() => undefined)) ?? group);
+      ids.set(key, idOf(`${Number.parseInt(mode, 8)} ${userId} ${groupId}`));
+    }
+    return ids.get(key) ?? '';
+  };
+  const oldSockets = new Map(sockets.before.map((socket) => [socket.path, socket]));
+  const pairs: { path: string; dests: readonly string[]; before: string; after: string }[] = [];
+  for (const socket of sockets.after) {
+    const old = oldSockets.get(socket.path);
+    if (old === undefined) continue;
+    const dests = [old.source.path, socket.source.path];
+    pairs.push({ path: socket.path, dests, before: await identify(old), after: await identify(socket) });
+  }
+  // With `unix-bind` or a variable, a global section decides on the sockets of other files.
+  const globals = sources.filter(({ document }) => document.sections.some(({ kind }) => kind === 'global'));
+  return ({ dest }, base, loaded) =>
+    pairs.flatMap((pair) => {
+      const isOwn = pair.dests.includes(dest) || globals.some(({ path }) => path === dest);
+      const prefix = `${idOf(pair.path)}=`;
+      const entry = loaded.find((one) => one.startsWith(prefix)) ?? prefix + pair[isOwn ? base : 'after'];
+      return entry === prefix + pair.after ? [] : { entry, example: `the permissions of ${pair.path}` };
+    });
+}
+
+/**
+ * The variables of a master that passes on to the next reload what its files have set, as it does up to 3.0. Such a
+ * master shows them in /proc, along with those that HAProxy sets itself.
+ */
+export function inheritedVariables(master: ProcessStart | undefined): Variables | undefined {
+  const values = new Map(Object.entries(parseAssignments(master?.environment ?? [])));
+  return values.has('HAPROXY_CFGFILES') ? (name) => values.get(name) : undefined;
+}
+
+/** The variables whose `current` value is the one that these files give them, without using their own. */
+export function findAssigned(sources: readonly Source[], current: Variables): readonly string[] {
+  return findDirectives(sources, ['setenv', 'presetenv', 'unsetenv']).flatMap(({ line }) => {
+    const [keyword, name = ''] = line.words;
+    if (keyword === 'unsetenv') return line.words.slice(1).filter((unset) => current(unset) === undefined);
+    const value = expand(line, (other) => (other === name ? undefined : asWords(current)(other))).words[2];
+    return asWords(current)(name) === value ? name : [];
+  });
+}
+
+/** The variables that earlier changes of the files have left, also those that an earlier confetd has found. */
+export function findReported({ before }: Configuration, changes: readonly FileChange[]): readonly string[] {
+  const entries = new Set(changes.flatMap(({ notInEffect }) => notInEffect?.settings.split(' ') ?? []));
+  if (entries.size === 0) return [];
+  return findReads(before).flatMap(({ name }) => (entries.has(idOf(name)) ? name : []));
+}
+
+/** The words of a line are Latin-1. */
+const asWords =
+  (variables: Variables): Variables =>
+  (name) => {
+    const value = variables(name);
+    return value && Buffer.from(value).toString('latin1');
+  };
+
+/**
+ * Finds the variables that the new files read, and that have another value after a reload than after a start.
+ * `assigned` are those that files have changed in this master, and `initial` has their values before that. An entry is
+ * `NAME`.
+ */
+export function keptVariables(
+  { before, after }: Configuration,
+  assigned: ReadonlySet<string>,
+  { inherited, initial }: Readonly<Record<'inherited' | 'initial', Variables>>,
+): FindKept {
+  const reloaded = variablesOf(after, asWords(inherited));
+  const started = variablesOf(
+    after,
+    asWords((name) => (assigned.has(name) ? initial : inherited)(name)),
+  );
+  const differing = findReads(after).filter(({ name, isTest }) => {
+    const [kept, fresh] = [reloaded(name), started(name)];
+    return isTest ? (kept === undefined) !== (fresh === undefined) : kept !== fresh;
+  });
+  return ({ dest }, _base, loaded) => {
+    if (differing.length === 0) return [];
+    const old = before.filter(({ path }) => path === dest);
+    const wasSet = new Set(findAssigned(old, inherited));
+    const wasRead = new Set(findReads(old).map(({ name }) => name));
+    // It is a matter of the file that has set the variable, or that begins to read it.
+    const own = differing.filter(
+      ({ name, dest: reader }) =>
+        loaded.includes(idOf(name)) || wasSet.has(name) || (reader === dest && !wasRead.has(name)),
+    );
+    const names = new Set(own.map(({ name }) => name));
+    return [...names].map((name) => ({ entry: idOf(name), example: `the variable ${name}` }));
+  };
+}
+
+/** Finds `"$NAME"`, `env(NAME)`, and `defined(NAME)`, which `isTest` because it ignores the value. */
+function findReads(sources: readonly Source[]) {
+  const reads: { readonly name: string; readonly isTest: boolean; readonly dest: string }[] = [];
+  for (const { path: dest, document } of sources)
+    for (const { text, words, hasVariables } of document.sections.flatMap(({ lines }) => lines)) {
+      if (hasVariables) tokenize(text, (name) => void reads.push({ name, isTest: false, dest }));
+      if (!text.includes('(')) continue;
+      for (const [, call, name = ''] of words.join(' ').matchAll(/\b(defined|env)\((\w+)\)/g))
+        reads.push({ name, isTest: call === 'defined', dest });
+    }
+  return reads;
+}
