@@ -2,7 +2,10 @@ import type { ClusterViewResponse, ClusterViewService } from '../../proto/genera
 import type { MemberService } from '../../store/index.js';
 import type { MemberGate, ServiceMethods } from './method.js';
 
-/** Like the list of members, the view needs a user, except while there is no leader: nobody can log in then. */
+/**
+ * Like the list of members, the view needs a user, except while there is no leader: nobody can log in then. Root on the
+ * local socket needs none.
+ */
 export function clusterViewMethods(
   member: MemberService,
   gate: MemberGate,
@@ -11,13 +14,14 @@ export function clusterViewMethods(
 ): ServiceMethods<typeof ClusterViewService> {
   const learner = () => true;
   const run = async () => await viewCluster(member, await certificateExpiries?.());
-  const forUsers = gate.method({
-    learner,
-    permission: 'user',
-    run: async () => ({ ...(await run()), snapshotError: snapshotError?.() ?? '' }),
-  });
+  const runWithError = async () => ({ ...(await run()), snapshotError: snapshotError?.() ?? '' });
+  const forUsers = gate.method({ learner, permission: 'user', run: runWithError });
+  const forRoot = gate.method({ learner, permission: 'none', run: runWithError });
   const forAll = gate.method({ learner, permission: 'none', run });
-  const get = (...call: Parameters<typeof forUsers>) => (member.leader === 0n ? forAll : forUsers)(...call);
+  const get = (...[request, caller]: Parameters<typeof forUsers>) => {
+    if (caller?.isLocalRoot === true) return forRoot(request, caller);
+    return (member.leader === 0n ? forAll : forUsers)(request, caller);
+  };
   return { get: Object.assign(get, { permission: forUsers.permission }) };
 }
 

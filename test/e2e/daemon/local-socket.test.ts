@@ -118,10 +118,12 @@ test('clients of another store answer, and the endpoint of that store leads to t
 
 test('the socket of a member serves no keys, and requires a user from all but root', async () => {
   const host = newHost();
-  const member = await startMember({ args: ['--confdir', '.'], cwd: host.cwd, env: host.env });
+  const args = ['--confdir', '.', '--snapshot-dir', join(host.cwd, 'missing')];
+  const member = await startMember({ args, cwd: host.cwd, env: host.env });
   await enableAuth(member, 'put /a two');
   const isRoot = process.geteuid?.() === 0;
   expect(await host.ctl('status --local')).toMatchObject(isRoot ? upToDate : failsWith('user name is empty'));
+  if (isRoot) expect((await host.ctl('status --local')).stdout).toContain('no snapshot was saved');
   expect(await host.ctl('wait --local --user root:pw')).toMatchObject({ exitCode: 0 });
   expect(host.content()).toBe('two');
   const path = join(host.env.CONFETD_RUNTIME_DIR, `confetd-${process.geteuid?.()}`, ...host.sockets());
