@@ -35,7 +35,6 @@ import {
   provenanceOf,
   Redactions,
   SavedConfiguration,
-  type Sensitivity,
   scan,
   Templates,
 } from './desired/index.js';
@@ -250,8 +249,11 @@ export class Renderer {
     };
   }
 
-  get sensitivity(): Pick<Sensitivity, 'subtreesOfFiles'> {
-    return this.#parts.sensitivity;
+  /** The keys that sensitive files of a configuration may read. The renderer may not have loaded it yet. */
+  subtreesOfSensitiveFiles(configuration: Configuration): readonly string[] {
+    const isLoaded = this.#loader.configuration === configuration && this.#loader.isCurrent;
+    const isExpanded = (root: string): boolean => isLoaded && this.#feed.covers([root]);
+    return this.#parts.sensitivity.subtreesOfFiles(configuration.resources, isExpanded);
   }
 
   /** Returns the IDs of the templates that can't be rendered in any version, with the reason. */

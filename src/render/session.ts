@@ -87,7 +87,7 @@ export class RendererSession {
       acceptsSource: settings.options?.acceptSource,
       files: this.renderer.forHooks,
       pauses: this.renderer.pauses,
-      sensitiveSubtrees: () => this.renderer.sensitivity.subtreesOfFiles(this.#configuration.resources),
+      sensitiveSubtrees: () => this.renderer.subtreesOfSensitiveFiles(this.#configuration),
       readFile: async (path) => (await deps.files.read(path))?.content,
       stateFiles: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
       onChange: (report, run) => settings.onEvent?.(hookEvent(report, run)),

@@ -130,6 +130,37 @@ test('a brief status lists the selected files, and the counters of a for_each in
 });
 
 test.each([
+  { item: '/sites/a', sensitive: undefined, isHidden: true },
+  { item: '/sites/a', sensitive: false, isHidden: false },
+  { item: undefined, sensitive: undefined, isHidden: false },
+])("a hook's output is hidden while a for_each may turn out to be sensitive: %o", async (one) => {
+  const source = sourceOf({ [one.item ?? '/other']: 'secret', '/key': '1' });
+  let assess = (): void => {};
+  const isReadable = new Promise<boolean>((resolve) => {
+    assess = () => resolve(true);
+  });
+  const rig = new Rig({ source, deps: { isWorldReadable: () => isReadable } }).template('site', 'site');
+  rig.output = () => 'secret';
+  const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
+  const session = await startSession(rig, async () => ({
+    resources: [resource('site', { dest: '/out/{{name}}', forEach, sensitive: one.sensitive })],
+    hooks: [hook('h', [''], { onStart: 'run', sensitive: undefined })],
+  }));
+  const output = async () => {
+    await settle(rig);
+    return session.hooks.reports()[0]?.lastRun?.result.output;
+  };
+  await settle(rig);
+  source.sendSnapshot();
+  expect(await output()).toMatch(one.isHidden ? /^\[redacted/ : /^secret$/);
+  assess();
+  await settle(rig);
+  source.put({ '/key': '2' });
+  expect(await output()).toBe('secret');
+  await session.shutdown(0);
+});
+
+test.each([
   { skipsHooks: false, limitMs: 1_000, timedOut: true },
   { skipsHooks: true, limitMs: HOOK_GRACE_MS, timedOut: false },
 ])(

@@ -21,6 +21,8 @@ export class Sensitivity {
   >();
   /** The number of sensitive files in each of the groups that {@link sharingGroups} names. */
   readonly #counts = new Map<string, number>();
+  /** The names of the resources with a `for_each` of which a file has been assessed. */
+  readonly #assessedParents = new Set<string>();
 
   /** `redactions` keeps the redacted texts, or is a function that discards them. */
   constructor(isReadable: DesiredDeps['isWorldReadable'], redactions: Redactions | Redact = discard) {
@@ -35,6 +37,7 @@ export class Sensitivity {
     const groups = isSensitive ? sharingGroups(resource) : [];
     this.forget(dest);
     this.#assessed.set(dest, { isSensitive, groups });
+    if (resource.item !== undefined) this.#assessedParents.add(resource.item.of);
     for (const group of groups) this.#counts.set(group, (this.#counts.get(group) ?? 0) + 1);
   }
 
@@ -105,9 +108,16 @@ export class Sensitivity {
     return [...new Set(sensitive.flatMap(({ subtrees }) => subtrees))].sort();
   }
 
-  /** The keys that sensitive files may read, including files that have yet to be assessed, as at the start. */
-  subtreesOfFiles(resources: readonly Resource[]): readonly string[] {
-    const files = resources.filter((one) => one.forEach === undefined && this.isSensitive(one));
+  /**
+   * The keys that sensitive files may read, including files that have yet to be assessed, as at the start. `isExpanded`
+   * says whether the items of a `for_each` are known.
+   */
+  subtreesOfFiles(resources: readonly Resource[], isExpanded: (root: string) => boolean): readonly string[] {
+    const files = resources.filter((one) =>
+      one.forEach === undefined
+        ? this.isSensitive(one)
+        : one.sensitive !== false && !this.#assessedParents.has(one.name) && !isExpanded(one.forEach.root),
+    );
     return [...this.subtrees({ resources, hooks: [] }), ...files.flatMap(({ subtrees }) => subtrees)];
   }
 
