@@ -25,7 +25,7 @@ export function reasonOfBlock(
 
 /** `backlog` is the number of all undelivered changes, including these. */
 export function changesOf(
-  { batch }: HookReport['hook'],
+  { batch, onStart }: HookReport['hook'],
   { events, count, revision, gap }: HookInput,
   backlog: number,
 ): HookChanges {
@@ -34,6 +34,8 @@ export function changesOf(
     changes: count,
     revision: (count === 1 && events[0]?.modRevision) || revision,
     isBatch: batch,
+    returnsAtStart: onStart === 'run' && events.some(({ type }) => type === 'put'),
+    hasExistingKeys: events.some(({ change }) => change === 'existing'),
     hasGap: gap !== undefined,
     waiting: backlog - count,
   };

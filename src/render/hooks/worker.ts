@@ -271,10 +271,11 @@ export class HookWorker {
     this.#gate.close();
     const terminate = (): void => {
       const changes = this.#attempted;
+      const sequel = this.#intake.canResume ? ': the run is repeated when the hook starts again' : '';
       if (this.#cancelRun !== undefined && changes !== undefined)
         this.#deps.log.warn(
           { hook: this.#hook.name },
-          `hook interrupted on ${changesText(changes)}: the run is repeated when the hook starts again`,
+          `hook interrupted on ${changesText(changes)}${sequel}`,
         );
       this.#cancelRun?.abort();
     };

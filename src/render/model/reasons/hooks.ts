@@ -11,6 +11,9 @@ export interface HookChanges {
   readonly changes: number;
   readonly revision: number;
   readonly isBatch: boolean;
+  /** Whether they have a value that `on_start` gives the hook again, and whether some come from `on_start`. */
+  readonly returnsAtStart: boolean;
+  readonly hasExistingKeys: boolean;
   readonly hasGap: boolean;
   /** The number of later changes. */
   readonly waiting: number;
@@ -33,11 +36,20 @@ export function stuckText(stuck: HookChanges): string {
   return changesText(stuck) + (waiting === 0 ? '' : later);
 }
 
-export function skipSteps({ changes, isBatch }: HookChanges, { dest }: Situation): readonly Step[] {
+export function skipSteps(stuck: HookChanges, { dest }: Situation): readonly Step[] {
+  const { changes, isBatch, returnsAtStart, hasExistingKeys } = stuck;
   if (changes === 0) return [run('To skip the notice of the gap', 'accept', dest)];
   // A retry of a batch has the correction too, which is enough for a command that only looks at the result.
   const text = isBatch
     ? "Correcting a key doesn't remove its earlier change from the batch"
     : "Correcting the key doesn't help, because the hook gets this change first";
-  return [{ text }, run(changes === 1 ? 'To skip this change' : 'To skip these changes', 'accept', dest)];
+  const afterwards =
+    hasExistingKeys && changes > 1
+      ? 'That skips the good keys too. For the hook to get them, correct or delete the key, and restart confetd'
+      : 'A skipped value returns at each start, until you correct or delete its key';
+  return [
+    { text },
+    run(changes === 1 ? 'To skip this change' : 'To skip these changes', 'accept', dest),
+    ...(returnsAtStart ? [{ text: afterwards }] : []),
+  ];
 }

@@ -51,6 +51,30 @@ describe('a failed hook names its change', () => {
     expect(reported.at(-1)).toContain('and 1 later change waits behind it');
   });
 
+  test.each([
+    { one: EACH, value: 'bad', returns: false },
+    { one: { ...EACH, onStart: 'run' }, value: 'bad', returns: true },
+    { one: { ...EACH, onStart: 'run' }, value: null, returns: false },
+  ] as const)('and says whether a skipped value returns: %#', async ({ one, value, returns }) => {
+    const { source, clock, host } = await setup(one);
+    await source.put('/a/1');
+    await clock.advance(200);
+    host.fails = () => true;
+    await source.put('/a/1', value);
+    await clock.advance(200);
+    expect(host.logged.at(-1)?.includes('returns at each start')).toBe(returns);
+  });
+
+  test('and that skipping a batch of existing keys leaves out the good ones', async () => {
+    const source = new HistorySource();
+    await source.putAll(['/a/1', '/a/2']);
+    const host = new Host(source);
+    host.fails = () => true;
+    await host.set({ ...A, onStart: 'run' });
+    await source.clock.advance(200);
+    expect(reasonOf(host)?.steps.at(-1)?.text).toContain('correct or delete the key, and restart confetd');
+  });
+
   test('or its gap', async () => {
     const { source, host } = await setup(EACH);
     const next = host.crash();
@@ -251,6 +275,15 @@ test.each([
   const interruptions = host.logged.filter((line) => line.includes('interrupted on /a/1 of revision 2'));
   expect(interruptions).toHaveLength(repeated.length);
   expect((await host.crash().set(A)).attempts).toEqual(repeated);
+});
+
+test('without a history, an interrupted run isn’t said to be repeated', async () => {
+  const source = new HistorySource();
+  source.canResume = false;
+  const host = await new Host(source).set(A);
+  await source.put('/a/1');
+  await source.clock.until(host.hooks.close(10));
+  expect(host.logged.at(-1)).toBe('hook interrupted on /a/1 of revision 2');
 });
 
 describe('one run for each change', () => {
