@@ -1,3 +1,4 @@
+import type { Member, MemberAddResponse } from '../proto/generated/etcd_rpc.js';
 import { failure } from './exit-error.js';
 
 /** Splits a comma-separated list of peer URLs and validates them before they are sent, as etcdctl does. */
@@ -18,4 +19,16 @@ function validatePeerUrl(url: string): string | undefined {
   const [host = '', ...path] = rest.split(/(?=\/)/);
   if (!/:\d*$/.test(host)) return 'URL address does not have the form "host:port"';
   return path.length > 0 ? 'URL must not contain a path' : undefined;
+}
+
+/** The NAME=PEER-URL entries of --initial-cluster. Members that haven't started yet have no name, so they are left out. */
+export function memberEntries(members: readonly Pick<Member, 'name' | 'peerURLs'>[]): string[] {
+  return members.flatMap(({ name, peerURLs }) =>
+    name === '' ? [] : peerURLs.map((url) => `${name}=${url}`),
+  );
+}
+
+/** The --initial-cluster of the member that was added under this name. */
+export function joinList({ member, members }: MemberAddResponse, name: string): string {
+  return memberEntries(members.map((peer) => (peer.ID === member?.ID ? { ...peer, name } : peer))).join();
 }

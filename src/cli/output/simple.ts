@@ -2,6 +2,7 @@ import { formatDuration } from '../../lib/index.js';
 import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { MemberAddResponse } from '../../proto/generated/etcd_rpc.js';
 import { alarmName } from '../../proto/index.js';
+import { joinList } from '../peer-urls.js';
 import {
   type Columns,
   HASH_COLUMNS,
@@ -72,20 +73,14 @@ export function simplePrinter(options: SimpleOptions): Printer {
   return printer;
 }
 
-/**
- * Prints the variables for starting the new member. Members that haven't started yet have no name, so they can't be
- * listed.
- */
-function formatMemberAdd({ header, member, members }: MemberAddResponse, name: string): string {
-  const peers = members.map((peer) => ({ ...peer, name: peer.ID === member?.ID ? name : peer.name }));
-  const cluster = peers
-    .filter((peer) => peer.name !== '')
-    .flatMap((peer) => peer.peerURLs.map((url) => `${peer.name}=${url}`));
+/** Prints the variables for starting the new member. */
+function formatMemberAdd(response: MemberAddResponse, name: string): string {
+  const { header, member } = response;
   return asLines([
     `Member ${paddedId(member?.ID)} added${member?.isLearner ? ' as learner' : ''} to cluster ${paddedId(header?.clusterId)}`,
     '',
     `ETCD_NAME=${goQuote(name)}`,
-    `ETCD_INITIAL_CLUSTER=${goQuote(cluster.join(','))}`,
+    `ETCD_INITIAL_CLUSTER=${goQuote(joinList(response, name))}`,
     `ETCD_INITIAL_ADVERTISE_PEER_URLS=${goQuote(member?.peerURLs.join(',') ?? '')}`,
     'ETCD_INITIAL_CLUSTER_STATE="existing"',
   ]);

@@ -10,7 +10,9 @@ import {
   fileError,
   openSnapshot,
   restoreMember,
+  type SnapshotFile,
   saveSnapshot,
+  snapshotMembers,
   snapshotStatus,
 } from '../../store/snapshot/index.js';
 import { lmdbStateDeps } from './lmdb-state.js';
@@ -23,16 +25,9 @@ export const snapshotFiles: SnapshotFiles = {
 
   save: (path, chunks) => saveSnapshot(disk, path, chunks, 'remote'),
 
-  async status(path) {
-    const file = await openSnapshot(disk, path, 'optional');
-    try {
-      return await snapshotStatus(file.database);
-    } catch (error) {
-      throw fileError(path, error);
-    } finally {
-      await file.close();
-    }
-  },
+  status: (path) => inspect(path, 'optional', snapshotStatus),
+
+  members: (path, skipHashCheck) => inspect(path, skipHashCheck ? 'ignored' : 'required', snapshotMembers),
 
   async restore(path, options) {
     const { name, advertisePeerUrls, clusterToken, bumpRevision, dropAuth } = options;
@@ -63,3 +58,18 @@ export const snapshotFiles: SnapshotFiles = {
     }
   },
 };
+
+async function inspect<T>(
+  path: string,
+  digest: Parameters<typeof openSnapshot>[2],
+  read: (database: SnapshotFile['database']) => Promise<T>,
+): Promise<T> {
+  const file = await openSnapshot(disk, path, digest);
+  try {
+    return await read(file.database);
+  } catch (error) {
+    throw fileError(path, error);
+  } finally {
+    await file.close();
+  }
+}

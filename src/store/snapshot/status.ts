@@ -1,7 +1,10 @@
+import * as v from 'valibot';
 import { ConfetdError, crc32c } from '../../lib/index.js';
 import { KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { BoltReader } from './bbolt/reader.js';
 import { readRevision } from './etcd-schema.js';
+
+const MemberRow = v.object({ name: v.optional(v.string(), ''), peerURLs: v.array(v.string()) });
 
 /** The output of `etcdutl snapshot status`. */
 export interface SnapshotStatus {
@@ -44,6 +47,15 @@ export async function snapshotStatus(database: BoltReader): Promise<SnapshotStat
     }
   }
   return { hash, revision, totalKey: keys.size, totalSize: database.bytes, version };
+}
+
+/** The members of the cluster when the snapshot was saved. One that had never started has no name. */
+export async function snapshotMembers(database: BoltReader): Promise<{ name: string; peerURLs: string[] }[]> {
+  const members = [];
+  for await (const pairs of database.pairs('members')) {
+    for (const { value } of pairs) members.push(v.parse(MemberRow, JSON.parse(value.toString())));
+  }
+  return members;
 }
 
 function decodeKey(value: Buffer): string {

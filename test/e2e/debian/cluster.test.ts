@@ -4,6 +4,7 @@ import {
   BootedHost,
   canBootHosts,
   FIRST_BOOT_TIMEOUT_MS,
+  type HostOptions,
   Network,
   SUITES,
 } from '../../support/booted-host.js';
@@ -44,12 +45,12 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
   let d: BootedHost;
 
   /** Boots a host as in the documentation, with the package and the README's example. */
-  async function install(name: string, mounts = {}): Promise<BootedHost> {
+  async function install(name: string, options: HostOptions = {}): Promise<BootedHost> {
     const address = `10.0.0.${'abcd'.indexOf(name) + 1}`;
-    const booting = BootedHost.boot({ name, suite, mounts, link: { network, address } });
+    const booting = BootedHost.boot({ name, suite, link: { network, address }, ...options });
     booted.push(booting);
     const host = await booting;
-    await host.install();
+    if (!options.preinstalled) await host.install();
     await addReadmeExample(host);
     return host;
   }
@@ -246,11 +247,82 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     });
   });
 
+  test('in a cluster that has grown host by host, the printed commands replace the first host and restore all', async () => {
+    const bootNew = (name: string) => install(name, { preinstalled: true });
+    const output = (host: BootedHost, command: string) => host.sh(`${command} 2>&1 || true`);
+    /** Waits until the status suggests a command that begins with these words. */
+    const suggested = (host: BootedHost, beginning: string) =>
+      eventually(async () => printed(await output(host, 'confetctl status'), beginning), {
+        timeoutMs: 60_000,
+      });
+    await Promise.all(booted.map(async (host) => (await host).stop()));
+    [a, b, c] = await Promise.all([bootNew('a'), bootNew('b'), bootNew('c')]);
+    await b.sh(
+      'mkdir /var/backups/confetd; cat >>/etc/default/confetd',
+      backup.block('automatic snapshots').replace('6h', '2s'),
+    );
+    await a.sh('confetctl put /services/web/a 127.0.0.1:8001');
+    await a.sh('confetctl certs init a=10.0.0.1; confetd-setup certs/a');
+    for (const [host, name, address] of [
+      [b, 'b', '10.0.0.2'],
+      [c, 'c', '10.0.0.3'],
+    ] as const) {
+      const created = await a.sh(`confetctl certs init ${name}=${address}`);
+      await copy(a, `certs/${name}`, host);
+      await host.sh(printed(await a.sh(printed(created, 'confetctl member add')), 'confetd-setup'));
+    }
+
+    // The directory of `a` lists no other member.
+    await copy(a, 'certs/a', b);
+    await a.stop();
+    a = await bootNew('a');
+    await copy(b, 'a', a);
+    const addition = await suggested(b, 'confetctl member add');
+    await b.sh(await suggested(b, 'confetctl member remove'));
+    await a.sh(printed(await eventually(() => b.sh(addition)), 'confetd-setup'));
+    await expectMembers(a, ['a', 'b', 'c']);
+    await expectServed(a, 'web');
+
+    const put = await a.sh('confetctl put -w json /services/second/a 127.0.0.1:8001');
+    await eventually(
+      () =>
+        b.sh(`cp "$(ls /var/backups/confetd/*.db | tail -n 1)" saved.db
+          test "$(confetctl snapshot status saved.db | cut -d , -f 2)" -ge ${JSON.parse(put).header.revision}`),
+      { timeoutMs: 60_000 },
+    );
+    await a.sh('confetctl del --wait /services/second/a');
+    const hosts = [a, b, c];
+    await Promise.all(hosts.map((host) => host.sh(backup.block('stop on each host'))));
+    await Promise.all([copy(b, 'saved.db', a), copy(b, 'saved.db', c)]);
+    const restore = 'confetd-setup --restore saved.db';
+    // The settings of `b` don't list `c`.
+    const refused = await b.run(restore);
+    expect(refused.code).toBe(1);
+    await b.sh('test ! -e /var/lib/confetd/member; test "$(systemctl is-active confetd)" = inactive');
+    const restored = await Promise.all([
+      a.sh(restore),
+      b.sh(printed(refused.stderr, restore)),
+      c.sh(restore),
+    ]);
+    for (const text of restored)
+      expect(
+        printed(text, 'Members: ')
+          .match(/\w(?==)/g)
+          ?.sort(),
+      ).toEqual(['a', 'b', 'c']);
+    for (const host of hosts) await expectMembers(host, ['a', 'b', 'c']);
+
+    for (const host of hosts) await suggested(host, 'confetctl accept --all');
+    await a.sh(await suggested(a, 'confetctl accept --all'));
+    await a.sh('confetctl put --wait --strict /services/third/a 127.0.0.1:8001');
+    for (const host of hosts) for (const service of ['second', 'third']) await expectServed(host, service);
+  });
+
   test.skipIf(peer('etcd') === undefined)(
     'with --etcd, a new host renders from etcd, and checks values',
     async () => {
       await b.stop();
-      d = await install('d', { '/opt/etcd': dirname(peer('etcd') ?? '') });
+      d = await install('d', { mounts: { '/opt/etcd': dirname(peer('etcd') ?? '') } });
       const urls = '--listen-client-urls http://10.0.0.4:2379 --advertise-client-urls http://10.0.0.4:2379';
       await d.sh(`systemd-run --unit etcd /opt/etcd/etcd --data-dir /var/lib/etcd ${urls}`);
       await d.sh(externalEtcd.block('set up a host'));

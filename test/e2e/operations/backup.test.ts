@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { eventually } from '../../support/daemon.js';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { etcdVersion, peers } from '../../support/peers.js';
 import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
@@ -56,6 +57,28 @@ describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST
     expect(await lan.run('c', 'confetctl history /app/a')).toMatch(
       /^\d+ {2}\S+ \S+ {2}account \S+ through .+ {2}created: "1"\n$/,
     );
+  });
+
+  test('settings with other members than the snapshot restore nothing, unless the list is given', async () => {
+    await lan.cluster(HOSTS);
+    // A member that has never started doesn't count.
+    await eventually(() => lan.run('a', 'confetctl member add d --peer-urls=http://10.0.0.4:2380 --learner'));
+    await lan.run('a', 'confetctl snapshot save /home/saved.db');
+    const all = HOSTS.map((host, at) => `${host}=http://10.0.0.${at + 1}:2380`).join();
+    const restore =
+      'confetctl snapshot restore /home/saved.db --settings=/home/first --data-dir=/home/new --drop-auth';
+    const refusal = async (settings: string) => {
+      await lan.write('a', '/home/first', settings);
+      return await lan.run('a', `if ${restore} 2>&1 || test -e /home/new; then exit 1; fi`);
+    };
+    expect(await refusal('ETCD_NAME=x')).toContain(`${restore} --initial-cluster NAME=PEER-URL,...\n`);
+    const message = await refusal('ETCD_NAME=a\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2380');
+    expect(message).toContain(
+      `settings: a=http://10.0.0.1:2380\n  snapshot: ${all}\nAll hosts need the same list`,
+    );
+    expect(message).toContain(`${restore} --initial-cluster ${all}\n`);
+    expect(await lan.run('a', `${restore} --initial-cluster ${all}`)).toContain(`Members: ${all}\n`);
+    await expect(lan.run('a', `${restore} --name b`)).rejects.toThrow("can't be given together");
   });
 
   test.skipIf(!hasEtcd)('etcd can be restored from the snapshot', async () => {

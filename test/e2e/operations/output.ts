@@ -11,7 +11,7 @@ function normalize(text: string): string {
     .replace(/\d[\dhms ]* ago/g, 'AGO')
     .replace(/^\+[-+]+$/gm, '+')
     .replace(/(?<=\|) +[\da-f.]+( k?B)? +(?=\|)/g, ' N ')
-    .replace(/(?<=^ETCD_INITIAL_CLUSTER=")[^"]+/gm, (members) => sorted(members, ','))
+    .replace(/(?<=^ETCD_INITIAL_CLUSTER="|--initial-cluster )[^"\s]+/gm, (members) => sorted(members, ','))
     .replace(/(^\S+ +(is healthy|up to date|accepted:).*\n)+/gm, (lines) => `${sorted(lines, '\n')}\n`);
 }
 

@@ -17,8 +17,8 @@ const CERTIFICATES = [
 const ETCD = ['--etcd', 'http://10.0.0.4:2379'];
 const STUBS = {
   'bin/id': 'echo 0',
-  'bin/install': 'for last; do :; done; [ "$1" = -d ] || touch "$last"',
-  'bin/confetctl': 'case "$*" in *restore*bad.db) exit 1 ;; esac',
+  'bin/install': 'for last; do :; done; [ "$1" = -d ] || cp "a/$(basename "$last" .new)" "$last"',
+  'bin/confetctl': 'case "$*" in *restore*bad.db) echo "$CONFETD_SETUP_COMMAND"; exit 1 ;; esac',
   'bin/systemctl': `case "$*" in
     *is-enabled*) exit 1 ;;
     *SubState*) echo running ;;
@@ -38,13 +38,15 @@ function host(settings = '') {
     script,
     settings,
     'certs/confetd.yml': '',
-    ...Object.fromEntries(['confetd.yml', ...CERTIFICATES].map((name) => [`a/${name}`, ''])),
+    'a/confetd.yml': 'initial-cluster: a=https://a:2380\ninitial-cluster-state: new\n',
+    ...Object.fromEntries(CERTIFICATES.map((name) => [`a/${name}`, ''])),
     ...Object.fromEntries(Object.entries(STUBS).map(([name, text]) => [name, `#!/bin/sh\n${text}\n`])),
   });
   for (const name of Object.keys(STUBS)) chmodSync(join(cwd, name), 0o755);
   const env = { PATH: `${cwd}/bin:${process.env.PATH}` };
   return {
     setUp: (...args: readonly string[]) => run('sh', ['script', ...args], { cwd, env }),
+    installed: () => readFileSync(join(cwd, 'certs/confetd.yml'), 'utf8'),
     /** The settings with which the unit was last started. */
     started: () => readFileSync(join(cwd, 'started'), 'utf8'),
   };
@@ -54,7 +56,7 @@ describe.skipIf(process.platform !== 'linux')('confetd-setup', () => {
   test.each([
     ['--restore good.db', ''],
     ['a', 'CONFETD_CONFIG_FILE=./certs/confetd.yml\n'],
-    ['--proxy a', 'CONFETD_CONFIG_FILE=./certs/confetd.yml\nETCD_PROXY=on\n'],
+    ['--proxy a', 'ETCD_PROXY=on\nCONFETD_CONFIG_FILE=./certs/confetd.yml\n'],
   ])('%s leaves etcd', async (args, expected) => {
     const { setUp, started } = host('CONFETD_NAME=a\n');
     await setUp(...ETCD);
@@ -79,6 +81,34 @@ describe.skipIf(process.platform !== 'linux')('confetd-setup', () => {
     expect(started()).toBe(before);
     expect(await setUp()).toMatchObject({ code: 0 });
     expect(started()).toBe(before);
+  });
+
+  test('a failed restore installs nothing, and tells confetctl which command to suggest', async () => {
+    const { setUp, started, installed } = host('CONFETD_NAME=a\n');
+    const { stdout } = await setUp('--restore', "it's bad.db", '--unprivileged', 'a');
+    expect(stdout).toBe("confetd-setup --restore 'it'\\''s bad.db' --unprivileged a\n");
+    expect([started(), installed()]).toEqual(['CONFETD_NAME=a\n', '']);
+  });
+
+  test('--initial-cluster replaces every list in the settings', async () => {
+    const members = 'a=https://a:2380,b=https://[::2]:2380';
+    const { setUp, started, installed } = host('ETCD_INITIAL_CLUSTER=old\nCONFETD_INITIAL_CLUSTER=old\n');
+    await setUp('--restore', 'good.db', `--initial-cluster=${members}`);
+    expect(started()).toBe(`ETCD_INITIAL_CLUSTER=${members}\n`);
+    await setUp('--join', 'a', '--initial-cluster', members);
+    expect(started()).toBe('CONFETD_CONFIG_FILE=./certs/confetd.yml\n');
+    expect(installed()).toBe(`initial-cluster: ${members}\ninitial-cluster-state: existing\n`);
+  });
+
+  test.each([
+    ['--restore good.db --initial-cluster', 'needs all members'],
+    ['--restore good.db --initial-cluster NAME=PEER-URL,...', 'needs all members'],
+    ['a --initial-cluster a=https://a:2380', 'needs --join or --restore'],
+  ])('%s is refused', async (args, message) => {
+    expect(await host().setUp(...args.split(' '))).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(message),
+    });
   });
 
   test('other layers are kept, and must include the embedded store', async () => {

@@ -2,6 +2,7 @@ import type { HealthCheck, ProcessIdentity } from '../../../fleet/index.js';
 import type { Clock, Dns, Random } from '../../../lib/io/index.js';
 import type { LocalSocket } from '../../../lib/local-socket/index.js';
 import type { RunCommand, StartChild } from '../../../lib/subprocess/index.js';
+import type { Member } from '../../../proto/generated/etcd_rpc.js';
 import type { OperatingSystem, Probe } from '../../../render/service/index.js';
 import type { Output } from '../../output/printer.js';
 import type { StatusStream } from '../../progress.js';
@@ -48,6 +49,8 @@ export interface SnapshotRestore extends MemberIdentity {
 export interface SnapshotFiles {
   save(path: string, chunks: AsyncIterable<Buffer>): Promise<void>;
   status(path: string): Promise<SnapshotStatus>;
+  /** The members of the cluster when the snapshot was saved. */
+  members(path: string, skipHashCheck: boolean): Promise<readonly Pick<Member, 'name' | 'peerURLs'>[]>;
   /** Returns the data directory and the revision of the restored member. */
   restore(path: string, options: SnapshotRestore): Promise<{ directory: string; revision: number }>;
   /** Reads the identity from the daemon's settings file, such as /etc/default/confetd or confetd.yml. */

@@ -2,7 +2,7 @@ import type { Method } from '../../../../client/index.js';
 import { isHostOf } from '../../../../fleet/index.js';
 import { flag } from '../../../../lib/flags/index.js';
 import { isLoopback } from '../../../../lib/index.js';
-import { printableLine } from '../../../../lib/text/index.js';
+import { printableLine, shellQuote } from '../../../../lib/text/index.js';
 import {
   ClusterService,
   type MemberAddResponse,
@@ -10,7 +10,7 @@ import {
 } from '../../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../../exit-error.js';
 import { hexId } from '../../../output/columns.js';
-import { parsePeerUrls } from '../../../peer-urls.js';
+import { joinList, parsePeerUrls } from '../../../peer-urls.js';
 import { readStoredHosts } from '../../hosts/reports.js';
 import { CONSISTENCY_FLAG, isLinearizable } from '../../invocation/arguments.js';
 import { badArguments, command, type Invocation } from '../../invocation/command.js';
@@ -91,11 +91,13 @@ function isLocalUrl(url: string): boolean {
 }
 
 /** Says how to start the added learner, and lists earlier additions that may have been mistakes. */
-function nextSteps({ member, members }: MemberAddResponse, name: string): string {
+function nextSteps(response: MemberAddResponse, name: string): string {
+  const { member, members } = response;
   const unstarted = members.filter((other) => other.name === '' && other.ID !== member?.ID);
   return [
     `\n${name} gets its vote once it has caught up. Start it with these settings, or with the Debian package and its certificates:\n`,
-    `  confetd-setup --join ./${name}\n`,
+    // The host's directory lists only the hosts that existed when it was made.
+    `  confetd-setup --join ./${name} --initial-cluster ${shellQuote(joinList(response, name))}\n`,
     `If ${name} has been set up for a cluster before, first stop it and move /var/lib/confetd/member away.\n`,
     ...unstarted.map(
       ({ ID, peerURLs }) =>

@@ -1,12 +1,13 @@
 import type { Client } from '../../../../client/index.js';
 import { type FlagSet, type FlagValues, flag } from '../../../../lib/flags/index.js';
 import { codeOf, messageOf, predecessorKey } from '../../../../lib/index.js';
-import { humanBytes } from '../../../../lib/text/index.js';
+import { humanBytes, shellQuote } from '../../../../lib/text/index.js';
 import { AlarmRequest_AlarmAction as Action } from '../../../../proto/generated/etcd_rpc.js';
 import { FROZEN_ALARM } from '../../../../proto/index.js';
-import { EXIT, ExitError } from '../../../exit-error.js';
+import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { jsonLine } from '../../../output/json-line.js';
 import { table } from '../../../output/table.js';
+import { memberEntries } from '../../../peer-urls.js';
 import { badArguments, command, type Invocation } from '../../invocation/command.js';
 import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../../invocation/deps.js';
 
@@ -96,25 +97,29 @@ const IDENTITY_FLAGS = {
   }),
 } satisfies FlagSet;
 
+const RESTORE_FLAGS = {
+  settings: flag.string(
+    'file with the daemon’s settings, such as /etc/default/confetd or confetd.yml, instead of the next four flags; its members must be those of the snapshot, unless you add --initial-cluster',
+  ),
+  ...IDENTITY_FLAGS,
+  'data-dir': flag.string('data directory to create; NAME.etcd if empty'),
+  'skip-hash-check': flag.boolean(
+    'accept a file with no SHA-256, such as member/snap/db of a stopped etcd, or with a wrong one',
+  ),
+  'bump-revision': flag.integer('add this number to the revision, so that clients never see it decrease'),
+  'mark-compacted': flag.boolean(
+    'mark earlier revisions as compacted, which ends their watches; required by --bump-revision',
+  ),
+  'drop-auth': flag.boolean('restore a snapshot that contains users, but not the users'),
+} satisfies FlagSet;
+
+type RestoreFlags = FlagValues<typeof RESTORE_FLAGS>;
+
 export const snapshotRestore = command({
   synopsis: 'FILE --data-dir DIRECTORY [flags]',
   description:
     'Restore each member from the same file, with the same --initial-cluster, and its own --name and --initial-advertise-peer-urls. Start it with the same flags.',
-  flags: {
-    settings: flag.string(
-      'file with the daemon’s settings, such as /etc/default/confetd or confetd.yml, instead of the next four flags',
-    ),
-    ...IDENTITY_FLAGS,
-    'data-dir': flag.string('data directory to create; NAME.etcd if empty'),
-    'skip-hash-check': flag.boolean(
-      'accept a file with no SHA-256, such as member/snap/db of a stopped etcd, or with a wrong one',
-    ),
-    'bump-revision': flag.integer('add this number to the revision, so that clients never see it decrease'),
-    'mark-compacted': flag.boolean(
-      'mark earlier revisions as compacted, which ends their watches; required by --bump-revision',
-    ),
-    'drop-auth': flag.boolean('restore a snapshot that contains users, but not the users'),
-  },
+  flags: RESTORE_FLAGS,
   async run(invocation, flags) {
     const path = fileArgument(invocation);
     const bumpRevision = flags['bump-revision'];
@@ -124,6 +129,16 @@ export const snapshotRestore = command({
     }
     const files = await invocation.deps.snapshots();
     const identity = resolveIdentity(flags, files);
+    const hasSettings = flags.settings !== '';
+    if (hasSettings && flags['initial-cluster'] === '') {
+      const saved = memberEntries(await files.members(path, flags['skip-hash-check']));
+      // confetd-setup passes its own command line, because that is what its user has to repeat.
+      rejectOtherMembers(
+        identity,
+        saved,
+        invocation.deps.env.CONFETD_SETUP_COMMAND ?? restoreCommand(path, flags),
+      );
+    }
     const { directory, revision } = await files.restore(path, {
       ...identity,
       dataDir: flags['data-dir'] || `${identity.name}.etcd`,
@@ -132,13 +147,11 @@ export const snapshotRestore = command({
       dropAuth: flags['drop-auth'],
     });
     await invocation.print(`Restored revision ${revision} to ${directory}\n`);
+    if (hasSettings) await invocation.print(`Members: ${listedEntries(identity).join()}\n`);
   },
 });
 
-function resolveIdentity(
-  flags: FlagValues<typeof IDENTITY_FLAGS> & { readonly settings: string },
-  files: SnapshotFiles,
-): MemberIdentity {
+function resolveIdentity(flags: RestoreFlags, files: SnapshotFiles): MemberIdentity {
   if (flags.settings === '') {
     return {
       name: flags.name,
@@ -147,11 +160,62 @@ function resolveIdentity(
       advertisePeerUrls: flags['initial-advertise-peer-urls'],
     };
   }
-  for (const [name, { default: defaultValue }] of Object.entries(IDENTITY_FLAGS)) {
-    if (String(flags[name as keyof typeof IDENTITY_FLAGS]) !== String(defaultValue))
-      throw badArguments(`--settings and --${name} can't be given together: --settings sets it`);
-  }
-  return files.identity(flags.settings);
+  const conflict = givenFlags(flags).find((name) => name in IDENTITY_FLAGS && name !== 'initial-cluster');
+  if (conflict !== undefined)
+    throw badArguments(`--settings and --${conflict} can't be given together: --settings sets it`);
+  const identity = files.identity(flags.settings);
+  return { ...identity, initialCluster: flags['initial-cluster'] || identity.initialCluster };
+}
+
+/** The flags that don't have their default values. */
+function givenFlags(flags: RestoreFlags): (keyof RestoreFlags)[] {
+  const names = Object.keys(RESTORE_FLAGS) as (keyof RestoreFlags)[];
+  return names.filter((name) => String(flags[name]) !== String(RESTORE_FLAGS[name].default));
+}
+
+function restoreCommand(path: string, flags: RestoreFlags): string {
+  const given = givenFlags(flags).map((name) =>
+    flags[name] === true ? `--${name}` : `--${name}=${String(flags[name])}`,
+  );
+  return ['confetctl', 'snapshot', 'restore', path, ...given].map(shellQuote).join(' ');
+}
+
+function ownEntries({ name, advertisePeerUrls }: MemberIdentity): string[] {
+  return memberEntries([{ name, peerURLs: [...advertisePeerUrls] }]);
+}
+
+function listedEntries(identity: MemberIdentity): string[] {
+  const { initialCluster } = identity;
+  return initialCluster === ''
+    ? ownEntries(identity)
+    : initialCluster.split(',').map((entry) => entry.trim());
+}
+
+/**
+ * A host's settings list the members of the day on which it was set up. In a cluster that has grown, these lists differ,
+ * and each would be restored as a cluster of its own. Only the URLs are compared, because they determine the cluster.
+ */
+function rejectOtherMembers(identity: MemberIdentity, saved: readonly string[], commandLine: string): void {
+  const listed = listedEntries(identity);
+  const urls = (entries: readonly string[]) =>
+    entries
+      .map((entry) => entry.replace(/^.*?=/, ''))
+      .sort()
+      .join();
+  if (urls(listed) === urls(saved)) return;
+  const savedList = saved.toSorted().join();
+  // A snapshot without this member is from another cluster or an earlier time, so its list isn't the present one.
+  const hasSelf = ownEntries(identity).every((entry) => saved.includes(entry));
+  throw failure(
+    [
+      "nothing was restored, because this host's settings and the snapshot list different members:",
+      `  settings: ${listed.toSorted().join()}`,
+      `  snapshot: ${savedList || 'none'}`,
+      'All hosts need the same list of the present members, or they form separate clusters.',
+      `${hasSelf ? "If those are the snapshot's, run this; otherwise correct the list" : 'Fill in that list, and run'}:`,
+      `  ${commandLine} --initial-cluster ${hasSelf ? shellQuote(savedList) : 'NAME=PEER-URL,...'}`,
+    ].join('\n'),
+  );
 }
 
 function fileArgument({ args: [path, ...more] }: Invocation): string {

@@ -27,8 +27,8 @@ export interface Members {
   readonly view: ClusterViewResponse;
   /** The views of those other members that can be asked at their client URLs. */
   readonly others: readonly ClusterViewResponse[];
-  /** The members that were added, but have never started. */
-  readonly unstarted: readonly Member[];
+  /** The member list. A member that was added, but has never started, has no name. */
+  readonly listed: readonly Member[];
 }
 
 /** Needs no majority, and never rejects. Undefined if the store doesn't respond, or is etcd. */
@@ -41,7 +41,7 @@ export async function readMembers(
   return await store
     .createClient(endpoints, TIMEOUT_MS)
     .then((client) => completeView(store, client, view))
-    .catch(() => ({ view, others: [], unstarted: [] }));
+    .catch(() => ({ view, others: [], listed: [] }));
 }
 
 /** For a store that responds. Undefined only if it is etcd, so that a failed request can't hide a member that is down. */
@@ -65,7 +65,7 @@ async function completeView(store: Invocation, client: Client, view: ClusterView
     others: others.flatMap((other, index) =>
       other !== undefined && other.name === asked[index]?.name ? other : [],
     ),
-    unstarted: members.filter(({ name }) => name === ''),
+    listed: members,
   };
 }
 
@@ -78,12 +78,13 @@ interface Context {
 }
 
 /** The most severe first. */
-export function memberTroubles({ view, others, unstarted }: Members, context: Context): readonly Trouble[] {
+export function memberTroubles({ view, others, listed }: Members, context: Context): readonly Trouble[] {
+  const unstarted = listed.filter(({ name }) => name === '');
   const lost = describeLostMajority(view);
   // Without a majority, no member can be removed.
   const absent =
     lost === undefined
-      ? [...membersDown(view, context), ...unstarted.map((member) => notStarted(member, context))]
+      ? [...membersDown(view, listed, context), ...unstarted.map((member) => notStarted(member, context))]
       : [noMajority(lost, context)];
   const views = [view, ...others];
   return [...absent, ...expiringCertificates(views, context.nowMs), ...failingBackups(views)];
@@ -128,7 +129,11 @@ function noMajority(cause: string, { daemon }: Context): Trouble {
   };
 }
 
-function membersDown(view: ClusterViewResponse, { hosts, store }: Context): readonly Trouble[] {
+function membersDown(
+  view: ClusterViewResponse,
+  listed: readonly Member[],
+  { hosts, store }: Context,
+): readonly Trouble[] {
   const message = describeDownMembers(view, hosts);
   if (message === undefined) return [];
   const removals = downMembers(view).map((member) => {
@@ -139,8 +144,16 @@ function membersDown(view: ClusterViewResponse, { hosts, store }: Context): read
       command: [removeCommand(member, store), ...(forget ? [forget] : [])].join(' && '),
     };
   });
+  const additions = listed
+    .filter(({ ID }) => downMembers(view).some((member) => member.ID === ID))
+    .map(({ name, peerURLs }) => ({
+      text: `To replace ${name}, remove it, and then add it again`,
+      command: suggest(store, 'member', 'add', name, `--peer-urls=${peerURLs.join()}`, '--auto-promote'),
+    }));
   const start = { text: 'Check the network and the log there, and start confetd', command: START };
-  return [{ level: 'error', code: 'MemberDown', message, steps: [start, OTHER_UNIT, ...removals] }];
+  return [
+    { level: 'error', code: 'MemberDown', message, steps: [start, OTHER_UNIT, ...removals, ...additions] },
+  ];
 }
 
 function notStarted(member: Member, { store }: Context): Trouble {

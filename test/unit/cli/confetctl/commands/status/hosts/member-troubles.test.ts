@@ -18,7 +18,7 @@ test.each([
     .split('')
     .map((name) => ({ name, isConnected: name < 'a', isLearner: /l/i.test(name) }));
   const view = ClusterViewResponse.fromPartial({ name: 'A', members });
-  expect(memberTroubles({ view, others: [], unstarted: [] }, CONTEXT).map(({ message }) => message)).toEqual(
+  expect(memberTroubles({ view, others: [], listed: [] }, CONTEXT).map(({ message }) => message)).toEqual(
     expected,
   );
 });
@@ -30,6 +30,6 @@ test.each([
 ])("another member's certificate with %d days left", (days, expected) => {
   const viewOf = (name: string, left: number) =>
     ClusterViewResponse.fromPartial({ name, certificateExpiry: (NOW_MS + left * DAY_MS) / 1_000 });
-  const members = { view: viewOf('a', 700), others: [viewOf('b', days)], unstarted: [] };
+  const members = { view: viewOf('a', 700), others: [viewOf('b', days)], listed: [] };
   expect(memberTroubles(members, CONTEXT)).toMatchObject(expected);
 });
