@@ -27,6 +27,10 @@ while sleep 0.2; do
   curl -sm 5 -o /dev/null -w '%{http_code}\\n' -H "Authorization: $token" -d '{"key":"L2E="}' localhost:2379/v3/kv/put >>puts
 done`;
 
+const LOGGING_HOOK = `[[hook]]
+keys = ["/services"]
+command = 'echo $CONFETD_GAP $CONFETD_KEY >>/root/runs'`;
+
 const asRoot = (command: string): string => `export ETCDCTL_USER=root:secret; ${command}`;
 
 /** Returns the first command in a message that begins with these words. */
@@ -248,7 +252,13 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
   });
 
   test('in a cluster that has grown host by host, the printed commands replace the first host and restore all', async () => {
-    const bootNew = (name: string) => install(name, { preinstalled: true });
+    /** The hook first runs against the host's own unused store. */
+    const bootNew = async (name: string) => {
+      const host = await install(name, { preinstalled: true });
+      await host.write('/etc/confetd/conf.d/log.toml', LOGGING_HOOK);
+      await host.sh('touch runs; systemctl restart confetd');
+      return host;
+    };
     const output = (host: BootedHost, command: string) => host.sh(`${command} 2>&1 || true`);
     /** Waits until the status suggests a command that begins with these words. */
     const suggested = (host: BootedHost, beginning: string) =>
@@ -292,7 +302,16 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     );
     await a.sh('confetctl del --wait /services/second/a');
     const hosts = [a, b, c];
-    await Promise.all(hosts.map((host) => host.sh(backup.block('stop on each host'))));
+    // No hook has run for /services/web/a, which was put before these hosts joined.
+    const runs = '/services/second/a\n/services/second/a\n';
+    const onAll = (command: string) => Promise.all(hosts.map((host) => host.sh(command)));
+    await expect.poll(() => onAll('cat runs'), { timeout: 60_000 }).toEqual([runs, runs, runs]);
+    const state = () => onAll('cat runs /etc/nginx/nginx.conf; find /etc -maxdepth 1 -name new.conf');
+    const before = await state();
+    await onAll(backup.block('stop on each host'));
+    // A file that doesn't exist yet has to wait too.
+    await c.write('/etc/confetd/templates/new.tmpl', '{{getv "/services/web/a"}}');
+    await c.write('/etc/confetd/conf.d/new.toml', '[template]\nsrc = "new.tmpl"\ndest = "/etc/new.conf"');
     await Promise.all([copy(b, 'saved.db', a), copy(b, 'saved.db', c)]);
     const restore = 'confetd-setup --restore saved.db';
     // The settings of `b` don't list `c`.
@@ -313,9 +332,13 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     for (const host of hosts) await expectMembers(host, ['a', 'b', 'c']);
 
     for (const host of hosts) await suggested(host, 'confetctl accept --all');
-    await a.sh(await suggested(a, 'confetctl accept --all'));
+    expect(await state()).toEqual(before);
+    await a.sh(await suggested(a, 'confetctl accept --all --hosts'));
     await a.sh('confetctl put --wait --strict /services/third/a 127.0.0.1:8001');
     for (const host of hosts) for (const service of ['second', 'third']) await expectServed(host, service);
+    const later = `${runs}replaced\n/services/third/a\n`;
+    await expect.poll(() => onAll('cat runs'), { timeout: 60_000 }).toEqual([later, later, later]);
+    expect(await c.sh('cat /etc/new.conf')).toBe('127.0.0.1:8001');
   });
 
   test.skipIf(peer('etcd') === undefined)(
