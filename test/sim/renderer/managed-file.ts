@@ -38,7 +38,7 @@ export class ManagedFile implements Destination {
   lastRender: { readonly version: number; readonly process: Process | undefined } | undefined;
   /** What its program runs with. */
   loaded: Text;
-  /** What confetd may take for loaded instead, because of one of the limits in docs/guarantees.md. */
+  /** What confetd may take for loaded instead, because of a limit in guarantees.md or known-limits.md. */
   readonly believed = new Set<Text>();
   /** Everything that its program has ever run with. */
   readonly everLoaded = new Set<Text>();

@@ -225,11 +225,11 @@ export class AnswerCheck {
       if (program === undefined || !isStable(file)) continue;
       if (!isChanged(key) && !(isChanged(SHARED_KEY) && keys.value(key, revision) !== undefined)) continue;
       if (file.isForeign && keys.value(key, revision) === undefined) continue;
-      // See docs/guarantees.md: a render reads only the keys up to its error. An item still depends on its own key.
+      // See exit-codes.md: a render reads only the keys up to its error. An item still depends on its own key.
       if (unparsed.includes(file) && !(file.isItem && isChanged(key))) continue;
       const stopsAtOwnKey = text === undefined && !file.isItem && keys.value(key) === undefined;
       if (stopsAtOwnKey && !isChanged(key)) continue;
-      // See docs/guarantees.md: the wait doesn't cover a later removal, which a stopped service can't load.
+      // See docs/known-limits.md: the wait doesn't cover a later removal, which a stopped service can't load.
       if (
         text === undefined &&
         keys.value(key, revision) !== undefined &&

@@ -298,7 +298,7 @@ export class HookCheck {
       // The file of a deleted item may stay.
       if (!reads || file.movedAtMs >= 0 || (file.isItem && value === undefined)) continue;
       this.observe(file);
-      // See docs/guarantees.md: a `reload_cmd` that exits with 0 is a success, as for a wait.
+      // See docs/known-limits.md: a `reload_cmd` that exits with 0 is a success, as for a wait.
       const texts = [...file.everLoaded, ...file.editedAway, ...(this.#applied.get(file) ?? [])];
       const values = texts.flatMap((text) => parse(text)?.[key === SHARED_KEY ? 'shared' : 'own'] ?? []);
       const detail = `gets ${describeEvent(event)}, but ${file.dest} is ${file.text}, and ${file.loaded} is loaded`;

@@ -77,7 +77,7 @@ export type Limit =
   | 'a wait first loads an edit of conf.d'
   | 'an item that awaits its render may read any key'
   | 'a failed wait also names a deleted item'
-  /** "Up to date" in guarantees.md. */
+  /** "Up to date" in guarantees.md, and "Files and reloads" in known-limits.md. */
   | "confetd can't see what is loaded";
 
 export type Invariant = (typeof INVARIANTS)[number] | (typeof HOOK_INVARIANTS)[number];

@@ -124,7 +124,7 @@ export class LivenessCheck {
   }
 
   /**
-   * See docs/guarantees.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. So does,
+   * See known-limits.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. So does,
    * with `--interval=0`, an edit that conflicts only with their change: see "Drift" in life-of-a-file.md.
    */
   #isBrokenEdit(edited: ResourceStatus, other: ResourceStatus): boolean {
