@@ -98,7 +98,7 @@ export const DAEMON_FLAGS = {
     ),
     demo: flag.boolean('render the samples; commands are skipped if their service is not installed'),
     'accept-source': flag.boolean(
-      'at startup, write the files that are blocked because their keys seem lost or outdated; see `confetctl accept`',
+      'at startup, release the files and hooks that are blocked because their keys seem lost or outdated; see `confetctl accept`',
     ),
     'no-render': flag.boolean('only run the store, without rendering'),
     'watch-files': flag.boolean('reload conf.d and templates when they change', { default: true }),

@@ -92,10 +92,12 @@ export { runInSlices, runToCompletion, SliceBudget, type Sliced } from './sliced
 export {
   clusterOf,
   firstTermAfter,
+  HOOKS_FILE,
   isRestoredTerm,
   isSameHistory,
   type LastEntry,
   predecessorKey,
+  SOURCE_FILE,
   storeOrigin,
 } from './store-history.js';
 export type { Thenable } from './thenable.js';

@@ -54,3 +54,7 @@ export function isRestoredTerm(raftTerm: number): boolean {
 export function predecessorKey(origin: string): string {
   return `${RESERVED_DIRECTORY}predecessors/${origin}`;
 }
+
+/** The files of the state directory that have positions in a store: that of the host, and those of its hooks. */
+export const SOURCE_FILE = 'source.json';
+export const HOOKS_FILE = 'hooks.json';

@@ -35,6 +35,7 @@ import {
   provenanceOf,
   Redactions,
   SavedConfiguration,
+  type SourceGuard,
   scan,
   Templates,
 } from './desired/index.js';
@@ -86,6 +87,8 @@ const REJECTION_WAIT_MS = 2_000;
  */
 export class Renderer {
   readonly controls: FileControls;
+  /** The source for hooks, which the host's guard observes. */
+  readonly source: Source;
   readonly #settings: RendererSettings;
   readonly #stopping = new AbortController();
   readonly #stopped = new AbortController();
@@ -132,8 +135,10 @@ export class Renderer {
       redactions: this.#redactions,
       stopped: this.#stopped.signal,
     });
-    const { directory, definitions, expansion, journals, sensitivity, reporter } = assembly;
+    const { directory, definitions, expansion, journals, sensitivity, reporter, sourceGuard } = assembly;
     source.detectRestores?.({ stateFiles: directory, log });
+    this.source = sourceGuard.observed(source);
+    sourceGuard.onChange(() => this.#reconsiderAll());
     this.#retention = new KeyRetention({
       clock,
       log,
@@ -147,7 +152,7 @@ export class Renderer {
         ),
       onChange: (dests) => this.#controller.markDirty(this.#filesAt(dests), { trigger: 'keys' }),
     });
-    this.#feed = new KeyFeed(source, mirror, this.#retention, clock, (event) => this.#onKeyEvent(event));
+    this.#feed = new KeyFeed(this.source, mirror, this.#retention, clock, (event) => this.#onKeyEvent(event));
     this.#controller = assembly.createController({
       covers,
       snapshot: () => this.#currentKeys(),
@@ -209,10 +214,11 @@ export class Renderer {
    * Resolves with the configuration from before the restart.
    */
   async start(): Promise<ConfigurationCopy> {
-    const { locks, directory, journals, pauses } = this.#parts;
+    const { locks, directory, journals, pauses, sourceGuard } = this.#parts;
     await directory.open(locks);
     await journals.load();
     await pauses.load();
+    await sourceGuard.load();
     await this.#retention.open(directory);
     this.controls.scheduleEndOfPause();
     const saved = await this.#saved.load();
@@ -228,8 +234,20 @@ export class Renderer {
     return this.#mirror.revision;
   }
 
+  /** Why all files and hooks are blocked, if the store was restored or replaced. */
+  get block(): SourceGuard['reason'] {
+    return this.#parts.sourceGuard.reason;
+  }
+
   get pauses(): HookPauses {
-    return this.#parts.pauses;
+    const { pauses, sourceGuard } = this.#parts;
+    return {
+      reason: (hook) => sourceGuard.reason ?? pauses.reason(hook),
+      onChange: (listener) => {
+        pauses.onChange(listener);
+        sourceGuard.onChange(listener);
+      },
+    };
   }
 
   /** The files, for hooks that run after them. */
@@ -421,7 +439,7 @@ export class Renderer {
     const timer = this.#parts.clock.schedule(reloadTimeoutMs, () => this.#stopped.abort());
     await this.#feed.close();
     await this.idle();
-    await Promise.all([this.#retention.idle(), this.#parts.pauses.idle()]);
+    await Promise.all([this.#retention.idle(), this.#parts.pauses.idle(), this.#parts.sourceGuard.close()]);
     timer.cancel();
     await this.#progress.close();
   }
@@ -441,7 +459,7 @@ export class Renderer {
       this.#progress.update();
     } else if (event.type === 'corruption') {
       this.#snapshot = undefined;
-      this.#controller.markDirty([...this.#controller.files], { trigger: 'resume', request: 'resume' });
+      this.#reconsiderAll();
     } else if (event.type === 'newest') {
       this.#snapshot = undefined;
       this.#controller.markDirty(
@@ -454,6 +472,10 @@ export class Renderer {
       this.#progress.onCommitted(event, this.#controller.onKeysChanged(event));
       this.#progress.update();
     }
+  }
+
+  #reconsiderAll(): void {
+    this.#controller.markDirty([...this.#controller.files], { trigger: 'resume', request: 'resume' });
   }
 
   #currentKeys(): KeySnapshot {

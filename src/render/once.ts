@@ -114,6 +114,7 @@ export async function renderOnce(
       if (!result.files.some(({ error }) => error.includes(message))) deps.log.error({}, message);
     return errors.length === 0 ? result : { ...result, ok: false };
   } finally {
+    await parts.sourceGuard.close();
     parts.locks.unlockAll();
   }
 }
@@ -130,14 +131,16 @@ async function run(
   const { signal, lockTimeoutMs = LOCK_TIMEOUT_MS } = settings;
   const deadlineMs = (): number => clock.monotonicMs() + lockTimeoutMs;
 
-  const [snapshot] = await Promise.all([
-    source.load(subtreesToRequest(source, resources), signal),
+  const load = () => source.load(subtreesToRequest(source, resources), signal);
+  const [first] = await Promise.all([
+    load(),
     // Templates are compiled while the keys are being loaded.
     ...resources.map((resource) => definitions.template(resource)),
     ...(settings.declared ?? []).map((resource) => sensitivity.assess(resource)),
   ]);
   await locks.whileInUse(() => directory.open(locks), deadlineMs(), signal);
-  await Promise.all([journals.load(), pauses.load()]);
+  await Promise.all([journals.load(), pauses.load(), parts.sourceGuard.load()]);
+  const snapshot = await parts.sourceGuard.examine(first, load);
   mirror.load(snapshot);
   mirror.newest = snapshot.revision;
   expansion.declare(resources);

@@ -83,7 +83,7 @@ export class RendererSession {
     this.renderer = new Renderer(source, deps, { ...settings, isHook: (name) => this.hooks.has(name) });
     this.hooks = new HookSet({
       ...deps,
-      source,
+      source: this.renderer.source,
       acceptsSource: settings.options?.acceptSource,
       files: this.renderer.forHooks,
       pauses: this.renderer.pauses,
@@ -230,7 +230,11 @@ export class RendererSession {
   /** Like `FileControls.accept`, but all files include the hooks whose keys seem lost, and `dest` may name a hook that is stuck. */
   async accept(dest: string | undefined): Promise<RenderAcceptResponse> {
     const { renderer, hooks } = this;
-    if (dest === undefined || !hooks.has(dest))
+    if (dest === undefined && renderer.block !== undefined && !this.#closing.signal.aborted) {
+      const files = await hooks.restartAfter(() => renderer.controls.accept(dest));
+      return { dests: [...files, ...hooks.reports().map(({ hook }) => hook.name)], effect: '' };
+    }
+    if (dest === undefined || !hooks.has(dest) || renderer.block !== undefined)
       return { dests: [...(await renderer.controls.accept(dest)), ...hooks.accept(dest)], effect: '' };
     const dests = [dest];
     const skipped = await hooks.skip(dest);

@@ -20,6 +20,7 @@ import {
   type Redact,
   type Redactions,
   Sensitivity,
+  SourceGuard,
   type Templates,
 } from './desired/index.js';
 import {
@@ -119,6 +120,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const onChange = (): void => void changeCount++;
   const records = new Records({ directory, clock, log, onChange });
   const pauses = new Pauses({ directory, clock, log });
+  const sourceGuard = new SourceGuard({ directory, clock, log, acceptsSource: options.acceptSource });
   const backups = new Backups(files, stateDirectory, deps.makeTemporaryDirectory);
   const writer = new FileWriter({
     files,
@@ -164,6 +166,8 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     stopping,
     lastAnswers,
     services,
+    // A preview shows what a file would be without the block.
+    sourceGuard: policy.isDryRun ? { reason: undefined, neededRevision: 0 } : sourceGuard,
     hiddenKeys: new HiddenKeys({ source: settings.source, includes: settings.includes, clock, stopping }),
     distrustsEmptyStore: policy.distrustsEmptyStore,
     distrustsEmptyLists: !options.startsCommand,
@@ -232,6 +236,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     records,
     journals,
     pauses,
+    sourceGuard,
     writer,
     definitions,
     expansion,

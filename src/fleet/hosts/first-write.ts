@@ -67,8 +67,9 @@ function hasCompared({ filesKnown, hooks }: BriefStatus): boolean {
   return filesKnown && hooks.every(({ status }) => status?.reason?.code !== 'HookWaiting');
 }
 
-function isAhead({ notableFiles, sourceRevision }: BriefStatus): boolean {
-  return notableFiles.some(
-    (file) => isAheadOfStore(file) || (file.status?.appliedRevision ?? 0) > sourceRevision,
+function isAhead({ notableFiles, hooks, sourceRevision }: BriefStatus): boolean {
+  return (
+    hooks.some(isAheadOfStore) ||
+    notableFiles.some((file) => isAheadOfStore(file) || (file.status?.appliedRevision ?? 0) > sourceRevision)
   );
 }

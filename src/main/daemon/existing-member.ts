@@ -2,10 +2,12 @@
 // describe, that member is archived (moved aside) if it was never used. Otherwise it is kept, and the conflicts are
 // reported.
 
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backendNames, type Config, type DaemonFlags, dataDirectory } from '../../config/index.js';
 import { lockDirectory } from '../../lib/fs/index.js';
-import { codeOf, messageOf } from '../../lib/index.js';
+import { codeOf, HOOKS_FILE, messageOf, SOURCE_FILE, storeOrigin } from '../../lib/index.js';
+import { isRecord, parseJson } from '../../lib/text/index.js';
 import {
   formatId,
   hashClusterToken,
@@ -37,11 +39,26 @@ export async function archiveMemberIfUnused(flags: DaemonFlags, deps: UnusedMemb
   try {
     const identity = await findUnusedMember(directory, deps);
     if (identity === undefined || describesSingleMember(flags, identity)) return;
+    await forgetStore(flags, identity, deps);
     const path = await archiveUnusedMember(directory, deps);
     deps.log.info({ path }, 'moved the previous member aside, which never had keys or users');
   } finally {
     await lock.release();
   }
+}
+
+/** Removes the renderer's positions in a member's store. A cluster that has grown from one host has the same ID. */
+async function forgetStore(
+  flags: DaemonFlags,
+  { clusterId }: DirectoryIdentity,
+  { disk }: UnusedMemberDeps,
+): Promise<void> {
+  const directory = flags['state-dir'] || join(dataDirectory(flags), 'render');
+  const seen = parseJson(await readFile(join(directory, SOURCE_FILE), 'utf8').catch(() => ''));
+  // The host may have followed another store in the meantime.
+  if (!isRecord(seen) || seen.origin !== storeOrigin(clusterId, 0)) return;
+  for (const name of [HOOKS_FILE, SOURCE_FILE]) await disk.remove(join(directory, name));
+  await disk.syncDirectory(directory);
 }
 
 /** Whether the cluster settings are those that created this single-member cluster. */

@@ -76,6 +76,8 @@ export interface Snapshot extends SourcePosition {
   readonly currentRevision?: number | undefined;
   /** The origin of {@link SourceListener.resumeFrom}, if that is another store whose history this one continues. */
   readonly predecessor?: string | undefined;
+  /** The origin of a store that was never written to, and that this one has replaced. Positions in it mean nothing. */
+  readonly abandoned?: string | undefined;
   /** If there are several backends: the keys of each, lowest first. */
   readonly layers?: readonly LayerKeys[] | undefined;
 }

@@ -1,6 +1,6 @@
 import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
 import { type ManagedFile, refusedContent } from '../desired/index.js';
-import { stateOf } from '../model/index.js';
+import { describeReason, stateOf } from '../model/index.js';
 import { factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { currentRange, type DaemonParts } from './parts.js';
 
@@ -51,13 +51,25 @@ export class FileControls {
    * Accepts the source, even if it is behind the revision that a file was made from, has none of its keys, or has lost all
    * of its leased ones. For one destination, it also accepts a certificate that was refused, replaces an edit by hand, and
    * tries the new files again if their rollback can't be written. Returns those destinations, and leaves all others alone.
+   * A store that was restored or replaced can only be accepted for all files.
    */
   async accept(dest: string | undefined): Promise<readonly string[]> {
-    const { controller, retention } = this.#parts;
+    const { controller, retention, sourceGuard } = this.#parts;
     const isNamed = dest !== undefined;
+    const block = sourceGuard.reason;
+    if (isNamed && block !== undefined) {
+      this.#pausable(dest);
+      throw new ConfetdError(
+        'failed_precondition',
+        `${dest} stays blocked, because the whole host is: ${describeReason(block, dest)}. Check the keys, then run \`confetctl accept --all\``,
+      );
+    }
     const retaining = retention.dests;
     const isGuarded = (file: ManagedFile): boolean =>
-      file.awaitsRevision || file.reason?.code === 'KeysMissing' || retaining.has(file.dest);
+      block !== undefined ||
+      file.awaitsRevision ||
+      file.reason?.code === 'KeysMissing' ||
+      retaining.has(file.dest);
     const isAcceptable = (file: ManagedFile): boolean => {
       if (refusedContent(file.reason) !== undefined) return isNamed;
       if (isGuarded(file) || !isNamed) return isGuarded(file);
@@ -71,8 +83,10 @@ export class FileControls {
       controller.groupOf(file)?.accept(file, isNamed),
     );
     retention.accept(isNamed ? new Set(guarded) : retaining);
+    const accepted = block && sourceGuard.accept();
     this.#tryAgain(files, 'accept');
     await Promise.all([
+      accepted,
       retention.idle(),
       mapConcurrently(files, CONCURRENCY, ({ record }) => record.save()),
     ]).catch((cause: unknown) => {

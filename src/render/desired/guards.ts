@@ -3,9 +3,8 @@
  * objection. They are listed in the order in which they apply.
  */
 
-import { clusterOf } from '../../lib/index.js';
 import type { PauseOrigin } from '../../lib/text/index.js';
-import { inSubtree, isRestoredSince, type SourcePosition } from '../backends/index.js';
+import { inSubtree, type SourcePosition } from '../backends/index.js';
 import { backendOf, hasHistory } from '../guards/index.js';
 import type { EntryWarning, GuardReason, MissingKeys } from '../model/index.js';
 
@@ -39,51 +38,20 @@ export function paused({ own, all, nowMs }: PauseInput): Objection<'Paused'> {
 
 export interface SourceInput {
   /** What the file was rendered from. `origin` is '' if that is unknown, or an operator has accepted the source. */
-  readonly file: SourcePosition & { readonly foundKeys: boolean };
+  readonly file: SourcePosition;
   /** `revision` is that of this host's copy of the keys, and `newest` that of the store itself, if it is known. */
   readonly source: SourcePosition & { readonly newest: number | undefined };
-  /** {@link isRevisionLost} was true at some time. The caller must remember that: revisions grow again. */
-  readonly lostRevision: boolean;
   /** The file has changed while confetd was stopped. If the data directory is an old copy, the file is newer than it. */
   readonly changedWhileStopped: boolean;
 }
 
-/** The keys belong to another history than the file. */
-export function sourceChanged(input: SourceInput): Objection<'SourceChanged'> {
-  const { file, source } = input;
-  if (!hasHistory(file.origin)) return undefined;
-  const code = 'SourceChanged';
-  // Nothing is lost with a store that was never written to, like the one that installing the package starts.
-  const wasEmpty = file.revision === 1 && !file.foundKeys;
-  if (file.origin !== source.origin && !wasEmpty) {
-    return clusterOf(file.origin) === clusterOf(source.origin)
-      ? { code, kind: 'restored', revision: file.revision }
-      : { code, kind: 'otherCluster', before: file.origin, now: source.origin };
-  }
-  const isRestored = isRestoredSince(file, source) && !wasEmpty;
-  return input.lostRevision || isRestored || isRevisionLost(input)
-    ? { code, kind: 'lostRevision' }
-    : undefined;
-}
-
-/** Whether the store itself, not only this host's copy, is behind the file. */
-function isRevisionLost(input: SourceInput): boolean {
-  const { newest } = input.source;
-  return isOlderThanFile(input) && newest !== undefined && newest < input.file.revision;
-}
-
 /** This host's copy of the keys is older than the file, or may be. */
-export function sourceBehind(input: SourceInput): Objection<'SourceBehind'> {
-  const { file, source, changedWhileStopped } = input;
+export function sourceBehind({ file, source, changedWhileStopped }: SourceInput): Objection<'SourceBehind'> {
   const code = 'SourceBehind';
-  if (isOlderThanFile(input))
+  if (hasHistory(file.origin) && file.origin === source.origin && source.revision < file.revision)
     return { code, kind: 'older', needed: file.revision, revision: source.revision };
   const hasCaughtUp = source.newest !== undefined && source.revision >= source.newest;
   return changedWhileStopped && !hasCaughtUp ? { code, kind: 'changedWhileStopped' } : undefined;
-}
-
-function isOlderThanFile({ file, source }: SourceInput): boolean {
-  return hasHistory(file.origin) && file.origin === source.origin && source.revision < file.revision;
 }
 
 export interface CountInput {

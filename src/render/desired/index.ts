@@ -54,6 +54,7 @@ export { KeyIndex } from './keys/key-index.js';
 export { isInReadSet, readSetOf } from './keys/read-set.js';
 export { KeyRetention } from './keys/retention.js';
 export { selectorOfSubtrees } from './keys/selector.js';
+export { SourceGuard } from './keys/source-guard.js';
 export { MirrorView } from './keys/view.js';
 export { LookupPoller, usesDns } from './lookup-poller.js';
 export { Pauses } from './pauses.js';

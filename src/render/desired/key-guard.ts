@@ -20,16 +20,9 @@ import type {
 } from '../model/index.js';
 import type { Services } from '../service/index.js';
 import type { Dependencies, SkippedKey } from '../template/index.js';
-import {
-  absentKeys,
-  type KeyUse,
-  keysMissing,
-  overlaps,
-  sourceBehind,
-  sourceChanged,
-  type Takeover,
-} from './guards.js';
+import { absentKeys, type KeyUse, keysMissing, overlaps, sourceBehind, type Takeover } from './guards.js';
 import type { HiddenKeys } from './keys/hidden-keys.js';
+import type { SourceGuard } from './keys/source-guard.js';
 import {
   emptiedDirectories,
   emptyLists,
@@ -58,6 +51,7 @@ export interface KeyGuardDeps {
   readonly acceptsSource: boolean;
   /** Earlier revisions of the keys, if the source can be asked for them. */
   readonly history: History | undefined;
+  readonly sourceGuard: Pick<SourceGuard, 'reason' | 'neededRevision'>;
   readonly hiddenKeys: HiddenKeys;
   readonly services: Services;
   readonly stopping: AbortSignal;
@@ -96,15 +90,18 @@ export class KeyGuard {
 
   /** Whether `--accept-source` overrules what {@link checkSource} says. */
   acceptsSource(record: FileRecord, keys: Mirror): boolean {
-    return this.#acceptsSource && !keys.isCorrupt && this.checkSource(record, keys) !== undefined;
+    return this.#acceptsSource && this.checkSource(record, keys)?.code === 'SourceBehind';
   }
 
   /** Blocks a file that would otherwise go back to another history, or to an earlier revision. */
   checkSource(record: FileRecord, keys: Mirror, changedWhileStopped = false): GuardReason | undefined {
     if (keys.isCorrupt) return { code: 'SourceCorrupt' };
-    const { applied: file = { origin: '', revision: 0, foundKeys: false }, lostRevision } = record;
-    const input = { file, source: keys, lostRevision, changedWhileStopped };
-    return sourceChanged(input) ?? sourceBehind(input);
+    const { reason, neededRevision: needed } = this.#deps.sourceGuard;
+    if (reason !== undefined) return reason;
+    // The keys may be those of a restored store that has yet to reveal itself.
+    if (isUnknown(record) && keys.revision < needed)
+      return { code: 'SourceBehind', kind: 'olderThanSeen', needed, revision: keys.revision };
+    return record.applied && sourceBehind({ file: record.applied, source: keys, changedWhileStopped });
   }
 
   /** Decides whether an existing file that differs may be replaced. `wasRedefined`: its resource or template has changed. */

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
-import { Mutex, messageOf } from '../../lib/index.js';
+import { HOOKS_FILE, Mutex, messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { parseJson } from '../../lib/text/index.js';
 import type { SourcePosition, StateFiles } from '../backends/index.js';
@@ -55,8 +55,13 @@ export interface GuardState {
   readonly populated: readonly string[];
   /** Set while the hook is blocked. The checkpoint then stays at the position before the keys were lost. */
   readonly blockage?: SavedBlockage | undefined;
-  /** Set by `--accept-source`, which ends a block at the start. Never read from the file. */
+  /** Ends a block at the start: see {@link accepted}. Never read from the file. */
   readonly isAccepted?: boolean;
+}
+
+/** Returns a checkpoint from which a hook starts even if its keys seem lost. */
+export function accepted(checkpoint: Checkpoint): Checkpoint {
+  return { ...checkpoint, guard: checkpoint.guard && { ...checkpoint.guard, isAccepted: true } };
 }
 
 /** What identifies a hook across edits of conf.d. */
@@ -113,7 +118,6 @@ export function matchHooks<Previous extends HookIdentity>(
   return matched;
 }
 
-const FILE_NAME = 'hooks.json';
 const FileSchema = v.object({
   version: v.literal(1),
   hooks: v.array(
@@ -149,16 +153,15 @@ export class CheckpointFile {
 
   /** Resolves with `damaged` if there is a file that can't be used. `isAccepted`: `--accept-source`. */
   async load(isAccepted = false): Promise<readonly HookRecord[] | 'damaged'> {
-    const text = await this.#stateFiles.readText(FILE_NAME).catch(() => '');
+    const text = await this.#stateFiles.readText(HOOKS_FILE).catch(() => '');
     if (text === undefined) return [];
     this.#saved = text;
     const parsed = v.safeParse(FileSchema, parseJson(text));
     if (parsed.success)
-      return parsed.output.hooks.map(({ checkpoint: { guard, ...position }, ...identity }) => ({
-        ...identity,
-        checkpoint: { ...position, guard: guard && isAccepted ? { ...guard, isAccepted } : guard },
-      }));
-    this.#log.warn({}, `${FILE_NAME} in the state directory can't be read: hooks may have missed changes`);
+      return parsed.output.hooks.map((hook) =>
+        isAccepted ? { ...hook, checkpoint: accepted(hook.checkpoint) } : hook,
+      );
+    this.#log.warn({}, `${HOOKS_FILE} in the state directory can't be read: hooks may have missed changes`);
     return 'damaged';
   }
 
@@ -168,7 +171,7 @@ export class CheckpointFile {
       const text = serialize(records());
       if (text === this.#saved) return;
       try {
-        await this.#stateFiles.saveText(FILE_NAME, text);
+        await this.#stateFiles.saveText(HOOKS_FILE, text);
         this.#saved = text;
       } catch (error) {
         const message = `the positions of hooks can't be saved, so a restart may repeat or miss changes: ${messageOf(error)}`;

@@ -91,6 +91,7 @@ export class HookFeed {
 
   snapshot(snapshot: Snapshot): HookBatch {
     const { origin, revision, pairs, layers } = snapshot;
+    if (this.#checkpoint?.origin === snapshot.abandoned) this.#checkpoint = undefined;
     // A position in another store means nothing to a new hook, and is no reason for a gap.
     if (this.resumeFrom()?.origin === origin) this.#checkpoint = this.resumeFrom();
     // The revisions of a store that was moved are valid in its successor.

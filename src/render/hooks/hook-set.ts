@@ -3,7 +3,14 @@ import { Mutex } from '../../lib/index.js';
 import type { SourcePosition, StateFiles } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { HookChanges } from '../model/index.js';
-import { type Checkpoint, CheckpointFile, type HookRecord, identityOf, matchHooks } from './checkpoints.js';
+import {
+  accepted,
+  type Checkpoint,
+  CheckpointFile,
+  type HookRecord,
+  identityOf,
+  matchHooks,
+} from './checkpoints.js';
 import { isHookKey } from './keys.js';
 import { type HookReport, isStuck } from './report.js';
 import { sharedId } from './shared-hook.js';
@@ -74,6 +81,21 @@ export class HookSet {
       await this.#stop(0);
       this.#suspended = this.#records();
       this.#workers = undefined;
+    });
+  }
+
+  /**
+   * Stops all hooks, runs `accept`, and starts them from their checkpoints as `--accept-source` does. What they had queued
+   * is dropped, so a hook gets its gap, and the keys of `on_start`, as of the present.
+   */
+  restartAfter<Result>(accept: () => Promise<Result>): Promise<Result> {
+    return this.#mutex.run(async () => {
+      await this.#stop(0);
+      return await accept().finally(() => {
+        this.#workers = this.#workers?.map(({ hook, checkpoint }) =>
+          this.#start(hook, checkpoint && accepted(checkpoint), undefined),
+        );
+      });
     });
   }
 

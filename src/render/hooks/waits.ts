@@ -17,6 +17,8 @@ export interface WaitedHook {
   /** The last run has ended, but the hook's status is pending until its position is saved. */
   readonly isFinishing: boolean;
   readonly isPaused: boolean;
+  /** Whether the store was restored or replaced, so that the checkpoint may belong to another history. */
+  readonly isHostBlocked: boolean;
   /** Whether the hook runs once in the cluster. */
   readonly isShared: boolean;
   readonly isClosed: boolean;
@@ -85,7 +87,7 @@ export class HookWaits {
     const hasArrived = received.revision >= wanted;
     if (hasHistory && hasArrived && since !== undefined && !intake.hasEventsIn(since, revision))
       return failedThrough === undefined && gate.state.is !== 'Held' ? 'delivered' : 'failedEarlier';
-    if (hasArrived && intake.isBlocked && !intake.isBehind) return 'failed';
+    if (hasArrived && (hook.isHostBlocked || (intake.isBlocked && !intake.isBehind))) return 'failed';
     // The result must not depend on whether another host has already run the hook.
     if (hasArrived && hook.isPaused && hook.isShared) return 'failed';
     const hasPassed = own?.origin === received.origin && own.revision >= wanted;

@@ -27,7 +27,7 @@ const STORE_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 const IDLE_SAVE_MS = 30_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** The pauses that an operator has set on this host. */
+/** What keeps hooks from running on this host: an operator's pause, or a store that was restored or replaced. */
 export interface HookPauses {
   reason(hook: string): Reason | undefined;
   onChange(listener: () => void): void;
@@ -128,6 +128,7 @@ export class HookWorker {
         failedThrough: this.#failure?.through,
         isFinishing: this.#backlog.isEmpty && ['Running', 'RunningElsewhere'].includes(this.#activity.is),
         isPaused: this.#pause !== undefined,
+        isHostBlocked: this.#pause?.code === 'SourceChanged',
         isShared: id !== undefined,
         isClosed: this.#closing.signal.aborted && this.#cancelRun === undefined,
       }),

@@ -38,11 +38,6 @@ export interface FileRecord {
   readonly accepted: boolean;
   /** The digest of a content whose certificate an operator has accepted; '' if there is none. */
   readonly acceptedContent: string;
-  /**
-   * The store has lost the revision that the file was rendered from, as after a restore. The store's revision will
-   * soon exceed the lost one, which would hide the loss. So this flag blocks the file until an operator accepts the source.
-   */
-  readonly lostRevision: boolean;
   /** The file was blocked because the store had no keys for it, so the store may still be being filled. */
   readonly lostKeys: boolean;
   /** The entries of `keys` that had keys at the last render that wasn't blocked; none if it found no key. */
@@ -241,7 +236,6 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
     case 'Accepted':
       return {
         accepted: true,
-        lostRevision: false,
         lostKeys: false,
         applied: applied && { ...applied, origin: '' },
       };
@@ -330,13 +324,12 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
   }
 }
 
-/** The next start can find vanished keys again, but not that a revision was lost, or that the store was empty. */
+/** The next start can find vanished keys again, but not that the store was empty. */
 function afterEvaluation(
   reason: Reason | undefined,
   populated: readonly string[] | undefined,
 ): Partial<FileRecord> {
   if (populated !== undefined) return { lostKeys: false, populated };
-  if (reason?.code === 'SourceChanged' && reason.kind === 'lostRevision') return { lostRevision: true };
   const wasEmpty =
     reason?.code === 'KeysMissing' && ['emptyStore', 'emptyEntry', 'emptyList'].includes(reason.kind);
   return wasEmpty ? { lostKeys: true } : {};

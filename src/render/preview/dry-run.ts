@@ -96,8 +96,8 @@ export class DryRun {
 
   /** Determines the files of the resources. Must be called first. Fails if the directory of one can't be read. */
   async expand(declared: readonly Resource[]): Promise<Expanded> {
-    const { pauses, expansion } = this.#parts;
-    await pauses.load();
+    const { pauses, sourceGuard, expansion } = this.#parts;
+    await Promise.all([pauses.load(), sourceGuard.load()]);
     expansion.declare(declared);
     return this.#assessed(await expansion.expand(() => true));
   }
@@ -127,13 +127,14 @@ export class DryRun {
 
   /** Never rejects. With `disk`, the destination is inspected too. */
   async preview(resource: Resource, disk: boolean, keys = this.#keys): Promise<PreviewFile> {
-    const { definitions, pauses, sensitivity, createFile } = this.#parts;
+    const { definitions, pauses, sourceGuard, sensitivity, createFile } = this.#parts;
     const { template, error, errorPosition, digest = '' } = await definitions.template(resource);
     const definition = { resource, template, templateError: error, templateDigest: digest };
     const file = createFile(definition);
     const evaluation = await this.#evaluate(file, disk, keys);
     let { desired, observed, reason } = evaluation;
-    const blocked = pauses.reason(resource.dest) ?? (isGuard(reason) ? reason : undefined);
+    const blocked =
+      pauses.reason(resource.dest) ?? sourceGuard.preview(keys) ?? (isGuard(reason) ? reason : undefined);
     if (desired === undefined && isGuard(reason) && !resource.absent) {
       // A guard such as `min_entries` blocks the file, but its content is still worth showing. If rendering fails
       // without the guard, the guard's reason is the better message.

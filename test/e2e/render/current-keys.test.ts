@@ -42,13 +42,13 @@ describe.skipIf(!peer('etcd') || !peer('etcdutl'))('with a real etcd', { timeout
           });
         daemon = start(args);
       }
-      await Promise.all([shows('a.log', ':replaced'), shows('b.log', ':replaced')]);
       await eventually(() =>
         expect(daemon.output).toContain(reasonText({ code: 'SourceChanged', kind: 'lostRevision' })),
       );
       expect(readFileSync(`${cwd}/v`, 'utf8')).toBe('new');
+      expect(readFileSync(`${cwd}/a.log`, 'utf8')).not.toContain('replaced');
       await runConfetctl(['accept', '--all']);
-      await shows('v', 'old');
+      await Promise.all([shows('v', 'old'), shows('a.log', ':replaced'), shows('b.log', ':replaced')]);
 
       // The same restore isn't reported again.
       await daemon.end('SIGTERM');

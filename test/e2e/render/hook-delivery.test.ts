@@ -3,7 +3,15 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
-import { Daemon, eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
+import {
+  Daemon,
+  eventually,
+  runConfetctl,
+  scratch,
+  spawnConfetd,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
 import { startEtcdProgram } from '../../support/etcd.js';
 import { HOOK_BLOCKED } from '../../support/messages.js';
 import { eachEtcd } from '../../support/stores.js';
@@ -105,6 +113,8 @@ describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
 
     await etcd.restart({ token: 'another' });
     await daemon.printed(HOOK_BLOCKED);
+    expect(await runConfetctl(['accept', '--all'])).toMatchObject({ code: 0 });
+    await logUntil('gap replaced');
     await put(etcd.endpoint, '/h/4');
     expect((await logUntil('put /h/4')).slice(5)).toEqual(['gap replaced', 'put /h/4']);
     await daemon.end('SIGTERM');

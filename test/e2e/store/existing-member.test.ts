@@ -1,7 +1,7 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, scratch, spawnConfetd } from '../../support/daemon.js';
+import { Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 import { PROXY_IGNORED } from '../../support/messages.js';
 
 const PROXY = ['--proxy=on', '--initial-cluster=b=http://127.0.0.1:1'];
@@ -64,6 +64,37 @@ test('the next member can use the same --wal-dir, and is kept at the next start 
   ];
   expect(await logOfStart(data, args)).toContain('moved the previous member aside');
   expect(await logOfStart(data, args)).not.toMatch(/moved the previous member aside|has no effect/);
+});
+
+test('a host that joins a cluster with the ID of its unused store runs no hook for the past', async () => {
+  const cwd = scratch();
+  writeFiles(cwd, { 'conf.d/h.toml': `[[hook]]\nkeys = ["/a"]\ncommand = "cat >> ${cwd}/events"\n` });
+  const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };
+  const [first, unused] = await Promise.all([
+    Daemon.start({ advertise, args: ['--no-render'] }),
+    Daemon.start({ advertise, cwd, args: ['--confdir', cwd] }),
+  ]);
+  expect(await unused.confetctl('wait', '--local')).toMatchObject({ code: 0 });
+  await unused.stop();
+  for (const value of ['1', '2', '3']) await first.confetctl('put', '/a', value);
+
+  const [a, b] = [first, unused].map(({ peerPort }) => `http://127.0.0.1:${peerPort}`);
+  const [id = ''] = (await first.confetctl('member', 'list')).stdout.split(',');
+  await first.confetctl('member', 'update', id, `--peer-urls=${a}`);
+  expect(await first.confetctl('member', 'add', 'b', `--peer-urls=${b}`)).toMatchObject({ code: 0 });
+  const joined = await Daemon.start({
+    cwd,
+    args: [
+      `--confdir=${cwd}`,
+      '--name=b',
+      `--listen-peer-urls=${b}`,
+      `--initial-advertise-peer-urls=${b}`,
+      `--initial-cluster=default=${a},b=${b}`,
+      '--initial-cluster-state=existing',
+    ],
+  });
+  expect(await joined.confetctl('put', '--wait', '/a', '4')).toMatchObject({ code: 0 });
+  expect(readFileSync(join(cwd, 'events'), 'utf8').match(/"value":"\d"/g)).toEqual(['"value":"4"']);
 });
 
 test('a daemon with another backend reports a member with data, but not an unused one', async () => {

@@ -4,8 +4,6 @@ import type { KeyUpdate, Pair, Source, SourceListener } from '../../../src/rende
 import { inSubtrees } from '../../../src/render/backends/subtree.js';
 import type { World } from './world.js';
 
-const ORIGIN = 'c1';
-
 /** The store, with every revision that it has had. */
 export class Keys {
   readonly #world: World;
@@ -13,6 +11,7 @@ export class Keys {
   /** Each subscription's reaction to a new revision, or to a change of `isReachable`. */
   readonly #subscribers = new Set<() => void>();
   readonly #changes: { readonly key: string; readonly revision: number }[] = [];
+  #origin = 'c1';
   #isReachable = true;
   /** No hook can resume before this revision. */
   #compacted = 0;
@@ -64,6 +63,13 @@ export class Keys {
     return modRevision;
   }
 
+  /** Replaces the store with a restored one, whose keys differ by `values`. Its revisions go on, as if they were bumped. */
+  restore(values: Readonly<Record<string, string | undefined>>): void {
+    this.#origin = `c1-${this.revision}`;
+    this.#world.trace.add('keys', 'the store is restored');
+    this.put(values);
+  }
+
   setReachable(isReachable: boolean): void {
     this.#isReachable = isReachable;
     for (const notify of this.#subscribers) notify();
@@ -98,7 +104,7 @@ export class Keys {
 
   #snapshot(subtrees: readonly string[], revision = this.revision) {
     const pairs = this.#pairs(subtrees, revision).sort((a, b) => (a.key < b.key ? -1 : 1));
-    return { origin: ORIGIN, revision, pairs };
+    return { origin: this.#origin, revision, pairs };
   }
 
   /** Returns a function that brings a listener up to date. After an outage, it may get a snapshot instead of changes. */
@@ -107,7 +113,10 @@ export class Keys {
     const hook = listener.resumeFrom && this.#world.hooks?.checkOf(subtrees);
     let delivered: number | undefined;
     let isConnected: boolean | undefined;
+    let origin = this.#origin;
     return () => {
+      if (origin !== this.#origin) delivered = undefined;
+      origin = this.#origin;
       if (isConnected !== this.#isReachable) {
         isConnected = this.#isReachable;
         if (isConnected) listener.connected('the store');
@@ -121,7 +130,7 @@ export class Keys {
       hook?.onReceived(revision);
       if (from === undefined || (hook !== undefined && from < this.#compacted)) {
         const position = listener.resumeFrom?.();
-        const canResume = position?.origin === ORIGIN && position.revision >= this.#compacted;
+        const canResume = position?.origin === this.#origin && position.revision >= this.#compacted;
         from = canResume ? position.revision : revision;
         if (hook === undefined) this.snapshotRevision = revision;
         else

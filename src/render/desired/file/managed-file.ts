@@ -195,6 +195,8 @@ export class ManagedFile {
   /** Whether a supervised command may start with the file that is in place. */
   get isUsable(): boolean {
     const { reason } = this;
+    // The command starts without the items that a restore has brought back.
+    if (reason?.code === 'SourceChanged' && this.isUnmanaged && this.resource.item !== undefined) return true;
     const isPaused = (reason?.code === 'GroupBlocked' ? reason.cause : reason)?.code === 'Paused';
     return (this.#latest?.isUsable === true && (isPaused || !this.isUnmanaged)) || awaitsStart(reason);
   }

@@ -123,22 +123,22 @@ export const BLOCKED = {
   }),
 
   /** The keys are older than the file. This ends when the source catches up. */
-  SourceBehind: entry<{ kind: 'older'; needed: number; revision: number } | { kind: 'changedWhileStopped' }>({
+  SourceBehind: entry<
+    { kind: 'older' | 'olderThanSeen'; needed: number; revision: number } | { kind: 'changedWhileStopped' }
+  >({
     summary: 'the keys are older than the file',
     keepsOldFile: always,
     quotes: 'names',
     message: (source) =>
-      source.kind === 'older'
-        ? `source is behind: the file was rendered from revision ${source.needed}, this is ${source.revision}`
-        : 'the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster',
+      source.kind === 'changedWhileStopped'
+        ? 'the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster'
+        : `source is behind: ${source.kind === 'older' ? 'the file was rendered from' : 'this host has seen'} revision ${source.needed}, this is ${source.revision}`,
     steps: (_, situation) => acceptSource('To replace the file without waiting for newer keys', situation),
   }),
 
-  /** The keys belong to another history than the file. This lasts until an operator accepts them. */
+  /** The keys belong to another history than the host has seen. All its files and hooks wait until an operator accepts them. */
   SourceChanged: entry<
-    | { kind: 'restored'; revision: number }
-    | { kind: 'otherCluster'; before: string; now: string }
-    | { kind: 'lostRevision' }
+    { kind: 'restored' } | { kind: 'otherCluster'; before: string; now: string } | { kind: 'lostRevision' }
   >({
     summary: 'the keys come from another cluster or a backup',
     keepsOldFile: always,
@@ -146,18 +146,21 @@ export const BLOCKED = {
     message(source) {
       switch (source.kind) {
         case 'restored':
-          return `the store was restored from a snapshot since the file was rendered from its revision ${source.revision}`;
+          return 'the store was restored from a snapshot';
         case 'otherCluster':
-          return `the file was rendered from the keys of another cluster, ${source.before}, and this one is ${source.now}`;
+          return `this host has had the keys of another cluster, ${source.before}, and this one is ${source.now}`;
         case 'lostRevision':
-          return 'the store or the state directory was restored or has lost data since the file was rendered';
+          return 'the store or the state directory was restored or has lost data';
       }
     },
-    steps: (_, situation) => [
-      ...acceptSource('Check the keys. To accept them', situation),
-      // Unlike other guards, this one blocks all hosts for the same cause.
-      { ...run('To accept them for all blocked files on all hosts', 'accept'), hosts: '*' },
-    ],
+    steps: (_, situation) =>
+      situation.isDaemon
+        ? [
+            run('Check the keys. To accept them for all files and hooks of this host', 'accept'),
+            // Unlike other guards, this one blocks all hosts for the same cause.
+            { ...run('To accept them on all hosts', 'accept'), hosts: '*' },
+          ]
+        : acceptSource('Check the keys. To accept them', situation),
   }),
 
   /** The members of the cluster disagree about the keys. */

@@ -44,6 +44,8 @@ export const INVARIANTS = [
   'a restart changes nothing',
   'nothing happens while conf.d is empty',
   'what an empty conf.d has held up is applied',
+  'nothing happens after a restore until it is accepted',
+  'an accepted restore is applied',
   'a service starts after it has rejected a change',
   'staged files are removed',
 ] as const;

@@ -58,6 +58,8 @@ export class LivenessCheck {
     await this.#emptyConfd();
     await this.#bootAfterRejection();
     if (hooks !== undefined) await hooks.recover();
+    await this.#restoreStore();
+    if (hooks !== undefined) await hooks.recover();
     await host.restart(10_000);
   }
 
@@ -318,6 +320,38 @@ export class LivenessCheck {
     for (const check of hooks?.checks ?? []) check.onDaemon();
     await setEmpty(false);
     await this.#converge('what an empty conf.d has held up is applied', CHANGE_MS);
+  }
+
+  /** A restore changes keys, and removes or brings back items. The next recovery of the hooks shows that they get a gap. */
+  async #restoreStore(): Promise<void> {
+    const { host, hooks, keys, clock, checks, destinations, totals } = this.#world;
+    const work = () => this.#work() + (totals['runs of hooks'] ?? 0);
+    await sleep(clock, CHANGE_MS);
+    const before = work();
+    const value = String(keys.revision + 1);
+    const files = destinations.filter(({ key }) => keys.value(key)?.includes(':') !== true);
+    checks.rates.onStimulus();
+    keys.restore(
+      Object.fromEntries([
+        ...files.map(({ key, isItem }) => [key, isItem && this.#dice.chance(0.3) ? undefined : value]),
+        ...(hooks?.checks ?? []).map(({ hook }) => [`${hook.directory}/1`, value]),
+      ]),
+    );
+    if (this.#dice.chance(0.5)) await host.restart(10_000);
+    await sleep(clock, SCAN_MS + CHANGE_MS);
+    const { process, session } = await this.#daemon();
+    const status = await process.request('status', () => session.status());
+    const codes = [...status.resources, ...status.hooks].map((one) => one.status?.reason?.code);
+    const invariant = 'nothing happens after a restore until it is accepted';
+    this.#world.check(invariant, work() === before, 'a file was written or reloaded, or a hook has run');
+    this.#world.check(
+      invariant,
+      codes.every((code) => code === 'SourceChanged'),
+      codes.join(' '),
+    );
+    for (const check of hooks?.checks ?? []) check.onDaemon();
+    await host.operate('accept all', (running) => running.accept(undefined));
+    await this.#converge('an accepted restore is applied', CHANGE_MS);
   }
 
   /** A service rejects a change. Then it is stopped, confetd is restarted, and the service is started, as at a boot. */

@@ -10,7 +10,6 @@ import {
   paused,
   type SourceInput,
   sourceBehind,
-  sourceChanged,
   tooFewKeys,
 } from '../../../../src/render/desired/guards.js';
 
@@ -32,9 +31,8 @@ describe('paused', () => {
   });
 });
 
-describe('sourceChanged and sourceBehind', () => {
+describe('sourceBehind', () => {
   const ORIGIN = storeOrigin(1n, 2);
-  const RESTORED = storeOrigin(1n, 2 ** 48);
   interface Case extends Partial<Omit<SourceInput, 'file' | 'source'>> {
     readonly file?: Partial<SourceInput['file']>;
     readonly source?: Partial<SourceInput['source']>;
@@ -46,11 +44,6 @@ describe('sourceChanged and sourceBehind', () => {
     ['a later revision', { source: { revision: 11 } }, undefined],
     ['a copy that lags', { source: { revision: 9, newest: 10 } }, 'SourceBehind older'],
     ['a copy that lags, without a leader', { source: { revision: 9 } }, 'SourceBehind older'],
-    ['a store that went back', { source: { revision: 9, newest: 9 } }, 'SourceChanged lostRevision'],
-    ['a store that went back, and has grown since', { source: { revision: 20 }, lostRevision: true }, 'SourceChanged lostRevision'],
-    ['a restored snapshot', { source: { origin: RESTORED, revision: 20 } }, 'SourceChanged restored'],
-    ['another cluster', { source: { origin: 'ff', revision: 20 } }, 'SourceChanged otherCluster'],
-    ['another cluster after an unused one', { file: { revision: 1, foundKeys: false }, source: { origin: 'ff' } }, undefined],
     ['an accepted source', { file: { origin: '' }, source: { revision: 1 } }, undefined],
     ['a backend without a history', { file: { origin: 'redis:a' }, source: { origin: 'redis:a', revision: 1 } }, undefined],
     ['a changed file, without a leader', { changedWhileStopped: true }, 'SourceBehind changedWhileStopped'],
@@ -58,13 +51,12 @@ describe('sourceChanged and sourceBehind', () => {
     ['a changed file, after catching up', { changedWhileStopped: true, source: { newest: 10 } }, undefined],
   ])('%s', (_case, { file, source, ...rest }, expected) => {
     const input = {
-      file: { origin: ORIGIN, revision: 10, foundKeys: true, ...file },
+      file: { origin: ORIGIN, revision: 10, ...file },
       source: { origin: ORIGIN, revision: 10, newest: undefined, ...source },
-      lostRevision: false,
       changedWhileStopped: false,
       ...rest,
     };
-    const reason = sourceChanged(input) ?? sourceBehind(input);
+    const reason = sourceBehind(input);
     expect(reason && `${reason.code} ${reason.kind}`).toBe(expected);
   });
 });

@@ -1,15 +1,17 @@
 import { expect, test } from 'vitest';
 import { explain, type Reason } from '../../../../../src/render/model/reasons/table.js';
 
-const restored: Reason = { code: 'SourceChanged', kind: 'restored', revision: 7 };
+const restored: Reason = { code: 'SourceChanged', kind: 'restored' };
 
 test('a command is suggested only if there is a daemon or a store to receive it', () => {
   const commands = (text: string) => text.match(/confet(ctl|d once) .*/g);
   expect(commands(explain(restored, { dest: '/a b' }))).toEqual(['confetd once with --accept-source']);
-  expect(commands(explain(restored, { dest: '/a b', isDaemon: true }))).toEqual(["confetctl accept '/a b'"]);
+  expect(commands(explain(restored, { dest: '/a b', isDaemon: true }))).toEqual(['confetctl accept --all']);
+  const behind: Reason = { code: 'SourceBehind', kind: 'changedWhileStopped' };
+  expect(commands(explain(behind, { dest: '/a b', isDaemon: true }))).toEqual(["confetctl accept '/a b'"]);
   expect(
     commands(explain(restored, { dest: '/a', isDaemon: true, storeFlags: ['--endpoints=e:1'] })),
-  ).toEqual(['confetctl accept /a', "confetctl accept --all --hosts '*' --endpoints=e:1"]);
+  ).toEqual(['confetctl accept --all', "confetctl accept --all --hosts '*' --endpoints=e:1"]);
 });
 
 test('a blocked host offers the rollback of the host that has failed, not that of its own changes', () => {

@@ -57,7 +57,7 @@ describe('for_each', () => {
     expect(rig.commands.slice(before)).toEqual(['reload']);
     expect(rig.events.filter(({ type }) => type === 'pruned')).toMatchObject([{ dest: '/out/c.conf' }]);
     expect(rig.statuses()).toHaveLength(1);
-    expect(rig.files.paths('/state')).toHaveLength(1);
+    expect(rig.files.stateOfFiles()).toHaveLength(1);
     await rig.put({ '/sites/c/x': '1' });
     expect(files(rig)).toEqual(['a.conf', 'c.conf']);
   });
@@ -202,7 +202,7 @@ describe('for_each', () => {
       await again.clock.yield();
       expect(files(again), `after step ${step}`).toEqual([]);
       expect(reloads.at(-1), `after step ${step}`).toEqual([]);
-      expect(again.files.paths('/state'), `after step ${step}`).toEqual([]);
+      expect(again.files.stateOfFiles(), `after step ${step}`).toEqual([]);
       if (finished) break;
     }
   });

@@ -67,7 +67,7 @@ describe.each(SURVIVORS)('when %s', (_name, survivors) => {
         expect(rig.out('x'), `after step ${step}`).toBe('new');
         expect(rig.status('x').pending, `after step ${step}`).toBe('');
         expect(survived.paths('/out'), `after step ${step}`).toEqual(['/out/x']);
-        expect(survived.paths('/state').length, `after step ${step}`).toBe(1);
+        expect(survived.stateOfFiles().length, `after step ${step}`).toBe(1);
         // Not too few: the service has seen what is there now.
         expect(reloads.at(-1), `after step ${step}`).toBe('new');
         expect(reloads.length - earlier, `after step ${step}`).toBeLessThanOrEqual(2);

@@ -63,7 +63,7 @@ describe.each(NIGHTLY ? SURVIVORS : SURVIVORS.slice(0, 2))('a service when %s', 
           pending: later === end ? '' : expect.stringMatching(/^retry in \d+s$/),
         });
         expect(survived.paths('/out')).toEqual(['/out/x', '/out/y']);
-        expect(survived.paths('/state')).toHaveLength(2);
+        expect(survived.stateOfFiles()).toHaveLength(2);
         // Each of the three starts may offer the change.
         expect(service.applied.filter((one) => one.includes('bad')).length).toBeLessThanOrEqual(3);
 

@@ -26,7 +26,7 @@ describe('rollback_on_reload_failure', () => {
     await rig.advance(1000);
     expect(rig.out('x')).toBe('2');
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
-    expect(rig.files.paths('/state')).toHaveLength(1);
+    expect(rig.files.stateOfFiles()).toHaveLength(1);
   });
 
   it('keeps the reload of the previous file due until it succeeds', async () => {

@@ -6,14 +6,17 @@ import { wiped } from '../support/wiped.js';
 describe('accepting the source', () => {
   const both = [resource('x'), resource('y')];
 
-  /** `x` is blocked for want of keys, `y` since its source is another cluster; `z` is up to date. */
+  /** `x` is blocked for want of keys, `y` since its source is behind; `z` is up to date. */
   async function blocked(options: ConstructorParameters<typeof Rig>[0] = {}): Promise<Rig> {
-    const before = new Rig({ source: sourceOf({ '/y': '1' }) }).template('y', '*/y').template('z', '@rev');
+    const before = new Rig({ source: sourceOf({ '/y': '1' }, 60) })
+      .template('y', '*/y')
+      .template('z', '@rev');
     await before.start(resource('y'));
     await before.renderer.shutdown();
     const source = sourceOf({ '/z': '' }, 50);
-    source.origin = 'c2';
-    const rig = wiped({}, { source, files: before.files.reboot('all'), ...options });
+    const files = before.files.reboot('all');
+    await files.remove('/state/source.json');
+    const rig = wiped({}, { source, files, ...options });
     return rig.start(...both, resource('z'));
   }
 
@@ -54,7 +57,7 @@ describe('accepting the source', () => {
     const rig = new Rig({ source, files: before.files.reboot('all') }).template('y', '*/y');
     await rig.start(resource('y'));
     expect(rig.out('y')).toBe('new');
-    expect(rig.status('y').lastError).toMatch(/^the store was restored from a snapshot since the file was/);
+    expect(rig.status('y').lastError).toMatch(/^the store was restored from a snapshot/);
   });
 
   it('is remembered until the file can be written', async () => {
@@ -80,7 +83,7 @@ describe('accepting the source', () => {
     await rig.renderer.idle();
     expect(rig.out('y')).toBe('3');
     expect(rig.status('y').lastError).toContain(
-      reasonText({ code: 'SourceChanged', kind: 'otherCluster', before: 'c2', now: 'c3' }),
+      reasonText({ code: 'SourceChanged', kind: 'otherCluster', before: 'c1', now: 'c3' }),
     );
   });
 

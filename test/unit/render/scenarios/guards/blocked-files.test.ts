@@ -29,8 +29,8 @@ describe('guards', () => {
     await restored.start(resource('x'));
     restored.source.confirm();
     await restored.renderer.idle();
-    const reason = expect.stringMatching(/restored or has lost data since /);
-    expect(restored.status('x').commands).toEqual(['confetctl accept /out/x']);
+    const reason = expect.stringMatching(/restored or has lost data/);
+    expect(restored.status('x').commands).toContain('confetctl accept --all');
     expect(restored.status('x')).toMatchObject({ state: 'blocked', lastError: reason });
     // Services go on registering, and the revision passes that of the file.
     while (restored.source.revision < 15) await restored.put({ '/a': `old ${restored.source.revision}` });
@@ -139,7 +139,8 @@ describe('guards', () => {
     expect(again.out('x')).toBe('1');
     expect(again.status('x').lastError).toContain('the keys of another cluster, c1, and this one is c2');
     await expect(again.renderer.controls.accept('/out/y')).rejects.toThrow(`${UNKNOWN_DEST} /out/y`);
-    await again.renderer.controls.accept('/out/x');
+    await expect(again.renderer.controls.accept('/out/x')).rejects.toThrow('confetctl accept --all');
+    await again.renderer.controls.accept(undefined);
     await again.renderer.idle();
     expect(again.out('x')).toBe('2');
     expect(again.status('x').state).toBe('up_to_date');

@@ -20,7 +20,7 @@ function once(
   });
 }
 
-const saved = ({ files }: Rig): unknown => files.paths('/state').map((path) => [path, files.text(path)]);
+const saved = ({ files }: Rig): unknown => files.stateOfFiles().map((path) => [path, files.text(path)]);
 
 describe('a one-shot run', () => {
   it('goes on after errors, and says what failed', async () => {

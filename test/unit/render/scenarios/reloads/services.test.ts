@@ -13,7 +13,7 @@ describe('a service', () => {
     await rig.put({ '/a': '2', '/b': '2' });
     expect(rig.service.applied).toEqual(['change x=1 y=1', 'change x=2 y=2']);
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '', lastError: '' });
-    expect(rig.files.paths('/state')).toHaveLength(2);
+    expect(rig.files.stateOfFiles()).toHaveLength(2);
     expect(rig.commands).toEqual([]);
   });
 

@@ -99,6 +99,11 @@ export class MemoryFiles implements RenderFiles {
     return [...this.#names.keys()].filter((path) => dirname(path) === directory).sort();
   }
 
+  /** The files in the state directory, except for the host's position in its store. */
+  stateOfFiles(): string[] {
+    return this.paths('/state').filter((path) => path !== '/state/source.json');
+  }
+
   makeDirectoryNow(directory: string): void {
     this.#directories.add(directory);
   }
