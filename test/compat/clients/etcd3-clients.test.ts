@@ -1,9 +1,11 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Etcd3, EtcdAuthenticationFailedError, EtcdPermissionDeniedError, type IOptions } from 'etcd3';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { Reader } from '../../e2e/how-to/reader.js';
 import { Child, run } from '../../support/child.js';
 import { CLUSTER_TEST_TIMEOUT_MS } from '../../support/cluster.js';
+import { writeFiles } from '../../support/daemon.js';
 import { buildGoProgram } from '../../support/go-program.js';
 import { goCompiler, pythonWith } from '../../support/peers.js';
 import { PASSWORD, SecuredStore, USER } from './secured-store.js';
@@ -95,4 +97,31 @@ describe('with a certificate and a password,', () => {
     },
     6 * CLUSTER_TEST_TIMEOUT_MS,
   );
+});
+
+test('docs/how-to/program.md: a program with its own user reads and watches its keys', async () => {
+  // The page's commands would ask for the passwords.
+  const passwords = { '--user root': '--user root:secret', 'user add shop': 'user add shop:hidden' };
+  const reader = await Reader.open('program', [], passwords);
+  const daemon = await reader.startDaemon(['--no-render', '--bcrypt-cost', '4']);
+  const setup =
+    'confetctl user add root:secret; confetctl user grant-role root root; confetctl auth enable';
+  expect(await reader.run(setup)).toMatchObject({ code: 0 });
+  await reader.follow('user');
+
+  const { directory } = reader;
+  writeFiles(directory, { 'shop.mjs': reader.block('shop.mjs').replace('127.0.0.1:2379', daemon.endpoint) });
+  symlinkSync(join(process.cwd(), 'node_modules'), join(directory, 'node_modules'));
+  const program = new Child('/bin/sh', ['-c', `exec ${reader.block('run')}`], {
+    cwd: directory,
+    env: { SHOP_PASSWORD: 'hidden' },
+  });
+  onTestFinished(async () => void (await program.end('SIGTERM')));
+  await program.printed('Welcome\n');
+  reader.expectOutput('run', program.stdout);
+
+  await reader.run(reader.inline('confetctl --user'));
+  await program.printed(reader.inline('/shop/banner is now'));
+  await reader.run('confetctl --user root:secret del /shop/banner');
+  await program.printed('/shop/banner was deleted');
 });

@@ -13,7 +13,7 @@ test('every file and directory that ARCHITECTURE.md names is there', () => {
   const missing = pathsIn(page).filter(
     (path) =>
       !known.some((file) => file === path || `${file}/`.endsWith(path)) &&
-      !['src/', 'decisions/'].includes(path),
+      path !== 'src/',
   );
   expect(missing).toEqual([]);
 });
