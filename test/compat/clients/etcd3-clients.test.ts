@@ -104,8 +104,7 @@ test('docs/how-to/program.md: a program with its own user reads and watches its 
   const passwords = { '--user root': '--user root:secret', 'user add shop': 'user add shop:hidden' };
   const reader = await Reader.open('program', [], passwords);
   const daemon = await reader.startDaemon(['--no-render', '--bcrypt-cost', '4']);
-  const setup =
-    'confetctl user add root:secret; confetctl user grant-role root root; confetctl auth enable';
+  const setup = 'confetctl user add root:secret; confetctl user grant-role root root; confetctl auth enable';
   expect(await reader.run(setup)).toMatchObject({ code: 0 });
   await reader.follow('user');
 

@@ -11,9 +11,7 @@ function pathsIn(text: string): readonly string[] {
 test('every file and directory that ARCHITECTURE.md names is there', () => {
   const known = readdirSync('src', { recursive: true }).map(String);
   const missing = pathsIn(page).filter(
-    (path) =>
-      !known.some((file) => file === path || `${file}/`.endsWith(path)) &&
-      path !== 'src/',
+    (path) => !known.some((file) => file === path || `${file}/`.endsWith(path)) && path !== 'src/',
   );
   expect(missing).toEqual([]);
 });
