@@ -27,7 +27,7 @@ const FILES: Readonly<Record<string, Generate>> = {
     toMarkdown(
       await confetctlManual(),
       'docs/generator/manuals/confetctl.ts',
-      'confetctl reads and changes the keys of confetd or etcd, and shows the state of the files that are rendered from them. This page lists its commands, and each flag with its default. Other pages explain the [exit codes](exit-codes.md) and the [differences from etcdctl](compatibility/etcd.md#etcdctl).',
+      'confetctl reads and changes the keys of confetd or etcd, and shows the state of the files that are rendered from them. This page lists its commands, and each flag with its default. Other pages explain [files of keys and list syncs](key-files.md), the [exit codes](exit-codes.md) and the [differences from etcdctl](compatibility/etcd.md#etcdctl).',
     ),
   'docs/reference/functions.md': functionsPage,
   'docs/reference/metrics.md': metricsPage,

@@ -38,17 +38,17 @@ const SECTIONS = [
   {
     names: /^confetd_render_/,
     heading: 'Metrics of rendered files',
-    text: "The label `resource` is the name of the resource in conf.d, and `dest` is the path of the rendered file. The [reference of states](states.md) lists the values of `state` and `reason`. The *source* is the backend from which confetd reads the keys.\n\nA file always has series of its own while it isn't up to date, has a warning, has failed its last reload, or holds a certificate that expires within 30 days. So its alerts fire however many files there are. Of the other files, only the first 2,000 without `for_each` have series, which keeps scrapes cheap; `confetd_render_resources` counts them all. The counters of a `for_each` are the sums over its files, and their `dest` is the one in conf.d, such as `/etc/nginx/sites/{{name}}.conf`.",
+    text: "The label `resource` is the name of the resource in conf.d, and `dest` is the path of the rendered file. The [reference of states](states.md) lists the values of `state` and `reason`. The *source* is the backend from which confetd reads the keys.\n\nA file always has series of its own while it isn't up to date, has a warning, has failed its last reload, or holds a certificate that expires within 30 days. Of the other files, only the first 2,000 without `for_each` have series. The counters of a `for_each` are the sums over its files, and their `dest` is the one in conf.d, such as `/etc/nginx/sites/{{name}}.conf`.",
   },
   {
     names: /^confetd_hook_/,
     heading: 'Metrics of hooks',
-    text: 'A [hook](../how-to/hook.md) runs a command or calls a URL when keys change. The label `hook` is its name, as `confetctl status` shows it.',
+    text: 'The label `hook` is the name of a [hook](../how-to/hook.md), as `confetctl status` shows it.',
   },
   {
     names: /^confetd_/,
     heading: 'Metrics of certificates, store proxies and snapshots',
-    text: 'The certificates here are those of the daemon itself, such as `--cert-file`. A store proxy is a confetd with `--proxy on`, which forwards requests to the members of the store.',
+    text: 'The certificates here are those of the daemon itself, such as `--cert-file`.',
   },
   {
     names: /^/,
@@ -71,11 +71,11 @@ export function metricsPage(): string {
   return `# Metrics
 <!-- Generated from src/server/metrics/ by npm run docs. Don't edit. -->
 
-confetd serves metrics for Prometheus at \`/metrics\`, on its client port and on the address that you give with \`--metrics-addr\`. This page lists them. The [guide to monitoring](../how-to/monitor.md) shows how to scrape them, and has alerts and a dashboard.
+confetd serves metrics for Prometheus at \`/metrics\`, on its client port and on the address that you give with \`--metrics-addr\`. The [guide to monitoring](../how-to/monitor.md) shows how to scrape them, and has alerts and a dashboard.
 
-If you watch only one metric, take \`confetd_render_resource_ready\`: the query \`confetd_render_resource_ready == 0\` lists the files that aren't up to date.
+If you watch only one metric, take \`confetd_render_resource_ready\`.
 
-Counters start at 0 whenever the part of the daemon that they describe, the store or the renderer, starts. confetd also serves the usual \`process_*\` and \`nodejs_*\` metrics. Sampling the delay of the event loop would keep an idle daemon awake, so \`nodejs_eventloop_active_seconds_total\`, the time during which the store's thread was busy, takes the place of \`nodejs_eventloop_lag_*\`.
+Counters start at 0 whenever the store or the renderer that they describe starts. confetd also serves the usual \`process_*\` and \`nodejs_*\` metrics. The metric \`nodejs_eventloop_active_seconds_total\`, the time during which the store's thread was busy, takes the place of \`nodejs_eventloop_lag_*\`.
 
 ${sections.join('\n')}`;
 }

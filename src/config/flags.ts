@@ -106,7 +106,7 @@ export const DAEMON_FLAGS = {
       default: true,
     }),
     'report-ttl': flag.seconds(
-      'how long a host that has stopped or vanished stays in `confetctl status`; a member stays until it is removed',
+      'how long a host that has stopped or vanished stays in `confetctl status`; a member that has managed files stays until `confetctl forget`',
       3_600,
     ),
     'state-dir': flag.string(

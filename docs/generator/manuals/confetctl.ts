@@ -1,6 +1,5 @@
 // The manual of confetctl. Commands and flags are described by the definitions that --help uses.
 import { isDeepStrictEqual } from 'node:util';
-import { EXAMPLES } from '../../../src/cli/confetctl/help.js';
 import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/invocation/globals.js';
 import { COMMANDS, COMMANDS_BY_HEADING } from '../../../src/cli/confetctl/registry.js';
 import { API_2 } from '../../../src/cli/etcdctl-v2/registry.js';
@@ -49,10 +48,17 @@ function common<Item>(items: readonly Item[]): readonly Item[] {
   });
 }
 
+const exampleLine = ([example, purpose]: Row): string => `${example}  # ${purpose}`;
+
 function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
   // The first line of a description continues the summary, so it can't stand alone.
   const commonLines = common(commands.flatMap(({ lines }) => lines.slice(1))).filter((line) => line !== '');
-  const commonFlags = common(commands.flatMap(({ flags }) => flags));
+  const allFlags = commands.flatMap(({ flags }) => flags);
+  const uses = (row: Row) => allFlags.filter((other) => isDeepStrictEqual(other, row)).length;
+  // If a flag has several meanings, only the most frequent one is common.
+  const commonFlags = common(allFlags).filter(
+    (row) => !allFlags.some((other) => other[0] === row[0] && uses(other) > uses(row)),
+  );
   const isCommon = (row: Row) => commonFlags.some((other) => isDeepStrictEqual(other, row));
 
   const describe = ({ usage, summary, lines, examples, flags }: CommandHelp): Block => {
@@ -64,7 +70,7 @@ function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
     return section(
       usage.trim(),
       ...helpText(`${summary.replace(/^./, (first) => first.toUpperCase())}. ${description}`),
-      ...examples.map(([example, purpose]) => code(`# ${purpose}\n${example}`, 'sh')),
+      ...(examples.length > 0 ? [code(examples.map(exampleLine).join('\n'), 'sh')] : []),
       ...(shared.length > 0 ? [paragraph(`Common flags: ${flagList(shared)}.`)] : []),
       terms(flags.filter((row) => !isCommon(row))),
     );
@@ -73,7 +79,9 @@ function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
   return [
     section(
       'What commands have in common',
-      paragraph('These flags belong to several commands. Each command below names the ones that it takes.'),
+      paragraph(
+        'These flags belong to several commands. Each command below names the ones that it takes, and describes any that differ.',
+      ),
       terms(commonFlags),
       ...commonLines.map(paragraph),
     ),
@@ -83,17 +91,17 @@ function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
   ];
 }
 
-/** The commands of API 2 that work, by name. The others only say what to use instead. */
-async function api2Rows(): Promise<readonly Row[]> {
-  const rows: Row[] = [];
+/** The names of the commands of API 2 that work. The others only say what to use instead. */
+async function api2Names(): Promise<readonly string[]> {
+  const names: string[] = [];
   for (const [name, entry] of Object.entries(API_2.commands)) {
     const command = await entry.load().catch((error: unknown) => {
       if (error instanceof ExitError) return undefined;
       throw error;
     });
-    if (command !== undefined) rows.push([name, entry.summary]);
+    if (command !== undefined) names.push(`\`${name}\``);
   }
-  return rows;
+  return names;
 }
 
 export async function confetctlManual(): Promise<Manual> {
@@ -102,7 +110,7 @@ export async function confetctlManual(): Promise<Manual> {
     manSection: 1,
     summary: 'controls confetd and etcd',
     blocks: [
-      section('Synopsis', code('confetctl [flags] <command> [args…]'), terms(EXAMPLES)),
+      section('Synopsis', code('confetctl [flags] <command> [args…]')),
       section(
         'Global flags',
         paragraph(
@@ -114,9 +122,11 @@ export async function confetctlManual(): Promise<Manual> {
       section(
         'Commands of API 2',
         paragraph(
-          'These commands exist for scripts that use etcd’s old v2 API. A command that exists only in API 2, such as `ls`, works as it is. A command that exists in both APIs uses API 2 if you set `ETCDCTL_API=2`, or give it a flag that only API 2 has, as in `watch KEY --forever`. The key `foo` of API 2 is `/foo` in API 3. To see the flags of a command, run it with --help.',
+          `These commands exist for scripts that use etcd’s old v2 API: ${(await api2Names()).join(', ')}. Run one with --help to see what it does, and its flags.`,
         ),
-        terms(await api2Rows()),
+        paragraph(
+          'A command that exists only in API 2, such as `ls`, works as it is. A command that exists in both APIs uses API 2 if you set `ETCDCTL_API=2`, or give it a flag that only API 2 has, as in `watch KEY --forever`. The key `foo` of API 2 is `/foo` in API 3.',
+        ),
       ),
     ],
     seeAlso: ['confetd(8)'],

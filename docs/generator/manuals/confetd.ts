@@ -18,19 +18,16 @@ const FLAGS: FlagSet = DAEMON_FLAGS;
 const TEMPLATE_WITHOUT_CONFD = section(
   'A template without conf.d',
   paragraph(
-    '`confetd render --template IN:OUT` renders the template IN to the file OUT, without a resource. For example, `confetd render env --template app.hbs:app.conf` writes app.conf from environment variables. Without `:OUT`, the result is printed. If a command follows `--`, it runs in place of confetd once all templates have been rendered.',
+    '`confetd render --template IN:OUT` renders the template IN to the file OUT, without a resource. If you give several templates and one fails, nothing is printed or written, and no command is run.',
   ),
   paragraph(
     'What causes the warning `TemplateMistake` in a resource, such as printing an unset `.Env.PORT`, is an error here. Only a word such as `off` that a Go condition takes for true remains a warning.',
   ),
   paragraph(
-    'The template sees all keys, and finds its partials and includes next to IN. If no template reads a key, confetd contacts no backend. If you name no backend, it reads this host’s store, and fails at once if that isn’t running. If you give several templates and one fails, nothing is printed or written.',
+    'The template sees all keys, and finds its partials and includes next to IN, or in the working directory if IN is `-`. If no template reads a key, confetd contacts no backend. If you name no backend, it reads this host’s store, and fails at once if that isn’t running.',
   ),
   paragraph(
-    'An existing OUT is replaced atomically, and keeps its mode and owner. A new OUT gets the mode that the umask allows, and is executable if IN is. If keys come from Vault, it gets no permissions for other accounts. With --diff or --exit-code, confetd only compares OUT with the result, and doesn’t write it.',
-  ),
-  paragraph(
-    'If IN is `-`, the template comes from standard input, and its partials from the working directory. The template’s language is Handlebars, unless you add `--language go`.',
+    'An existing OUT is replaced atomically, and keeps its mode and owner. A new OUT gets the mode that the umask allows, and is executable if IN is. If keys come from Vault, it gets no permissions for other accounts. With --diff or --exit-code, confetd only compares OUT with the result.',
   ),
   paragraph(
     'If IN is a directory, each file below it is rendered to the same path below OUT, without the extension `.hbs`, `.tmpl` or `.template`. A `.template` that has only envsubst’s placeholders, such as `$PORT`, is refused. Partials and includes are looked for in IN, and a file that another one includes by name is not rendered by itself. Hidden directories are skipped. If OUT is IN, or inside it, only files with those extensions are rendered.',
@@ -40,19 +37,19 @@ const TEMPLATE_WITHOUT_CONFD = section(
 const SUPERVISED_COMMAND = section(
   'A supervised command',
   paragraph(
-    'confetd can start a service as its child process, which is useful in a container. Put the command after `--`, as in `confetd -- ./server`, or into the table `[exec]` of confd.toml.',
+    'confetd can start a service as its child process. Put the command after `--`, as in `confetd -- ./server`, or into the table `[exec]` of confd.toml.',
   ),
   paragraph(
     'confetd starts the command once every file is up to date. A blocked file doesn’t delay the start if confetd has rendered it earlier, and neither does a paused file that exists. If the backend delivers no keys within `--timeout`, the command starts with the files that are on the disk, provided that confetd has rendered all of them and they pass their checks.',
   ),
   paragraph(
-    'The command counts as the service of every file whose resource has neither `service` nor `reload_cmd`. When such a file changes, confetd restarts the command, or sends it the `reload_signal`. That happens at most once a second, and never with `--sync-only`. If the command then exits within `healthy_for`, or fails its `probe`, confetd restores the previous files and starts the command again. Sending a signal doesn’t prove that the command has loaded the files, so after a signal they are up to date with a warning.',
+    'The command counts as the service of every file whose resource has neither `service` nor `reload_cmd`. When such a file changes, confetd restarts the command, or sends it the `reload_signal`. That happens at most once a second, and never with `--sync-only`. If the command then exits within `healthy_for`, or fails its `probe`, confetd restores the previous files and starts the command again. A signal proves nothing, so after a signal the files are up to date with a warning.',
   ),
   paragraph(
     'When confetd or the command exits, so does the other. confetd exits with the command’s exit code, or with 0 if the command was ended by its `kill_signal`.',
   ),
   paragraph(
-    'If standard input is a terminal, the command shares the terminal, and gets Ctrl-C directly. Signals that would go to the command’s process group then go to the command and its descendants. Ctrl-S suspends the command as soon as it prints something. confetd keeps working: it buffers 4 MB of its own output, and then drops lines and counts them.',
+    'If standard input is a terminal, the command shares the terminal, and gets Ctrl-C directly. Signals that would go to the command’s process group then go to the command and its descendants. While Ctrl-S stops the terminal, confetd buffers 4 MB of its own output, and then drops lines.',
   ),
   paragraph('The table `[exec]` has these settings:'),
   terms([
@@ -110,7 +107,9 @@ const SIGNALS = section(
     ],
     [FORWARDED_SIGNALS.join(', '), 'forwarded to the supervised command; SIGQUIT to its process group'],
   ]),
-  paragraph('SIGUSR1 doesn’t open the inspector of Node.js: use `NODE_OPTIONS=--inspect`.'),
+  paragraph(
+    'SIGUSR1 doesn’t open the inspector of Node.js: with the npm package, use `NODE_OPTIONS=--inspect`.',
+  ),
 );
 
 const ENVIRONMENT = section(
@@ -118,11 +117,11 @@ const ENVIRONMENT = section(
   terms([
     [
       'CONFETD_X, ETCD_X, CONFD_X',
-      'each variable sets a flag: `CONFETD_DATA_DIR` is --data-dir. The command line takes precedence, followed by these variables in this order, and then by --config-file. confetd warns if one value overrides another, or if a flag is given twice. There are no variables for --version, --help, --diff, --check-config, --validate and --preflight. The variables that Kubernetes sets for a Service, such as `ETCD_PORT`, are ignored',
+      'each variable sets a flag. The command line takes precedence, followed by these variables in this order, and then by --config-file. confetd warns if one value overrides another, or if a flag is given twice. There are no variables for --version, --help, --diff, --check-config, --validate and --preflight. The variables that Kubernetes sets for a Service, such as `ETCD_PORT`, are ignored',
     ],
     [
       'CONFD_X',
-      'confd 0.16.0 reads only `CONFD_CLIENT_CAKEYS`, `CONFD_CLIENT_CERT` and `CONFD_CLIENT_KEY`. confetd likewise ignores the other variables if --backend, --node or the configuration file selects a backend other than its own store. If the backend is the first argument, as in `confetd env`, all of the variables apply, as in confd’s fork',
+      'as in confd 0.16.0, only `CONFD_CLIENT_CAKEYS`, `CONFD_CLIENT_CERT` and `CONFD_CLIENT_KEY` apply if --backend, --node or the configuration file selects a backend other than confetd’s own store. If the backend is the first argument, as in `confetd env`, all of the variables apply',
     ],
     [
       'CONFETD_RUNTIME_DIR',
@@ -149,8 +148,7 @@ const FILES = section(
   'Files',
   terms([
     ['/etc/confetd/confetd.yaml', 'the settings of confetd.service'],
-    ['/etc/confetd/confd.toml', 'the default of --config-file; optional; also looked for in /etc/confd'],
-    ['/etc/confetd/conf.d/', 'the resources: which files to render, and which services load them'],
+    ['/etc/confetd/conf.d/', 'the resources'],
     ['/etc/confetd/templates/', 'the templates'],
     ['/var/lib/confetd/', 'the data of confetd.service'],
   ]),
@@ -202,7 +200,7 @@ function compatibilityFlags(): readonly Block[] {
     section(
       'Flags without effect',
       paragraph(
-        'confetd accepts the following flags so that existing command lines keep working, and logs a warning that says why each has no effect.',
+        'confetd accepts the following flags so that existing command lines keep working, and warns that they have no effect.',
       ),
       paragraph(`Flags of etcd, also with \`experimental-\` before the name: ${ignored[0]}.`),
       paragraph(

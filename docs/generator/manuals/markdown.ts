@@ -3,7 +3,7 @@ import type { Block, Manual } from './manual.js';
 /** Sets flags as code, and escapes what Markdown would interpret in the rest of the text. */
 function inline(text: string): string {
   return text.replace(
-    /(`[^`]+`)|(?<![\w-])(--[a-z][\w-]*(?:=\w+)?)|[\\*<[$]|\b_/g,
+    /(`[^`]+`)|(?<![\w-])(--[a-z][\w-]*(?:=\w+(?::\w+)?)?)|[\\*<[$]|\b_/g,
     (match, code?: string, flag?: string) => code ?? (flag === undefined ? `\\${match}` : `\`${flag}\``),
   );
 }

@@ -23,7 +23,7 @@ Usage: confetctl [flags] <command> [args…]
 
 const MAIN_COMMANDS: Sections = {
   Keys: [
-    ['get, put, del, watch', 'read, store, delete and follow keys'],
+    ['get, put, del, watch', 'read, store, delete and follow keys; ls lists a directory'],
     ['exec-watch', 'run a command for each change'],
     ['export, apply', 'print keys as a file; check such a file, and store it'],
     ['history, rollback', 'show who changed a key; restore an earlier revision'],

@@ -17,7 +17,7 @@ export const WAIT_FLAGS = {
   ...HOST_FLAGS,
   timeout: flag.seconds('maximum time to wait with --wait; with --drain, the default is 5m', 30),
   strict: flag.boolean(
-    'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run or finds an edit by hand, if no file reads a key, if a list sync would undo the change, if del finds no key, or if HAProxy has a new server or a drained backend down',
+    'turn most warnings into failures, such as a stopped service or a key that no file reads',
   ),
 } satisfies FlagSet;
 

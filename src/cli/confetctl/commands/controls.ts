@@ -6,10 +6,8 @@ import { sendControl } from '../hosts/control.js';
 import { badArguments, command, type Invocation } from '../invocation/command.js';
 
 const REACH_FLAGS = {
-  local: flag.boolean('only the daemon that is asked, which is the default; doesn’t list the other hosts'),
-  hosts: flag.string(
-    "instead of the endpoints, reach these hosts through the store, such as '*' or 'web-*,!web-3'",
-  ),
+  local: flag.boolean('only the daemon that is asked, without naming the other hosts'),
+  hosts: flag.string("act on these hosts, such as '*' or 'web-*,!web-3', instead of the endpoints"),
 };
 
 export const accept = command({
@@ -33,10 +31,8 @@ export const accept = command({
 export const retry = command({
   synopsis: '[FILE | HOOK] [--local | --hosts GLOBS]',
   description:
-    'Use retry after you have fixed a cause outside of the keys and the template, such as a missing certificate or a port in use. The file is tried even if the service has rejected the same content before. Without an argument, all failed files and hooks are retried.\n\n' +
-    'Before the retry, confetd refreshes its polled inputs, such as DNS or the output of a command backend.\n\n' +
+    'Use retry after you have fixed a cause outside of the keys and the template, such as a port in use. confetd refreshes its polled inputs, such as DNS, and tries even content that the service has rejected. Without an argument, all failed files and hooks are retried.\n\n' +
     `${FILE_HELP}`,
-  examples: [['confetctl retry /etc/app.conf', 'try one file again']],
   flags: REACH_FLAGS,
   run: (invocation, reach) => sendControl(invocation, controlOf(invocation, 'retry'), reach),
 });
@@ -44,7 +40,7 @@ export const retry = command({
 export const pause = command({
   synopsis: '[FILE | HOOK] [--for 1h] [--local | --hosts GLOBS]',
   description:
-    'confetd neither writes a paused file nor reloads its service for it, so you can edit the file by hand. A paused hook doesn’t run, and gets the changes when it is resumed. Without an argument, all files and hooks are paused. A pause survives a restart of the daemon.\n\n' +
+    'confetd neither writes a paused file nor reloads its service for it, so you can edit the file by hand. A paused hook doesn’t run. Without an argument, all files and hooks are paused. A pause survives a restart of the daemon.\n\n' +
     `${FILE_HELP}`,
   examples: [['confetctl pause --for 1h', 'change nothing on this host for an hour']],
   flags: {

@@ -26,12 +26,8 @@ const MAX_NAMES = 10;
 export const forget = command({
   synopsis: 'HOST|/PREFIX...',
   description:
-    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed. One that has managed files as a member stays without a limit, even after `member remove`, and fails drains and strict waits. `status` reports a member as down until `member remove`, even if it is forgotten. forget also removes a record that `status` reports as ignored.\n\n' +
+    'Use forget after you have shut a host down for good, so that no command waits for it. A member is still reported as down until `member remove`. forget also removes a record that `status` reports as ignored.\n\n' +
     'An argument that begins with a slash is the prefix of a list sync that has died. Its keys stay, and are no longer reported as stale.',
-  examples: [
-    ['confetctl forget web4', 'remove the host web4'],
-    ['confetctl forget /web/', 'stop expecting a list sync for /web/'],
-  ],
   async run(invocation) {
     const args = [...new Set(invocation.args)];
     if (args.length === 0)

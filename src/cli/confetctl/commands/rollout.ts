@@ -31,7 +31,7 @@ const MAX_CONFLICTS = 20;
 
 export const rolloutStatus = command({
   description:
-    'In a rollout, the hosts apply a change one after another. The output says which revision is being rolled out, which hosts are changing or waiting, and why a rollout was halted. To see which hosts already have the change, use `status`.',
+    'The output says which revision is being rolled out, which hosts are changing or waiting, and why a rollout was halted. To see which hosts already have the change, use `status`.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('rollout status takes no arguments');
     const format = textOrJson(

@@ -109,7 +109,7 @@ function nextSteps(response: MemberAddResponse, name: string): string {
 export const memberRemove = command({
   synopsis: 'NAME|ID',
   description:
-    'The member stops, and its data directory can’t be used to rejoin the cluster. A plain --wait no longer waits for its host. If the host has managed files, drains and strict waits do until you run `forget`, because its load balancer may still run.',
+    'The member stops, and its data directory can’t be used to rejoin the cluster. If its host has managed files, drains and strict waits wait for it until you run `forget`.',
   async run(invocation) {
     const ID = await memberIdArgument(invocation);
     // Read first, because the endpoint may be the member that is removed. The removal doesn't depend on it.

@@ -30,7 +30,7 @@ export function delRequest(args: readonly Buffer[], flags: FlagValues<typeof DEL
 export const del = command({
   synopsis: '[flags] <key> [range_end]',
   description:
-    'Prints the number of deleted keys. With --wait --strict, it is an error if there was none. If a key holds the address of a server, add --drain to wait until the server has finished its last request, so that you can stop it safely.',
+    'Prints the number of deleted keys. If a key holds the address of a server, add --drain to wait until you can stop that server.',
   examples: [
     ['confetctl del /web/a --drain', 'remove a server, and wait for its last request'],
     ['confetctl del /web/ --prefix --wait', 'delete all keys below /web/, and wait for the files'],

@@ -16,11 +16,10 @@ import { type ActiveWatch, startWatch, type WatchHandlers } from './watch-loop.j
 export const execWatch = command({
   synopsis: '[flags] <key> -- cmd args…',
   description:
-    'exec-watch exists for scripts that were written for etcdctl. For anything new, prefer a [[hook]] in conf.d, which also retries a failed command, and continues after a restart.\n\n' +
-    'The command runs once for each change, in order, and finds the change in these variables, without quotes: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX. The variables of a hook are set too. If the command fails, exec-watch says so and continues with the next change. As in etcdctl, a command that can’t be started ends the watch.\n\n' +
-    'Unlike etcdctl, exec-watch waits for each run before it starts the next, and needs no v2 API. The action is always `set` or `delete`, never `create`, `update` or `expire`. Hidden keys count too, and deleting a directory runs the command for each of its keys. For etcdctl’s behavior, set ETCDCTL_API=2, or use a flag that only API 2 has, such as --peers.\n\n' +
-    'A key or value that has a NUL, isn’t UTF-8 or is longer than 64 KiB leaves its variable unset, with a warning. Watching `foo` also watches `/foo`, because `confetctl set foo` stores the key with a slash; the order holds within each spelling.\n\n' +
-    'After a lost connection, exec-watch continues where it was. If the store has compacted that revision, changes may be missing, and it exits with 5. For an idle key, that revision can be 20 minutes old, so let the store keep a longer history. Unlike a hook, exec-watch may not notice that etcd was restored from a backup while the connection was lost, and it reads the records of --discovery-srv only at its start.',
+    'exec-watch exists for scripts that were written for etcdctl. For anything new, prefer a [[hook]] in conf.d, which retries a failed command, and continues after a restart.\n\n' +
+    'The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX, without quotes, and in the variables of a hook. A key or value that has a NUL, isn’t UTF-8 or is longer than 64 KiB leaves its variable unset. If the command fails, exec-watch continues with the next change; if it can’t be started, the watch ends.\n\n' +
+    'Unlike in etcdctl, the action is always `set` or `delete`, hidden keys count too, and deleting a directory runs the command for each of its keys. For etcdctl’s behavior, set ETCDCTL_API=2. Watching `foo` also watches `/foo`; the order holds within each spelling.\n\n' +
+    'After a lost connection, exec-watch continues where it was, or exits with 5 if the store has compacted that revision. For an idle key, the revision can be 20 minutes old, so keep a longer history. The records of --discovery-srv are read only at the start.',
   examples: [
     ['confetctl exec-watch /web/ --prefix -- ./sync.sh', 'run a script when a key below /web/ changes'],
   ],

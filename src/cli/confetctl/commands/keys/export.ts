@@ -7,7 +7,7 @@ import { explainPrefixDenial, rangesUnder, readRanges } from '../../keys/bulk.js
 export const exportKeys = command({
   synopsis: '[PREFIX]',
   description:
-    'The output is YAML, or JSON with -w json. You can pass it to `confetctl apply`, to `confetd validate --mock` or to the file backend. Keys with a lease, and confetd’s own keys below /_confetd, are left out. To export the v2 keys of an etcd, set ETCDCTL_API=2.',
+    'The output is YAML, or JSON with -w json, and `confetctl apply` reads both. Keys with a lease, and those below /_confetd, are left out. To export the v2 keys of an etcd, set ETCDCTL_API=2.',
   examples: [['confetctl export /web > keys.yaml', 'save the keys below /web']],
   async run(invocation) {
     const { args, deps, globals } = invocation;

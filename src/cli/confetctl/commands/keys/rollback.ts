@@ -23,9 +23,8 @@ export const rollback = command({
   synopsis: 'PREFIX… [--revision N]',
   description:
     'A PREFIX stands for a key and all keys below it: /app includes /app/port, but not /apple. Without --revision, nothing is written: the command shows the last change of those keys, and prints the command that undoes it.\n\n' +
-    'The old values are stored as a new revision, which all hosts apply like any other change. A rollback of more than 4,096 keys or 1.5 MiB takes several revisions. The rollback stops if somebody changes one of the keys meanwhile. It neither creates nor deletes keys that have a lease.',
+    'The old values are stored as a new revision. A rollback of more than 4,096 keys or 1.5 MiB takes several revisions. The rollback stops if somebody changes one of the keys meanwhile. It neither creates nor deletes keys that have a lease.',
   examples: [
-    ['confetctl rollback /web', 'show the last change, and how to undo it'],
     ['confetctl rollback /web --revision 41 --dry-run', 'show what would change'],
     ['confetctl rollback /web --revision 41 --wait', 'restore the keys, and wait for the files'],
   ],

@@ -23,7 +23,7 @@ export const CONFDIR_FLAG = {
 
 export const serviceList = command({
   description:
-    'A recipe tells confetd how to check and reload a service. In a resource, `service = "NAME"` takes one of the listed names, or the name of any systemd unit.',
+    'In a resource, `service = "NAME"` takes one of the listed names, or the name of any systemd unit.',
   flags: CONFDIR_FLAG,
   async run(invocation, { confdir }) {
     if (invocation.args.length > 0) throw badArguments('too many arguments');

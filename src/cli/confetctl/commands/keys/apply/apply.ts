@@ -13,11 +13,14 @@ import { changeOf, countsText, limitsOf, planList, proposePlan, writeWithProgres
 import { undoAdvice } from './undo.js';
 
 export const apply = command({
-  synopsis: 'PATH… [--prefix P [--prune]] [--dry-run [--exit-code]] [--wait] [--strict]',
+  synopsis: '[flags] PATH… | [flags] -- COMMAND',
   description:
-    'PATH is a YAML or JSON file of keys, a directory of such files, or - for standard input. apply shows how the keys and the rendered files would change, and runs the services’ checks on the endpoint’s host. Nothing is stored if a check fails or a key changes meanwhile. Lists are replaced as a whole.\n\n' +
-    'With --interval or --follow, write `-- COMMAND` instead of PATH. apply then stores each list of keys that COMMAND prints, without checking it first. If COMMAND fails, the keys stay as they are, and COMMAND is run again.',
-  examples: [['confetctl apply keys.yaml --wait', 'check and store the keys, and wait for the files']],
+    'With PATH, apply stores a file of keys once, as from git. PATH is a YAML or JSON file, a directory of such files, or - for standard input. apply shows what would change, and runs the services’ checks. If a check fails, nothing is stored.\n\n' +
+    'With COMMAND, and --interval or --follow, apply is a list sync: it keeps running, and stores each list of keys that COMMAND prints, without checks. If COMMAND fails, the keys stay, and it is run again.',
+  examples: [
+    ['confetctl apply keys.yaml --wait', 'check and store a file, and wait for the hosts'],
+    ['confetctl apply --prefix /web/ --prune --interval 10s -- ./list', 'keep /web/ equal to a list'],
+  ],
   flags: APPLY_FLAGS,
   async run(invocation, flags, origins) {
     const { deps, globals, args: paths } = invocation;

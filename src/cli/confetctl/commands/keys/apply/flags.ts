@@ -14,9 +14,9 @@ export const APPLY_FLAGS = {
   ...WAIT_FLAGS,
   batches: flag.boolean("split a change that is too large for one transaction; this isn't atomic"),
   ...MAX_TXN_OPS_FLAG,
-  interval: flag.seconds('keep running: apply the output of COMMAND, and run it again after this time'),
-  follow: flag.boolean('keep running: apply each line from COMMAND, a JSON object with all keys'),
-  ttl: flag.seconds('with --interval or --follow: the keys expire this long after this host fails'),
+  interval: flag.seconds('list sync: run COMMAND again after this time; its output is a list'),
+  follow: flag.boolean('list sync: keep COMMAND running; each line is a list, as a JSON object'),
+  ttl: flag.seconds('list sync: the keys expire this long after this host fails'),
 };
 
 export type ApplyFlags = FlagValues<typeof APPLY_FLAGS>;
