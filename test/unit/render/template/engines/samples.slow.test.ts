@@ -15,7 +15,7 @@ const haproxy = peer('haproxy') ?? '';
 /** Without validation, nginx or HAProxy would reject the file for each of these keys, or read more than a server from it. */
 const BAD: Readonly<Record<string, string>> = {
   '/services/web/flag': '127.0.0.1:1 backup',
-  '/services/web/line': '127.0.0.1:1\n',
+  '/services/web/line': '127.0.0.1:1\n127.0.0.1:2',
   '/services/web/no-port': '127.0.0.1',
   '/services/web/port-0': '127.0.0.1:0',
   '/services/web/port-99999': '127.0.0.1:99999',
