@@ -55,6 +55,7 @@ export class SourceGuard {
   /** Counts the acceptances. What the host had seen before one is no evidence afterwards. */
   #generation = 0;
   #neededRevision = 0;
+  #savedRevision = 0;
   #saveTimer: Timer | undefined;
   #isClosed = false;
 
@@ -95,6 +96,7 @@ export class SourceGuard {
         {},
         `${SOURCE_FILE} in the state directory can't be read: a restore of the store may go unnoticed`,
       );
+    this.#savedRevision = this.#memory.revision;
     if (this.#acceptsNext && this.#memory.isLost) await this.accept().catch((error) => this.#warn(error));
   }
 
@@ -184,9 +186,11 @@ export class SourceGuard {
       changes: (batch) => {
         delivered = Math.max(delivered, batch.revision);
         const present = this.#present;
-        if (present?.origin === origin && batch.revision > present.revision) {
-          const isUsed = present.isUsed || batch.changes.length > 0;
-          this.#advance({ ...present, revision: batch.revision, isUsed }, batch.changes.length > 0);
+        if (present?.origin === origin && hasHistory(origin)) {
+          // A subscription to other keys may have reported this revision already. At revision 1, only a layer can change.
+          const isNotable = batch.changes.length > 0 && batch.revision > 1;
+          const revision = Math.max(present.revision, batch.revision);
+          this.#advance({ ...present, revision, isUsed: present.isUsed || isNotable }, isNotable);
         }
         listener.changes(batch);
       },
@@ -267,7 +271,12 @@ export class SourceGuard {
     };
     if (this.#memory.isUsed !== memory.isUsed || this.#memory.restoredAt !== memory.restoredAt)
       this.#saveNow();
-    else if (isNotable && this.#memory.isUsed && present.revision > memory.revision && !this.#isClosed)
+    else if (
+      isNotable &&
+      this.#memory.isUsed &&
+      this.#memory.revision > this.#savedRevision &&
+      !this.#isClosed
+    )
       this.#saveTimer ??= this.#deps.clock.schedule(SAVE_DELAY_MS, () => this.#saveNow());
   }
 
@@ -282,6 +291,7 @@ export class SourceGuard {
   #save(): Promise<void> {
     this.#saveTimer?.cancel();
     this.#saveTimer = undefined;
+    this.#savedRevision = this.#memory.revision;
     return this.#saving.run(() =>
       this.#deps.directory.saveText(SOURCE_FILE, `${JSON.stringify(this.#memory)}\n`),
     );

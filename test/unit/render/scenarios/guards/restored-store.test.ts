@@ -181,6 +181,39 @@ it('a host that leaves an unused store runs no hook for the past of the next one
   expect([host.runs, await host.code()]).toEqual([['later'], undefined]);
 });
 
+it.each([
+  ['first', [], 'c-7'],
+  ['newest', ['old'], 'c'],
+])(
+  'the %s change counts although a subscription to other keys reports its revision first',
+  async (_name, values, origin) => {
+    const source = await storeWith('c', ...values);
+    const first = await startHost(source);
+    const revision = source.revision + 1;
+    source.notify((listener) => listener.changes({ revision, changes: [], committedAtMs: undefined }));
+    await first.settled(source.put('/a', 'new'));
+    const host = await startHost(await storeWith(origin, 'old'), await first.stop());
+    expect(await host.code()).toBe('SourceChanged');
+  },
+);
+
+it.each(['file:/keys.yml', 'c'])(
+  'changes of a backend without a history block nothing in %s',
+  async (origin) => {
+    const source = Object.assign(sourceOf({ '/a': 'old' }, 1), { origin: 'file:/keys.yml' });
+    const before = await new Rig({ source }).template('x', '$/a').start(resource('x'));
+    await before.put({ '/a': 'new' });
+    const rig = new Rig({ files: before.files.reboot('all') });
+    const next = Object.assign(sourceOf({ '/a': 'later' }, 1), { origin });
+    const { ok } = await renderOnce([resource('x')], next, rig.deps, {
+      templates: '/c/templates',
+      stateDirectory: '/state',
+      signal: new AbortController().signal,
+    });
+    expect([ok, rig.out('x')]).toEqual([true, 'later']);
+  },
+);
+
 it('no file is created before an older store has shown whether it only lags', async () => {
   const before = new Rig({ source: sourceOf({ '/a': 'new' }, 6) }).template('x', '$/a').template('y', '$/a');
   await before.start(resource('x'));
