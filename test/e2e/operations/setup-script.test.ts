@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { run } from '../../support/child.js';
@@ -32,7 +32,7 @@ const STUBS = {
 function host(settings = '') {
   const cwd = scratch();
   const script = readFileSync('packaging/confetd-setup', 'utf8')
-    .replace(/^(data|certs|settings)=.*/gm, '$1=./$1')
+    .replace(/^(data|state|certs|settings)=.*/gm, '$1=./$1')
     .replaceAll(/\/run\/systemd\/system|\/run(?=\/confetd-setup)|\/usr\/lib\/confetd\/packaging/g, '.');
   writeFiles(cwd, {
     script,
@@ -45,6 +45,7 @@ function host(settings = '') {
   for (const name of Object.keys(STUBS)) chmodSync(join(cwd, name), 0o755);
   const env = { PATH: `${cwd}/bin:${process.env.PATH}` };
   return {
+    cwd,
     setUp: (...args: readonly string[]) => run('sh', ['script', ...args], { cwd, env }),
     installed: () => readFileSync(join(cwd, 'certs/confetd.yml'), 'utf8'),
     /** The settings with which the unit was last started. */
@@ -109,6 +110,18 @@ describe.skipIf(process.platform !== 'linux')('confetd-setup', () => {
       code: 1,
       stderr: expect.stringContaining(message),
     });
+  });
+
+  test.each([
+    ['--join --unprivileged a', false, []],
+    ['--proxy a', false, []],
+    ['--join --unprivileged a', true, ['hooks.json', 'source.json']],
+    ['--unprivileged a', false, ['hooks.json', 'source.json']],
+  ])('after %s, and with a store that was used (%s), the state has %j', async (args, isUsed, kept) => {
+    const { cwd, setUp } = host();
+    writeFiles(cwd, { 'state/source.json': JSON.stringify({ isUsed }), 'state/hooks.json': '' });
+    expect(await setUp(...args.split(' '))).toMatchObject({ code: 0 });
+    expect(readdirSync(join(cwd, 'state')).sort()).toEqual(kept);
   });
 
   test('other layers are kept, and must include the embedded store', async () => {
