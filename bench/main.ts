@@ -14,6 +14,7 @@ import { latency } from './reloads/latency/latency.js';
 import { badChanges, longRequests } from './reloads/reloads.js';
 import { describeMachine, save } from './results.js';
 import { Bench, type Options } from './runner.js';
+import { fork } from './scenarios/fork.js';
 import { hooks } from './scenarios/hooks.js';
 import { kv } from './scenarios/kv.js';
 import { largeReads } from './scenarios/large-reads.js';
@@ -22,6 +23,7 @@ import { longPoll } from './scenarios/long-poll.js';
 import { million } from './scenarios/million.js';
 import { newClients } from './scenarios/new-clients.js';
 import { change } from './scenarios/render/change.js';
+import { largeFile } from './scenarios/render/large-file.js';
 import { monitoring } from './scenarios/render/monitoring.js';
 import { onetime } from './scenarios/render/onetime.js';
 import { render } from './scenarios/render/render.js';
@@ -48,6 +50,8 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   'list-sync': async (bench) => (await import('./scenarios/list-sync.js')).listSync(bench),
   rollouts: async (bench) => (await import('./scenarios/rollouts.js')).rollouts(bench),
   render,
+  'large-file': largeFile,
+  fork,
   scale,
   sites,
   waits,
@@ -95,6 +99,7 @@ BENCH_KINDS=confetd,etcd
 BENCH_ONLY=REGEXP     only the measurements whose names match, such as '^puts, 100 '
 BENCH_NODE_FLAGS=…    runs the npm package with these flags, such as '--cpu-prof --cpu-prof-dir=/tmp/profiles'
 CONFD=PATH            confd 0.16.0, if it isn't in ~/.cache/confetd-peers/confd-0.16
+CONFD_FORK=PATH       abtreece/confd 0.41 or newer, if it isn't in ~/.cache/confetd-peers/confd-0.41
 TEST_EXECUTABLE=PATH  measures this executable. Otherwise one is built; quick and --quick run the npm package
 `;
 

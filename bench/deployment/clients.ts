@@ -27,11 +27,6 @@ export interface Workload {
   readonly silenceMs: number;
 }
 
-export interface ClientsResult extends LoadResult {
-  /** The requests whose connection had been used before, and was closed without a response. They aren't in `failures`. */
-  readonly cutByReloads: number;
-}
-
 /** All kinds of clients of some load balancers. None repeats a request. */
 export class Clients {
   readonly #ports: readonly number[];
@@ -43,7 +38,6 @@ export class Clients {
   readonly #delayed: { readonly connectedAt: number; readonly sentAt: number }[] = [];
   readonly #failures: string[] = [];
   #requests = 0;
-  #cutByReloads = 0;
   #isRunning = true;
 
   constructor(balancers: readonly { readonly port: number }[], workload: Workload) {
@@ -52,7 +46,7 @@ export class Clients {
   }
 
   /** Sends requests, and runs `action` once there are as many long ones as later on. */
-  async during<T>(action: () => Promise<T>): Promise<T & ClientsResult & { readonly durationMs: number }> {
+  async during<T>(action: () => Promise<T>): Promise<T & LoadResult & { readonly durationMs: number }> {
     const { requestsPerSecond, uploadMs, silenceMs } = this.#workload;
     const ports = this.#ports;
     const onResponse = (response: string): void => this.#record(response, true);
@@ -71,7 +65,7 @@ export class Clients {
           this.#send(port, ['', `${head('GET /')}\r\n`], silenceMs),
         );
     }, LONG_EVERY_MS);
-    const stop = async (): Promise<ClientsResult> => {
+    const stop = async (): Promise<LoadResult> => {
       clearInterval(timer);
       this.#isRunning = false;
       const results = await Promise.all(loads.map((load) => load.stop()));
@@ -79,7 +73,6 @@ export class Clients {
       return {
         requests: results.reduce((sum, { requests }) => sum + requests, this.#requests),
         failures: [...results.flatMap(({ failures }) => failures), ...this.#failures],
-        cutByReloads: this.#cutByReloads,
       };
     };
 
@@ -170,7 +163,7 @@ export class Clients {
     session?.destroy();
   }
 
-  /** `request` resolves with undefined if it was cut by a reload. */
+  /** `request` resolves with undefined if its connection had been used before, and was closed without a response. */
   async #repeat(
     request: () => Promise<{ readonly status: number | undefined; readonly body: string } | undefined>,
   ): Promise<void> {
@@ -178,7 +171,7 @@ export class Clients {
       this.#requests++;
       try {
         const response = await request();
-        if (response === undefined) this.#cutByReloads++;
+        if (response === undefined) this.#failures.push('idle connection closed');
         else if (response.status === 200) this.#record(response.body, true);
         else this.#failures.push(`status ${response.status} over a kept connection`);
       } catch (error) {

@@ -45,7 +45,7 @@ async function measure(bench: Bench, title: string, all: readonly Subject[]): Pr
   const measured = subjects.filter(({ results }) => results.length > 0);
   if (measured.length === 0) return;
   bench.report.addTable({
-    header: [title, 'failed requests', 'cut by a reload', 'delay, median', 'maximum', 'whole deployment'],
+    header: [title, 'failed requests', 'delay, median', 'maximum', 'whole deployment'],
     rows: measured.map(({ subject, results }) => [subject.name, ...cells(results)]),
     rounds: Object.fromEntries(measured.map(({ subject, results }) => [subject.name, results])),
   });
@@ -55,7 +55,6 @@ function cells(rounds: readonly RollResult[]): readonly string[] {
   const delays = rounds.flatMap(({ delaysMs }) => delaysMs);
   return [
     failuresCell(rounds),
-    format(rounds.reduce((sum, { cutByReloads }) => sum + cutByReloads, 0)),
     milliseconds(median(delays)),
     milliseconds(Math.max(...delays)),
     `${format(median(rounds.map(({ durationMs }) => durationMs)) / 1_000)} s`,

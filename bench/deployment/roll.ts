@@ -1,3 +1,4 @@
+import type { LoadResult } from '../../test/e2e/services/load.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
 import type { Command } from '../distributions.js';
 import { LoadClient } from '../grpc-load.js';
@@ -7,7 +8,7 @@ import { haproxy, nginx, Service, type ServiceKind } from '../reloads/services.j
 import { Server } from '../servers.js';
 import { sleep } from '../timeout.js';
 import { type App, askName, prepareApp } from './app.js';
-import { Clients, type ClientsResult, HTTP2_HOST, TIMEOUT_MS, type Workload } from './clients.js';
+import { Clients, HTTP2_HOST, TIMEOUT_MS, type Workload } from './clients.js';
 import type { Method } from './methods.js';
 
 const POLL_MS = 10;
@@ -37,7 +38,7 @@ export interface Scale extends Workload {
   readonly switches: number;
 }
 
-export interface RollResult extends ClientsResult {
+export interface RollResult extends LoadResult {
   /** For each server: see `Clients.msSinceLastRequest`. */
   readonly delaysMs: readonly number[];
   readonly durationMs: number;

@@ -4,7 +4,7 @@ import { type Distribution, npmPackage, selected, versionsOf } from '../distribu
 import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import { programVersion, Server } from '../servers.js';
-import { IdleHosts } from './idle.js';
+import { IDLE_AFTER_MS, IdleHosts } from './idle.js';
 import { Samples } from './samples.js';
 import type { Programs } from './setup.js';
 import { shortRuns } from './short-runs.js';
@@ -14,8 +14,7 @@ import { footprintTable, ROWS } from './table.js';
 /** The short runs that are main figures. */
 const SHORT_RUNS = ['replace', 'create', 'put'] as const;
 
-/** V8 collects the garbage of a program's start up to about 100 s later. That isn't a cost of being idle. */
-const FULL = { idleRounds: 3, idleAfterMs: 130_000, idleWindowMs: 60_000 };
+const FULL = { idleRounds: 3, idleAfterMs: IDLE_AFTER_MS, idleWindowMs: 60_000 };
 const QUICK = { idleRounds: 1, idleAfterMs: 2_000, idleWindowMs: 5_000 };
 const RESOURCES = 1_000;
 

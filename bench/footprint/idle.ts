@@ -1,4 +1,5 @@
 import { makeDirectory, removeDirectory } from '../cleanup.js';
+import type { Confd } from '../confd.js';
 import type { Command, Distribution } from '../distributions.js';
 import { ProcessGroup } from '../reloads/process-group.js';
 import { writeConfdir } from '../scenarios/render/confdir.js';
@@ -7,6 +8,9 @@ import { sleep } from '../timeout.js';
 import type { Metric, Samples, Subject } from './samples.js';
 import { type Programs, putSites, renderCommand, site, verifySite, waitForSites } from './setup.js';
 import { perSecond, readUsage, type Usage } from './usage.js';
+
+/** V8 collects the garbage of a program's start up to about 100 s later. That isn't a cost of being idle. */
+export const IDLE_AFTER_MS = 130_000;
 
 const SITE = 'web';
 const PORT = 80;
@@ -17,6 +21,12 @@ interface Host {
   readonly subject: Subject;
   readonly role: 'member' | 'render-only';
   readonly pids: readonly (number | undefined)[];
+}
+
+type WatchCommand = (store: Server, directory: string) => Command;
+
+function watching(program: Command): WatchCommand {
+  return (store, directory) => renderCommand(program, '--watch', store, directory);
 }
 
 /** Programs that have rendered one file and then have nothing to do. Those of all rounds run at the same time. */
@@ -31,7 +41,7 @@ export class IdleHosts {
       await this.#addMember(distribution);
       // A store of its own, because its requests must not count for the member.
       const store = this.#own(await Server.start('confetd', undefined, distribution.confetd));
-      const renderOnly = await this.#render(distribution.confetd, store);
+      const renderOnly = await this.#render(watching(distribution.confetd), store);
       const empty = this.#run([distribution.node, '-e', 'setTimeout(() => {}, 2 ** 30)'], store.directory);
       this.#hosts.push(
         { subject: distribution.name, role: 'render-only', pids: [renderOnly.pid] },
@@ -40,12 +50,24 @@ export class IdleHosts {
     }
     if (peers !== undefined) {
       const etcd = this.#own(await Server.start('etcd'));
-      const confd = await this.#render([peers.confd], etcd);
+      const confd = await this.#render(watching([peers.confd]), etcd);
       this.#hosts.push(
         { subject: 'peer', role: 'member', pids: [etcd.pid, confd.pid] },
         { subject: 'peer', role: 'render-only', pids: [confd.pid] },
       );
     }
+    this.#lastStartMs = performance.now();
+  }
+
+  /** Starts only a confetd and a confd that render, with one etcd. */
+  async addRenderers({ name, confetd }: Distribution, confd: Confd): Promise<void> {
+    const etcd = this.#own(await Server.start('etcd'));
+    const ours = await this.#render(watching(confetd), etcd);
+    const theirs = await this.#render(({ endpoint }, directory) => confd.watch(endpoint, directory), etcd);
+    this.#hosts.push(
+      { subject: name, role: 'render-only', pids: [ours.pid] },
+      { subject: 'peer', role: 'render-only', pids: [theirs.pid] },
+    );
     this.#lastStartMs = performance.now();
   }
 
@@ -72,10 +94,10 @@ export class IdleHosts {
     this.#hosts.push({ subject: name, role: 'member', pids: [member.pid] });
   }
 
-  async #render(program: Command, store: Server): Promise<ProcessGroup> {
+  async #render(command: WatchCommand, store: Server): Promise<ProcessGroup> {
     const directory = await this.#confdir();
     await putSites(store, [SITE], PORT);
-    const running = this.#run(renderCommand(program, '--watch', store, directory), directory);
+    const running = this.#run(command(store, directory), directory);
     await waitForSites(directory, [SITE], running);
     verifySite(directory, SITE, PORT);
     return running;

@@ -13,24 +13,22 @@ const CHART_TITLE = 'confetd’s cost ÷ the other program’s: less is better';
 const CHART_LINK = `![${CHART_TITLE}](images/benchmarks.svg)`;
 
 const INTRODUCTION = `# Benchmarks
-confetd stores keys and renders configuration files from them. This page compares its store with etcd, and its rendering with confd and, in one section, consul-template. The version of confd is 0.16.0 from 2018, its last release.
+This page compares confetd’s store with etcd, and its rendering with confd 0.16.0 from 2018, the original’s last release. Some sections also measure [confd’s maintained fork](#the-maintained-fork-of-confd) or consul-template.
 
-**Every ratio is confetd’s cost divided by the other program’s, so less is better.** At 0.50, confetd needs half the time or memory; at 2.0, it needs twice as much. For a rate, the cost is the time per request, so the ratio is the other program’s rate divided by confetd’s. For example, if confetd serves 4,000 requests a second and etcd serves 8,000, the ratio is 2.0.
-
-The chart and the first table show the main results. The chart’s scale is logarithmic. The sections below explain each measurement.
+**Every ratio is confetd’s cost divided by the other program’s, so less is better.** At 0.50, confetd needs half the time or memory. For a rate, the cost is the time per request, so half the rate gives a ratio of 2.0. The chart, whose scale is logarithmic, and the first table show the main results.
 `;
 
 const METHOD = `## How we measure
-All programs and their clients share one machine. In each *round*, we measure the programs one after the other, so that other activity on the machine affects them alike. The tables show the median of all rounds. A ratio is the median of the rounds’ ratios, so it can differ from the result of dividing the two figures beside it. Differences of about a tenth are within the variation between runs.
+All programs and their clients share one machine. In each *round*, we measure the programs one after the other, and the tables show the median of all rounds. A ratio is the median of the rounds’ ratios, so it can differ from the quotient of the figures beside it. On a quiet machine, ratios vary by about a tenth between runs.
 
-confetd comes as an executable, which contains Node.js, and as an npm package, which uses the installed Node.js. The last line of each section says which of them was measured, on which Node.js and on which machine. The load average in that line includes the load of the previous measurement.
+The last line of each section gives its number of rounds, and the load average before it began. **A load above the number of cores means that other work competed for the processor,** which makes the times longer and the ratios less exact.
 
 The tables use these terms:
 - A *put* writes a key, a *range* reads keys, and a *txn* is a transaction.
 - A *member* is a process that holds a copy of the store.
 - A *one-shot* is a run with \`--onetime\`, which renders the files once and exits.
 - *p99* is the time within which 99 % of the requests or changes are complete.
-- *Processor time* is the server’s time for one request, unless the section says otherwise.
+- *Processor time* is the time of the server or daemon, including its store, for one request or change, unless the section says otherwise.
 - *Resident memory* is all the RAM that a process uses, including the pages of its program and database files. *Peak memory* is its highest value during a measurement.
 - *Private* or *anonymous memory* leaves out the pages of files, which the kernel can share between processes or drop.
 - The unit *×* compares a program with itself under other conditions.
@@ -39,11 +37,15 @@ Rows about watches, and rows that name a number of connections, are measured wit
 
 To repeat the measurements:
 1. On Debian, install Go, nginx, HAProxy, socat and the package \`etcd-server\`. Build consul-template with \`test/support/peers/consul.sh\`.
-2. Set \`CONFD\` to the path of confd 0.16.0.
+2. Set \`CONFD\` to the path of confd 0.16.0, and \`CONFD_FORK\` to that of abtreece/confd 0.41 or newer.
 3. Run \`BENCH_ROUNDS=3 npm run bench\` on an idle machine, and allow one to two hours. To measure one section, name it: \`npm run bench -- kv\`.
 
 The command builds the executable, unless \`TEST_EXECUTABLE\` names one. It rewrites this page, and saves the values of all rounds in \`out/bench/\`.
 `;
+
+/** The last line of a section names the programs and the machine, unless they are those of most sections. */
+const SETUP = /^(Measured on .* for a synced write)(?:, with (.*))?\.$/m;
+const USUAL_SETUP = /^Unless a section says otherwise, we measured (.*)\.$/m;
 
 const QUICK = `## Short runs, with the data in memory
 Contributors compare their changes with these ratios, using \`npm run bench -- quick\`. That command measures the npm package, with short runs, small stores and no waiting for a disk. Rows that end in “npm package” are compared with a Node.js that runs no code, the other rows about rendering with confd, and the rest with etcd.
@@ -64,18 +66,28 @@ export async function writePage(part: PartName, results: Results): Promise<strin
 
 /** The page with a new section for this part. The other sections stay as they are. */
 export function withSection(page: string, part: PartName, results: Results, recorded: Ratios = {}): string {
+  const [, earlierSetup] = USUAL_SETUP.exec(page) ?? [];
   const sections = new Map(
     page
+      .replace(new RegExp(SETUP, 'gm'), (_, start, setup = earlierSetup) => `${start}, with ${setup}.`)
       .split(/^(?=## )/m)
       .slice(1)
       .map((section) => [/^## (.*)/.exec(section)?.[1], section.trimEnd()]),
   );
   sections.set(SECTIONS[part].title, renderSection(part, results));
-  const inOrder = Object.values(SECTIONS).flatMap(({ title }) => sections.get(title) ?? []);
+  const complete = Object.values(SECTIONS).flatMap(({ title }) => sections.get(title) ?? []);
+  const usual = mostCommon(complete.flatMap((section) => SETUP.exec(section)?.[2] ?? []));
+  const inOrder = complete.map((section) => section.replace(`, with ${usual}.`, '.'));
+  const method = `${METHOD}\nUnless a section says otherwise, we measured ${usual}.`;
   const rows = mainFigures(inOrder.join('\n'));
   const header = ['', 'unit', 'confetd', 'compared with', 'ratio'];
   const summary = rows.length > 0 ? [CHART_LINK, markdown({ header, rows })] : [];
-  return `${[INTRODUCTION, ...summary, METHOD, ...inOrder, ...quickSection(recorded)].map((text) => text.trimEnd()).join('\n\n')}\n`;
+  return `${[INTRODUCTION, ...summary, method, ...inOrder, ...quickSection(recorded)].map((text) => text.trimEnd()).join('\n\n')}\n`;
+}
+
+function mostCommon(items: readonly string[]): string | undefined {
+  const count = (item: string): number => items.filter((other) => other === item).length;
+  return [...items].sort((a, b) => count(b) - count(a))[0];
 }
 
 function quickSection(recorded: Ratios): readonly string[] {
@@ -118,26 +130,32 @@ function renderSection(part: PartName, results: Results): string {
     ];
     const [min, max] = counts.length > 0 ? [Math.min(...counts), Math.max(...counts)] : [1, 1];
     const rounds = `${min === max ? '' : `${min} to `}${max} round${max === 1 ? '' : 's'}`;
-    return [
-      `Measured on ${date.format(new Date(machine.at))} in ${rounds}: ${programs.join(', ')}`,
+    const setup = [
+      ...programs,
       machine.kernel.replace('version ', ''),
       `${machine.cores} cores (${machine.cpu})`,
       `${machine.memoryGiB} GiB of memory`,
-      `${machine.fdatasyncMs} ms for a synced write`,
-      `a load average of ${machine.loadAverageBefore[0]} before.`,
     ].join(', ');
+    const load = `a load of ${machine.loadAverageBefore[0]} and ${machine.fdatasyncMs} ms for a synced write`;
+    return `Measured on ${date.format(new Date(machine.at))} in ${rounds}, at ${load}, with ${setup}.`;
   }
 }
 
+/** If the rows have different baselines, each cell names its own. */
 function figures(rows: readonly Row[]): TextTable {
-  const { baseline } = rows.find((row) => row.baseline !== undefined) ?? {};
-  const header = ['', 'unit', 'confetd', ...(baseline === undefined ? [] : [baseline, 'ratio'])];
-  const cells = rows.map(({ name, isMain, unit, confetd, baselineValue, ratio }) => [
-    isMain ? `**${name}**` : name,
-    unit,
-    format(confetd),
-    ...(baseline === undefined ? [] : [format(baselineValue), formatRatio(ratio)]),
-  ]);
+  const baselines = [...new Set(rows.flatMap(({ baseline }) => baseline ?? []))];
+  const isMixed = baselines.length > 1;
+  const compared = isMixed ? ['compared with'] : baselines;
+  const header = ['', 'unit', 'confetd', ...compared.flatMap((title) => [title, 'ratio'])];
+  const cells = rows.map(({ name, isMain, unit, confetd, baseline, baselineValue, ratio }) => {
+    const prefix = isMixed && baseline !== undefined ? `${baseline}: ` : '';
+    return [
+      isMain ? `**${name}**` : name,
+      unit,
+      format(confetd),
+      ...(baselines.length === 0 ? [] : [`${prefix}${format(baselineValue)}`, formatRatio(ratio)]),
+    ];
+  });
   return { header, rows: cells };
 }
 

@@ -8,75 +8,57 @@ interface Section {
 export const SECTIONS = {
   'bad-changes': {
     title: 'Bad changes',
-    about: `What happens if a key has a value that breaks the service? Each program renders the configuration of HAProxy or nginx. We then write a key that adds a syntax error, the name of a missing file, or a port that another process is using.
+    about: `We write a key that adds a syntax error, the name of a missing file, or a port that is in use. Then we imitate a reboot, with the bad key still stored. “Can’t start again” means that the service then fails to start, because the broken file was left on the disk. “The program exits” means that no further change is applied until somebody restarts it.
 
-Next we imitate a reboot: we stop the service, restart the program with the bad key still stored, and start the service. “Can’t start again” means that this start fails, because the broken file was left on the disk. With a taken port, the start fails only while the other process still uses the port. “The program exits” means that no further change is applied until somebody restarts it. If the rounds had different outcomes, the cell lists each one.
-
-confetd uses its built-in support for both services. confd checks the new file with \`haproxy -c\` or \`nginx -t\` and then reloads the service, as its documentation suggests. consul-template has no check, so it only reloads. The reload commands come from Debian’s systemd units. confetd reads the keys from its own store, confd from etcd, and consul-template from Consul.`,
+confetd uses its built-in support for both services. confd checks the new file with \`haproxy -c\` or \`nginx -t\`. consul-template has no check, so it only reloads. The reload commands come from Debian’s systemd units.`,
   },
   slips: {
     title: 'Ordinary slips',
-    about: `Most bad changes are slips, such as a misspelled name or a forgotten unit, and many of them pass the service’s check. We make slips in keys, templates, resources and environment variables, each in a fresh setup that we have just seen working. **The list is our own,** and another list would give another ratio. We wrote [the list](../bench/operator/slips.ts) before we tried any of it, and publish every row. In the first run, 10 slips did silent harm with confetd and 19 with confd, a ratio of 0.53. We then changed confetd for three of them: the deletion of all servers, the misspelled key with a default, and the timeout without a unit, for which the template now uses the new type \`duration\`.
+    about: `A *slip* is a small mistake, such as a misspelled name or a forgotten unit. **[The list of slips](../bench/operator/slips.ts) is our own, and we have changed confetd since we first ran it, so the totals favor confetd.** In that first run, 10 slips did silent harm with confetd and 19 with confd, a ratio of 0.53.
 
-[The setups](../bench/operator/slip-setups.ts) extend the examples of our README and guides. confetd has a \`service\`, and reads values with the [validating functions](reference/templates.md#untrusted-keys). It has no \`probe\` or \`min_entries\`, and its commands have neither \`--check\` nor \`--strict\`. confd watches etcd, reads values with \`getv\`, \`gets\` and \`getvs\`, and has \`nginx -t\` or \`haproxy -c\` as its \`check_cmd\`. Both read a switch with \`parseBool\`.
+Each slip is made in a fresh [setup](../bench/operator/slip-setups.ts). confetd has a \`service\` and the [validating functions](reference/templates.md#untrusted-keys), but no \`probe\`, \`min_entries\`, \`--check\` or \`--strict\`. confd has \`nginx -t\` or \`haproxy -c\` as its \`check_cmd\`.
 
-The first half of a cell says whether clients were harmed. After the slip, we send real requests, which must all get the right answer. Among them are an upload of 2 MB and a page that takes 200 ms. Where “the API moves”, we store its new address and stop the old server. The starting program must get the intended settings; it refuses an empty value or a malformed number by itself. A program that doesn’t start counts as harm.
+The first half of a cell says whether clients were harmed: real requests must get the right answers, and a starting program must run with the intended settings. **Each row with a load balancer ends with a move of all servers,** while the slip is still uncorrected. A file that has stopped following its keys therefore does harm “after the move”.
 
-**Each row with a load balancer ends with a move of all servers,** because keeping the old file is safe only until then. One transaction gives their keys new addresses, or stores the keys again if all have been deleted. We then stop the old servers and repeat the requests. Nobody has corrected the slip, so a file that has stopped following its keys does harm “after the move”.
-
-The second half says whether the operator was told:
-- For confetd, only the command counts: \`confetctl put --wait\` or \`del --wait\`, or \`confetctl wait --local\` after an edit. *Error* means an exit code other than 0, and *warning* a printed warning with exit code 0.
-- confd has no command that waits, so we count every error or warning that it logs at its default level, as if the operator read the log after each change. We restart confd after each edit.
-- For the starting program, the exit code and the output of the whole entrypoint count.
-- What the move prints counts too, unless clients were harmed before it.
-
-*Silent harm*, in bold, is harm with neither an error nor a warning. Each bold cell of confetd is a loss: the value or template is valid, but isn’t what the operator meant. confetd also loses the rows in which only its own clients are harmed. It writes a list without the deleted or invalid servers, even if none is left, where confd’s check rejects the file or HAProxy tolerates the value. [\`min_entries\`](reference/conf.d.md#min_entries), [\`probe\`](reference/conf.d.md#probe) and \`put --check\` exist for such cases. If two resources have the same \`dest\`, confd’s result depends on which it writes last.`,
+The second half says whether the operator was told. For confetd, only the exit code and the warnings of the waiting command count. confd has no such command, so every error or warning in its log counts. What the move prints counts too, unless clients were harmed before it. *Silent harm*, in bold, is harm with neither an error nor a warning.`,
   },
   operations: {
     title: 'Correct operations',
-    about: `A guard against slips can also stand in the way of correct work. Here an operator does ordinary work of the first year, and makes no mistake. **This list is our own too.** We wrote [the list](../bench/operator/operations.ts) before we ran it, and publish every row. After the first run, we made two rows harder, the merged files and the wiped store, because they passed without testing what they were meant to. The list isn’t a random sample: we included the operations that we knew confetd had once obstructed or still obstructs. A value that a template rejects is a slip, and belongs to the section above. The correct work nearest to it is here: a new site’s two required keys are stored one after the other, so that its template can’t be rendered in between.
+    about: `A guard against slips can also obstruct correct work. Here an operator makes no mistake. **[This list](../bench/operator/operations.ts) is our own too, and isn’t a random sample:** it includes the operations that we knew confetd had once obstructed or still obstructs.
 
-The method is that of the slips, with [other setups](../bench/operator/operation-setups.ts). We check the answers that clients get, or else the files that were written, and each row with a load balancer ends with the same move of all servers. confetd has its default settings, except for \`keep_expired\` where servers have leases. The one-shots read a file of keys, and those of confetd have a state directory. confd runs \`nginx -t\` when a file is in place, and then reloads. It can’t drain or pause, and has no hooks. So we delete the key, remove the resource, and use a \`reload_cmd\` that reads a rendered list.
+The method is that of the slips, with [other setups](../bench/operator/operation-setups.ts). confetd has its default settings, except for \`keep_expired\` where servers have leases, and its one-shots have a state directory. confd can’t drain or pause, and has no hooks, so we delete the key, remove the resource, or use a \`reload_cmd\` instead.
 
-If something is wrong and a daemon is running, we wait for 70 s, which includes the scan that confetd makes each minute. If it is right by then, it was wrong “for a while”. Otherwise it is *wrong until somebody intervenes*, and the cell is bold. The second half of a cell has the most severe message of all steps, including the move. An error can be true of a state in between, such as a template whose keys come next.
-
-**Each bold cell of confetd is a loss.** Its [guards](explanation/life-of-a-file.md#guards-against-lost-keys) keep the old file where correct work looks the same as an accident: a wiped or restored store looks like the wrong store, a replaced list like a misspelled one, and an empty list like keys that are lost or not yet stored. Handlebars templates also fail if they could mean two things, as with an \`#if\` of the value \`off\`. The file then stops following its servers until somebody accepts the change or edits the template.`,
+If something is wrong, we wait for 70 s, which includes the scan that confetd makes each minute. If it is right by then, it was wrong “for a while”. Otherwise it is *wrong until somebody intervenes*, and the cell is bold. For example, confetd’s [guards](explanation/life-of-a-file.md#guards-against-lost-keys) keep the old file where correct work looks the same as an accident. The second half of a cell has the most severe message of all steps.`,
   },
   reloads: {
     title: 'From a put to the clients',
-    about: `We measure from writing a key until a client of HAProxy or nginx sees the change. confetd and confd have the same templates, and each manages its own instance of the service, without systemd. confetd uses its own store, and [changes HAProxy without a reload](reference/services.md#haproxy-without-a-reload) where it can. confd uses etcd; it runs \`haproxy -c\` or \`nginx -t\` once and then reloads the service: nginx with a signal, and HAProxy through its master socket. The columns “reloads” and “failed requests” show the totals of all rounds, first for confetd and then for confd.
+    about: `We measure from writing a key until a client of HAProxy or nginx sees the change. Both programs have the same templates. confetd [changes HAProxy without a reload](reference/services.md#haproxy-without-a-reload) where it can, whereas confd checks the file once and then reloads. The columns “reloads” and “failed requests” show the totals of all rounds, first for confetd and then for confd.
 
-The large HAProxy has 500 backends of ten servers, 300 certificates and a map of 10,000 lines. Each of its servers has a connection limit (\`maxconn\`), but the load is too light for requests to queue. The small HAProxy has 100 backends of two servers, and its changes arrive at a fixed rate, even if earlier ones are unfinished. No server has a health check. A server is *disabled* with the keyword \`disabled\`; together with \`maxconn\`, a weight of 0 would need a reload. A server is *replaced* by a server with another name, and it *moves* when only its address changes.
+The large HAProxy has 500 backends of ten servers with \`maxconn\`, 300 certificates and a map of 10,000 lines. The small one has 100 backends of two servers, and its changes arrive at a fixed rate. No server has a health check. The sites of nginx are in one file, and each has an upstream and a certificate. Where confetd renews ten certificates, confd renews only one, because it would reload for each.
 
-The sites of nginx are in one included file, and each has an upstream and a certificate. Where confetd renews ten certificates, confd renews only one, because it would check and reload for each of them.
-
-Finally, confetd gets a change that would break the same file. “Not affected” means that confetd logged the reason, no request failed, and the service could be restarted afterwards.`,
+Finally, confetd gets a bad change. “Not affected” means that it logged the reason, no request failed, and the service could be restarted.`,
   },
   'long-requests': {
     title: 'Changes of servers during long requests',
-    about: `After a reload, nginx keeps its old worker processes until their requests have ended. We measure whether changes still arrive promptly while such workers accumulate. nginx has four servers, and every 600 ms we replace the address of one of them. confetd and confd have the same settings as for the bad changes.
+    about: `After a reload, nginx keeps its old workers until their requests have ended. We replace one of four servers every 600 ms, while clients send 500 short requests a second, and start five that take 10 minutes. No old worker can exit, so each reload adds one. Their memory counts shared pages once.
 
-Clients send 500 requests a second, each over a new connection. Five times a second, they also start a request that takes 10 minutes, like a WebSocket or a large download. These requests outlast the measurement, so no old worker can exit, and each reload adds a worker. The workers’ memory is their proportional set size, which counts shared pages once.
-
-“New server in use” is the time from the change of the key until a request reaches the new server, or a later replacement of that server. Requests and times cover all rounds together; the other figures are medians of the rounds. Each round ends with a syntax error, while the old workers still run. “Not affected” means that no request failed, and that nginx then started again with the file on the disk.`,
+“New server in use” is the time until a request reaches the new server or a later replacement. Each round ends with a syntax error, while the old workers still run.`,
   },
   deployment: {
     title: 'A rolling deployment',
-    about: `We replace 20 application servers one by one, and count the requests that fail. The servers exit immediately on SIGTERM. They are behind two load balancers, nginx and HAProxy, which don’t retry requests. The store is a separate process: confetd, or etcd for confd.
+    about: `We replace 20 servers one by one, behind an nginx and a HAProxy that don’t retry requests. The servers exit immediately on SIGTERM. In the first two rows, confetd [drains each server](how-to/deploy.md). In the others, the server is stopped 2 s after its key is deleted. The delay is the time from the last request that could reach a server until that server has exited.
 
-Clients send 500 requests a second, each over a new connection. Twice a second, they also start a request that takes 10 s, an upload that takes 8 s, and a connection that stays silent for 3 s before its request. Other clients reuse their connections, with HTTP/1.1 and HTTP/2. If such a connection is closed without a response, we count the request as cut by a reload, because reloads [close idle connections](how-to/deploy.md#what-a-reload-does-to-idle-clients).
+Clients send 500 requests a second over new connections, as well as requests that take 10 s, uploads that take 8 s, and requests that begin after 3 s of silence. Others reuse their connections, with HTTP/1.1 and HTTP/2. No client retries, and **every request without a good response counts as failed.** That includes a request that is sent just as [a reload closes its idle connection](how-to/deploy.md#what-a-reload-does-to-idle-clients), which no drain prevents. A longer deployment has more requests, so compare the counts with their totals.
 
-In the first two rows, confetd [drains each server](how-to/deploy.md): it waits until the server’s requests have ended. In the other rows, the server is stopped 2 s after its key is deleted. The delay is the time from the last request that could reach a server until that server has exited, including \`register\` if it is used. Two rows are measured at a time, so the machine is busy, and the kernel lists about 65,000 connections.
-
-In the second table, one load balancer switches four times between two pairs of servers, under the same load. Each switch needs a reload. A long request to another server keeps the old worker process running, so HAProxy also keeps its idle connections to the old servers.`,
+In the second table, one load balancer switches four times between two pairs of servers, with a reload each time, while a long request keeps its old workers running. Two rows of a table are measured at a time.`,
   },
   kubernetes: {
     title: 'Endpoints from Kubernetes',
-    about: `We run [the Kubernetes example](../examples/kubernetes/README.md) with 4,000 endpoints, of which one comes and goes. We measure from the request to Kubernetes until a client of HAProxy sees the change. The script that confetd is compared with rewrites the file, checks it and reloads HAProxy.`,
+    about: `We run [the Kubernetes example](../examples/kubernetes/README.md) with 4,000 endpoints, and measure from the request to Kubernetes until a client of HAProxy sees the change. The script rewrites the file, checks it and reloads HAProxy.`,
   },
   'list-sync': {
     title: 'One change in a long list',
-    about: `\`confetctl apply --prune --drain --follow\` gets lists of 4,000 servers, of which one comes and goes. We add up the processor time of that command, of the daemon with its store, and of HAProxy. The script that confetd is compared with rewrites the file, checks it and reloads HAProxy. The second row includes what follows the change, such as confetd’s drain, which the script doesn’t have.`,
+    about: `\`confetctl apply --prune --drain --follow\` gets lists of 4,000 servers, of which one comes and goes. We add up the processor time of that command, the daemon and HAProxy, and compare it with the same script. The second row includes confetd’s drain, which the script doesn’t have.`,
   },
   'long-list': {
     title: 'Applying 100,000 keys',
@@ -90,57 +72,51 @@ A container finishes its requests at SIGTERM. In the first row, the old containe
   },
   render: {
     title: 'Rendering',
-    about: `The first rows measure from writing a key until the file is replaced, for a file of 20 keys and one of 10,000. No check or reload runs. The one-shots write a file with 500 upstreams, from a Go template (\`.tmpl\`) or a Handlebars template (\`.hbs\`), which confd doesn’t support.
+    about: `The first rows measure from writing a key until a file of 20 keys is replaced, without a check or a reload. The one-shots write 500 upstreams with a loop for each, which is [slow in confd](#one-change-in-a-large-file), from a Go template (\`.tmpl\`) or a Handlebars template (\`.hbs\`).
 
-The remaining rows measure only confetd. They show whether other templates delay a change, whether a slow template delays the store, and whether unrelated keys slow down the template function \`getvs\`. The rows of \`getvs\` call the template engine inside the benchmark’s own process, on the installed Node.js.`,
+The remaining rows show whether other templates delay a change, whether a slow template delays the store, and whether unrelated keys slow down \`getvs\`. That function is measured in the benchmark’s own process.`,
+  },
+  'large-file': {
+    title: 'One change in a large file',
+    about: `We change one of 10,000 keys, and measure until the file is replaced. The ratio depends on the template, because confd searches all keys for each loop. One template has a loop for each of 500 upstreams, and the other has one loop over all keys.`,
+  },
+  fork: {
+    title: 'The maintained fork of confd',
+    about: `These rows repeat measurements of other sections against [abtreece/confd](https://github.com/abtreece/confd), with its default settings. confetd is measured again beside it, so compare the ratios with those of other sections, not the times. The memory is that of one process each. The second table has the bad changes. We haven’t tried the slips and the correct operations with the fork.`,
   },
   scale: {
     title: 'Ten thousand files',
-    about: `With \`for_each\`, confetd renders one template into a file for each item, such as a site; confd can’t do that. We measure from writing a key until its file is written, among 100 files and among almost 10,000 that share one reload command. Rows that end in “of 100” divide the second result by the first. The processor time includes the daemon’s store.
-
-For the last rows, we restart the daemon and change a key as soon as the store responds, while the daemon is still comparing its files with the keys.`,
+    about: `With \`for_each\`, confetd renders a file for each item. We measure from writing a key until its file is written, among 100 files and among almost 10,000 that share one reload command. Rows that end in “of 100” divide the second result by the first. For the last rows, we restart the daemon and change a key as soon as the store responds.`,
   },
   sites: {
     title: 'One site among a thousand',
-    about: `We run [the example with many sites](../examples/many-sites/README.md) with nginx, and give each site its own certificate. The processor time is that of the daemon with its store. It leaves out nginx and \`nginx -t\`, which always read all sites. A *change* is measured from a put until six seconds after the reload, and a *check* is \`confetctl apply --dry-run\`. Rows with the unit × are the median of each round's ratio. Among 1,000 sites, some changes cost two to four times the median, because a full garbage collection falls into their six seconds.
+    about: `We run [the example with many sites](../examples/many-sites/README.md), with a certificate for each site. The processor time leaves out nginx and \`nginx -t\`, which always read all sites. A *change* is measured until six seconds after the reload, and a *check* is \`confetctl apply --dry-run\`. Among 1,000 sites, a garbage collection makes some changes cost two to four times the median.
 
-For the broken site, one transaction changes 128 sites, and gives one an invalid parameter. We count the reload signals that nginx gets until six seconds after the other 127 are in place.
-
-The last rows are from a cluster of three, without nginx. All members render the file that changes, and one has 3,000 more. We compare that member with the mean of the other two, including the reports that they publish.`,
+For the broken site, one transaction changes 128 sites, and we count nginx’s reloads. The last rows are from a cluster of three without nginx, in which one member has 3,000 more files than the others.`,
   },
   waits: {
     title: 'Waiting for one file among thousands',
-    about:
-      'We measure the processor time of the daemon, including its store, for a change that affects one file. In the first two rows, a client waits until the change is applied, as `confetctl put --wait` does. In the others, a command (a hook) runs after the file is written. Rows that end in “of 100” divide the time with 5,000 unrelated files by the time with 100.',
+    about: `A change affects one file. In the first two rows, a client waits until it is applied. In the others, a hook runs after the file is written. Rows that end in “of 100” divide the time with 5,000 unrelated files by the time with 100.`,
   },
   monitoring: {
     title: 'Scrapes and health checks',
-    about:
-      'We measure the processor time of the daemon, including its store, for one request. All files belong to one `for_each`, and are up to date. Rows with the unit × divide the time with 2,100 files by the time with 10; our targets are 3.5 for `/metrics`, and 2 for `/readyz/render`. The last row counts how often the daemon’s threads wake in the 15 seconds after these requests, which include a garbage collection.',
+    about: `All files belong to one \`for_each\`, and are up to date. Rows with the unit × divide the time with 2,100 files by the time with 10. The last row counts how often the daemon’s threads wake in the 15 seconds after these requests.`,
   },
   hooks: {
     title: 'Hooks',
-    about: `A hook is a command that confetd runs when keys change. We compare a hook on confetd’s own store with \`etcdctl watch -- sh -c …\` on etcd. The first row measures from writing a key until the command has written the value to a file, with 20 ms between the puts.
+    about: `We compare a hook with \`etcdctl watch -- sh -c …\` on etcd, which starts a shell for each change. The first row measures from writing a key until the command has written the value to a file. For the second, 20 clients put 500 values, and the hook has \`batch = true\`.
 
-For the second row, 20 clients put 500 values, and we measure until the last value is in a file. etcdctl starts a shell for each change. With \`batch = true\`, confetd passes all waiting changes to one run, and saves its position after each run. Nearly all of confetd’s time is spent on the puts themselves.
-
-In the other rows, two transactions change 100 keys each, and each change is delivered on its own, which is the default. We count the processor time of etcdctl, \`confetctl exec-watch\` or the daemon, including their shells. The daemon’s time also includes its store, and a synced write of the hook’s position after each change. etcdctl has no webhooks, so it starts a shell in that row too. The webhook’s receiver isn’t counted, and our target for its ratio is at most 4.`,
+In a *burst*, 200 changes are delivered one by one. We count the processor time of etcdctl, \`confetctl exec-watch\` or the daemon, including their shells. The daemon’s time also includes its store, and a synced write after each change. etcdctl has no webhooks, so it starts a shell in that row too.`,
   },
   fleet: {
     title: 'A thousand hosts',
-    about: `How much load do many hosts put on their store? We connect hosts to an etcd on the same machine, and count requests and bytes rather than time. On a busy machine some counts are higher, because hosts report changes that stay pending.
+    about: `We connect hosts to one etcd, and count requests and bytes rather than time. The rows about *growth* show how much a put adds to etcd’s database, with a process of confetd for each host.
 
-The rows about *growth* show how much a put adds to the used pages of etcd’s database, without compaction, as the mean of several puts. For these rows, each host is a process of confetd, with one file for each site.
+For the other rows, 500 hosts share one process. Each has its own connection and runs confetd’s real code, but its disk, service and commands are simulated. A host reports 2,000 files and renders two, and the rollout has \`parallel = 1\`. These hosts delay each other, so their timeouts are much longer than real ones. With the real timers, a hook’s later run that takes over a second costs about 17 requests and events for each host instead of 10.
 
-For the other rows, 500 hosts share one process. Each host has its own connection, and runs confetd’s real code for rendering, hooks, reports, waits and rollouts. Its disk, its service and the commands that it runs are simulated. A host reports 2,000 files, but renders only two. We control the hosts with the real confetctl, and the rollout has \`parallel = 1\`.
+*Requests* are the gRPC messages that etcd receives, and *events* are the changes that it sends to watchers. *Heartbeats* renew leases and check watches; they are counted, but not sent.
 
-*Requests* are the gRPC messages that etcd has received, including the reports that a change causes. *Events* are the changes that etcd has sent to watchers. *Heartbeats* are the messages with which a host renews its leases and checks its records and watches, whether or not anything changes. The benchmark counts heartbeats separately, and doesn’t send them to etcd.
-
-Hosts that share a process delay each other, so they get more time than real ones: leases last a day, pings and requests may take 15 minutes, and the timers of a hook's lock are ten times as long. The hook takes 50 ms. With the real timers, a later run that takes over a second costs about 17 requests and events for each host instead of 10.
-
-The measurement fails if the connection of a host breaks. It ends with a change that the service rejects: \`put --wait\` must fail, only one host may try the change, and every host must keep its good file, on disk and in its service.
-
-The last column is calculated, not measured: it scales each figure in proportion to the number of hosts. The table leaves out etcd's processor time, a part of which grows with the square of that number: to find a host's predecessor in a queue, etcd counts the entries ahead of it, which is 50 million steps through its index when 10,000 hosts join. A rollout of one host at a time also takes ten times as long, so that many hosts need a higher \`parallel\`.`,
+The last column is calculated in proportion to the number of hosts, not measured. The table leaves out etcd’s processor time, a part of which grows with the square of that number.`,
   },
   kv: {
     title: 'Puts, ranges and transactions',
@@ -149,8 +125,7 @@ The last column is calculated, not measured: it scales each figure in proportion
   },
   'new-clients': {
     title: 'New clients of a busy member',
-    about:
-      'When a member fails, all its clients move to another member at once. To imitate that, we keep a member as busy as we can, and then let 100 new clients connect and read a key. We measure until the last new client has its answer. Finally, the member gets a put that is too large. It must refuse the put and keep serving the old value, also after it has been killed and started again.',
+    about: `When a member fails, all its clients move to another member at once. To imitate that, we keep a member as busy as we can, and measure until 100 new clients have each connected and read a key.`,
   },
   'large-reads': {
     title: 'Large reads',
@@ -159,13 +134,9 @@ The last column is calculated, not measured: it scales each figure in proportion
   },
   footprint: {
     title: 'Footprint',
-    about: `This section shows how long confetd takes to start, and what it uses while idle. Part of that cost is Node.js itself, so the last column shows a Node.js of the same version that runs no code.
+    about: `Part of confetd’s cost is Node.js itself, so the last column shows a Node.js that runs no code. The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a Go template with two keys, from environment variables unless the row says otherwise. The last row measures a daemon’s first start, until all files exist.
 
-The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a small Go template with two keys, which come from environment variables unless the row says otherwise. In the last row, a daemon starts for the first time with 1,000 templates, each with its own keys, and we measure until all files exist. confetd and confd use the same etcd and the same flags, and we check each result.
-
-The idle programs have rendered one file. A *member that renders* also runs the store, so we compare it with etcd and confd together. A *render-only host* gets its keys from another process, as confd does. We wait for 130 s, until Node.js has freed the memory that it needed to start, and then measure for 60 s. A wake-up is a voluntary context switch of any thread; wake-ups are a cost, so fewer are better. The idle programs of three rounds run at the same time, and the other rows are measured during the wait.
-
-[A design decision](decisions/0035-optimizations-that-we-rejected.md) lists what we have tried to lower these costs.`,
+The idle programs have rendered one file, and are measured for 60 s after 130 s of rest. A *member that renders* also runs the store, so we compare it with etcd and confd together. A *render-only host* gets its keys from another process, as confd does. [A design decision](decisions/0035-optimizations-that-we-rejected.md) lists what we have tried to lower these costs.`,
   },
   tls: {
     title: 'TLS',
@@ -178,8 +149,7 @@ The idle programs have rendered one file. A *member that renders* also runs the 
   },
   watch: {
     title: 'Watches',
-    about:
-      'A watcher is a client that receives an event whenever a key changes. One client writes a key 500 times, and 500 watchers receive the events, each on its own stream. The processor time is given per event and watcher. The last two rows measure from a single put until the last watcher has seen it.',
+    about: `One client writes a key 500 times, and 500 watchers receive the events, each on its own stream. The processor time is given per event and watcher. The last two rows measure from a single put until the last watcher has seen it.`,
   },
   v2: {
     title: 'Clients of the v2 API',
@@ -193,8 +163,7 @@ The idle programs have rendered one file. A *member that renders* also runs the 
   },
   cluster: {
     title: 'Clusters of three',
-    about:
-      'Three members and their clients share one machine. The clients are either spread over all members or all connected to the leader, the member that puts the writes in order. The processor time is the total of the three members, and the memory is that of the largest one.',
+    about: `The clients are either spread over all members or all connected to the leader. The processor time is the total of the three members, and the memory is that of the largest one.`,
   },
   failures: {
     title: 'Failures in a cluster of three',

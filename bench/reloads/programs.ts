@@ -1,6 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { benchPeer, confd as confdPath } from '../../test/support/peers.js';
+import { type Confd, originalConfd } from '../confd.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put, putAll, type Writes } from '../messages.js';
 import { programVersion, Server } from '../servers.js';
@@ -168,15 +169,15 @@ const confetd: Program<RunningOnEtcd> = {
   },
 };
 
-const confd = (name: string, run: (node: string) => [string, string[]]): Program<RunningOnEtcd> => ({
-  name,
+const withEtcd = (confd: Confd): Program<RunningOnEtcd> => ({
+  name: confd.name,
   async start(service, keys, files) {
     await configureConfd(service, files);
     const { directory } = service;
     const server = await Server.start('etcd');
     await fill(server.endpoint, keys);
-    const [command, args] = run(`http://${server.endpoint}`);
-    return onEtcd(server, () => new ProcessGroup(command, [...args, '--confdir', directory], directory));
+    const [command, ...args] = confd.watch(server.endpoint, directory);
+    return onEtcd(server, () => new ProcessGroup(command, args, directory));
   },
 });
 
@@ -231,36 +232,19 @@ export function requireConfd(): string {
   return path;
 }
 
-/** confetd and confd's last release. */
-export function confetdAndConfd(): readonly [Program<RunningOnEtcd>, Program<RunningOnEtcd>] {
-  const path = requireConfd();
-  const run = (node: string): [string, string[]] => [path, ['-watch', '-backend', 'etcdv3', '-node', node]];
-  return [confetd, confd(`confd ${programVersion(path)}`, run)];
+/** confetd and a confd, by default the original's last release. */
+export function confetdAndConfd(
+  confd = originalConfd(requireConfd()),
+): readonly [Program<RunningOnEtcd>, Program<RunningOnEtcd>] {
+  return [confetd, withEtcd(confd)];
 }
 
 /**
- * The programs to compare, with confetd first. Throws if confd or consul-template isn't installed, rather than publish
- * a table without them.
+ * The programs to compare, with confetd first. Throws if one isn't installed, rather than publish a table without it.
  */
 export function programs(): readonly Program[] {
   const path = benchPeer('consul', 'consul-template');
   if (path === undefined)
     throw new Error("consul-template isn't installed: test/support/peers/consul.sh builds it");
-  return [
-    ...confetdAndConfd(),
-    ...confdFork(),
-    consulTemplate(`consul-template ${programVersion(path)}`, path),
-  ];
-}
-
-/** The fork at github.com/abtreece/confd, if it is installed. */
-function confdFork(): readonly Program[] {
-  const path = benchPeer('confd-0.41', 'confd');
-  if (path === undefined) {
-    process.stderr.write('skipped: github.com/abtreece/confd isn’t in ~/.cache/confetd-peers/confd-0.41\n');
-    return [];
-  }
-  return [
-    confd(`confd ${programVersion(path)} (fork)`, (node) => [path, ['etcd', '--watch', '--node', node]]),
-  ];
+  return [...confetdAndConfd(), consulTemplate(`consul-template ${programVersion(path)}`, path)];
 }

@@ -48,8 +48,7 @@ export async function longRequests(bench: Bench): Promise<void> {
 }
 
 /** Makes changes that HAProxy and nginx can't run with. Those of one service run at the same time: they mostly wait. */
-export async function badChanges(bench: Bench): Promise<void> {
-  const all = programs();
+export async function badChanges(bench: Bench, all = programs()): Promise<void> {
   const rows: string[][] = [];
   const rounds: Record<string, BadChangeResult[]> = {};
   for (const kind of SERVICES) {

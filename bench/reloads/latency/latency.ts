@@ -1,5 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { messageOf } from '../../../src/lib/errors.js';
+import type { Confd } from '../../confd.js';
+import { type Figure, median } from '../../report.js';
 import type { Bench } from '../../runner.js';
 import { latencyCells } from '../cells.js';
 import { confetdAndConfd } from '../programs.js';
@@ -10,6 +12,8 @@ import { NGINX_SCENARIOS } from './nginx.js';
 import { type BadChange, type LatencyRow, type Scenario, UPSTREAMS } from './scenario.js';
 import { type RoundResult, Subject } from './subject.js';
 
+const SCENARIOS = [...HAPROXY_SCENARIOS, ...NGINX_SCENARIOS];
+
 interface RowResult {
   readonly row: LatencyRow;
   readonly confetd: readonly RoundResult[];
@@ -18,20 +22,47 @@ interface RowResult {
 
 /** Measures the time from a put until the clients of HAProxy or nginx get the change, with confetd and confd. */
 export function latency(bench: Bench): Promise<void> {
+  return withServices(() => measureScenarios(bench));
+}
+
+/** Measures only the rows with these names, and reports them as figures. */
+export function latencyAgainst(bench: Bench, confd: Confd, names: readonly string[]): Promise<void> {
+  return withServices(async () => {
+    for (const scenario of SCENARIOS)
+      for (const row of scenario.rows.filter((row) => names.includes(row.name) && bench.wants(row)))
+        await bench.attempt(row.name, 'all', () =>
+          withSubjects(scenario, confetdAndConfd(confd), async (ours, theirs) => {
+            const result = await compare(bench, row, ours, theirs);
+            const figure: Figure = { name: row.name, unit: 'ms', better: 'lower' };
+            for (const [kind, rounds] of [
+              ['confetd', result.confetd],
+              [confd.name, result.confd],
+            ] as const)
+              for (const [at, { latenciesMs }] of rounds.entries()) {
+                bench.report.round = at + 1;
+                bench.report.add(figure, kind, median(latenciesMs));
+              }
+          }),
+        );
+  });
+}
+
+function withServices(run: () => Promise<void>): Promise<void> {
   if (spawnSync('socat', ['-V']).status !== 0)
     throw new Error('confd needs socat to reload HAProxy: apt-get install socat');
-  return withHaproxyInPath(() => measureScenarios(bench));
+  return withHaproxyInPath(run);
 }
 
 async function measureScenarios(bench: Bench): Promise<void> {
-  const [, { name: confd }] = confetdAndConfd();
+  const programs = confetdAndConfd();
+  const [, { name: confd }] = programs;
   const rows: string[][] = [];
   const rounds: Record<string, readonly RoundResult[]> = {};
-  for (const scenario of [...HAPROXY_SCENARIOS, ...NGINX_SCENARIOS]) {
+  for (const scenario of SCENARIOS) {
     const wanted = scenario.rows.filter((row) => bench.wants(row));
     if (wanted.length === 0) continue;
     await bench.attempt(wanted.map(({ name }) => name).join('; '), 'all', () =>
-      withSubjects(scenario, async (ours, theirs) => {
+      withSubjects(scenario, programs, async (ours, theirs) => {
         const results: RowResult[] = [];
         for (const row of wanted) results.push(await compare(bench, row, ours, theirs));
         const outcomes = await tryBadChanges(bench, wanted, ours);
@@ -51,9 +82,9 @@ async function measureScenarios(bench: Bench): Promise<void> {
 
 async function withSubjects(
   scenario: Scenario,
+  [confetd, confd]: ReturnType<typeof confetdAndConfd>,
   run: (confetd: Subject, confd: Subject) => Promise<void>,
 ): Promise<void> {
-  const [confetd, confd] = confetdAndConfd();
   const upstreams = await Upstreams.start(UPSTREAMS);
   let ours: Subject | undefined;
   let theirs: Subject | undefined;

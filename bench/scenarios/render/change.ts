@@ -1,10 +1,11 @@
 import { percentiles } from '../../closed-loop.js';
+import type { Confd } from '../../confd.js';
 import { PATHS, put } from '../../messages.js';
 import type { Figure } from '../../report.js';
 import type { Bench } from '../../runner.js';
 import { sleep } from '../../timeout.js';
 import { Daemon } from './daemon.js';
-import { renderers } from './process.js';
+import { installedConfd, renderers } from './process.js';
 
 const TEMPLATE = `upstream web {
 {{range gets "/services/web/*"}}
@@ -18,13 +19,21 @@ const INSTANCES = 20;
 function figure(what: string, more?: Pick<Figure, 'isMain'>): Figure {
   return { name: `key change to file swapped: ${what}`, unit: 'ms', better: 'lower', ...more };
 }
-const MEDIAN = figure('median', { isMain: true });
 
 /**
  * Changes one key and waits for a file with 20 servers. There are no commands, because their duration depends on the
  * user's service.
  */
-export async function change(bench: Bench): Promise<void> {
+export function change(bench: Bench): Promise<void> {
+  return changeAgainst(bench, installedConfd(bench), { isMain: true });
+}
+
+export async function changeAgainst(
+  bench: Bench,
+  confd: Confd | undefined,
+  more?: Pick<Figure, 'isMain'>,
+): Promise<void> {
+  const middle = figure('median', more);
   let sequence = 0;
   const run = async ({ client, destinations }: Daemon, program: string): Promise<void> => {
     const fromCall: number[] = [];
@@ -44,12 +53,12 @@ export async function change(bench: Bench): Promise<void> {
     }
     const total = percentiles(fromCall);
     const afterResponse = percentiles(fromResponse);
-    bench.report.add(MEDIAN, program, total.p50Ms);
+    bench.report.add(middle, program, total.p50Ms);
     bench.report.add(figure('p99'), program, total.p99Ms);
     bench.report.add(figure('median, from the put’s response'), program, afterResponse.p50Ms);
     bench.report.add(figure('p99, from the put’s response'), program, afterResponse.p99Ms);
   };
-  const programs = renderers(bench);
+  const programs = renderers(confd);
   const start = async (program: string): Promise<Daemon> => {
     const daemon = await Daemon.start([SAMPLE], programs.get(program));
     const { client, destinations } = daemon;
@@ -58,5 +67,5 @@ export async function change(bench: Bench): Promise<void> {
     await destinations.waitFor(SAMPLE.name, `10.0.0.${INSTANCES - 1}:80`);
     return daemon;
   };
-  await bench.paired([...programs.keys()], start, [{ figure: MEDIAN, run }]);
+  await bench.paired([...programs.keys()], start, [{ figure: middle, run }]);
 }

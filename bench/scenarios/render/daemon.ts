@@ -2,6 +2,7 @@ import { type FSWatcher, readFileSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { RenderStatusResponse } from '../../../src/proto/generated/render.js';
 import { makeDirectory, removeDirectory } from '../../cleanup.js';
+import type { Confd } from '../../confd.js';
 import { LoadClient } from '../../grpc-load.js';
 import { PATHS } from '../../messages.js';
 import { ProcessGroup } from '../../reloads/process-group.js';
@@ -21,8 +22,8 @@ export class Daemon {
     this.#remove = remove;
   }
 
-  /** Starts confetd, or the confd with this path and an etcd. */
-  static async start(samples: readonly Sample[], confd?: string): Promise<Daemon> {
+  /** Starts confetd, or this confd and an etcd. */
+  static async start(samples: readonly Sample[], confd?: Confd): Promise<Daemon> {
     const directory = await makeDirectory('render');
     await writeConfdir(directory, samples);
     const destinations = new Destinations(join(directory, 'out'));
@@ -30,8 +31,8 @@ export class Daemon {
       ? Server.start('confetd', [`--confdir=${directory}`])
       : Server.start('etcd'));
     const client = await LoadClient.connect(server.endpoint);
-    const flags = ['-watch', '-backend=etcdv3', `-node=http://${server.endpoint}`, `-confdir=${directory}`];
-    const renderer = confd === undefined ? undefined : new ProcessGroup(confd, flags, directory);
+    const [command, ...args] = confd?.watch(server.endpoint, directory) ?? [];
+    const renderer = command === undefined ? undefined : new ProcessGroup(command, args, directory);
     return new Daemon(client, destinations, async () => {
       client.close();
       destinations.close();

@@ -1,4 +1,6 @@
+import { type Confd, originalConfd, requireFork } from '../../confd.js';
 import { PATHS, put } from '../../messages.js';
+import { requireConfd } from '../../reloads/programs.js';
 import { type Figure, median } from '../../report.js';
 import type { Bench } from '../../runner.js';
 import { sleep } from '../../timeout.js';
@@ -6,23 +8,33 @@ import { Daemon } from './daemon.js';
 import { TEMPLATES } from './onetime.js';
 import { renderers } from './process.js';
 
-const SAMPLE = {
-  name: 'upstreams.conf',
-  keys: ['/services'],
-  template: TEMPLATES.tmpl,
-  engine: 'tmpl',
-} as const;
+const FILE = 'upstreams.conf';
+/** confd searches all keys for each `gets`, so the number of loops decides much of its time. */
+const LOOPS = {
+  'a loop for each upstream': TEMPLATES.tmpl,
+  'one loop over all keys': `{{range gets "/services/*/*"}}
+  server {{.Value}};
+{{end}}
+`,
+};
 const SERVERS = 20;
-const CHANGES = 10;
+const CHANGES = 5;
 
-/** Changes one key of a file with 500 upstreams. */
+/** Changes one key of a file with 500 upstreams, with each template and against both confds. */
 export async function largeFile(bench: Bench): Promise<void> {
+  const others = { confd: originalConfd(requireConfd()), 'the fork': requireFork() };
+  for (const [loops, template] of Object.entries(LOOPS))
+    for (const [other, confd] of Object.entries(others))
+      await compare(
+        bench,
+        { name: `${loops}, against ${other}`, unit: 'ms', better: 'lower' },
+        template,
+        confd,
+      );
+}
+
+async function compare(bench: Bench, figure: Figure, template: string, confd: Confd): Promise<void> {
   const count = (bench.quick ? 50 : 500) * SERVERS;
-  const figure: Figure = {
-    name: `one key changes in a file of ${count.toLocaleString('en')} keys: median`,
-    unit: 'ms',
-    better: 'lower',
-  };
   const key = (index: number): string => `/services/web-${Math.floor(index / SERVERS)}/${index % SERVERS}`;
   let sequence = 0;
 
@@ -31,7 +43,7 @@ export async function largeFile(bench: Bench): Promise<void> {
     const value = `10.1.0.1:${++sequence}`;
     const began = performance.now();
     const [swapped] = await Promise.all([
-      destinations.waitFor(SAMPLE.name, `${value};`),
+      destinations.waitFor(FILE, `${value};`),
       // A prime stride spreads the changes over the file.
       client.call(PATHS.put, put(key((sequence * 997) % count), value)),
     ]);
@@ -45,9 +57,10 @@ export async function largeFile(bench: Bench): Promise<void> {
     }
     bench.report.add(figure, program, median(times));
   };
-  const programs = renderers(bench);
+  const programs = renderers(confd);
   const start = async (program: string): Promise<Daemon> => {
-    const daemon = await Daemon.start([SAMPLE], programs.get(program));
+    const sample = { name: FILE, keys: ['/services'], template, engine: 'tmpl' } as const;
+    const daemon = await Daemon.start([sample], programs.get(program));
     await daemon.client.loadAll(Array.from({ length: count }, (_, at) => [key(at), '10.0.0.1:80'] as const));
     await changeOne(daemon);
     return daemon;

@@ -7,7 +7,7 @@ import type { Bench } from '../../runner.js';
 import { Server } from '../../servers.js';
 import { withTimeout } from '../../timeout.js';
 import { destination, writeConfdir } from './confdir.js';
-import { renderers, runToExit } from './process.js';
+import { installedConfd, renderers, runToExit } from './process.js';
 
 const SERVERS = 100;
 const TIMEOUT_MS = 60_000;
@@ -51,14 +51,14 @@ export async function onetime(bench: Bench): Promise<void> {
   const file = join(directory, 'keys.json');
   await writeFile(file, JSON.stringify(tree(upstreams)));
   const store = bench.kinds.includes('etcd') ? 'etcd' : 'confetd';
-  const programs = renderers(bench);
+  const programs = renderers(installedConfd(bench));
   const measured = (language: keyof typeof TEMPLATES, from: string, source?: string, isMain?: true) => {
     const name = `one-shot of ${keys}, .${language}, from ${from}`;
     const figure: Figure = { name, unit: 's', better: 'lower', ...(isMain && { isMain }) };
     const run = async ({ endpoint }: Server, program: string): Promise<void> => {
       if (programs.get(program) !== undefined && language === 'hbs') return;
       const flags = source ?? `--backend=etcdv3 --node=http://${endpoint}`;
-      const seconds = await render(language, flags.split(' '), programs.get(program), upstreams);
+      const seconds = await render(language, flags.split(' '), programs.get(program)?.path, upstreams);
       bench.report.add(figure, program, seconds);
     };
     return { figure, run, maxRounds: bench.quick ? 1 : 3 };

@@ -2,23 +2,22 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { benchPeer, confd } from '../../../test/support/peers.js';
 import { trackChild } from '../../cleanup.js';
+import { type Confd, originalConfd } from '../../confd.js';
 import { type Command, selected } from '../../distributions.js';
 import type { Bench } from '../../runner.js';
-import { programVersion } from '../../servers.js';
 import { withTimeout } from '../../timeout.js';
 
 const TIMEOUT_MS = 60_000;
 
-/**
- * The renderers to compare by name, with the path of all but confetd: the last release of confd, or the one that is
- * installed.
- */
-export function renderers({ kinds }: Bench): ReadonlyMap<string, string | undefined> {
+/** The last release of confd, or the one that is installed. */
+export function installedConfd({ kinds }: Bench): Confd | undefined {
   const path = kinds.includes('etcd') ? (benchPeer('confd-0.16', 'confd') ?? confd()) : undefined;
-  return new Map([
-    ['confetd', undefined],
-    ...(path === undefined ? [] : [[`confd ${programVersion(path)}`, path] as const]),
-  ]);
+  return path === undefined ? undefined : originalConfd(path);
+}
+
+/** The renderers to compare by name: confetd, and this confd if there is one. */
+export function renderers(other: Confd | undefined): ReadonlyMap<string, Confd | undefined> {
+  return new Map([['confetd', undefined], ...(other === undefined ? [] : [[other.name, other] as const])]);
 }
 
 /**

@@ -1,7 +1,6 @@
 import type { Bench } from '../../runner.js';
 import { change } from './change.js';
 import { fanout } from './fanout.js';
-import { largeFile } from './large-file.js';
 import { matching } from './matching.js';
 import { onetime } from './onetime.js';
 import { slow } from './slow.js';
@@ -13,7 +12,6 @@ const CONFETD_ONLY = { fanout, slow, matching };
 export async function render(bench: Bench): Promise<void> {
   if (!bench.kinds.includes('confetd')) return;
   await change(bench);
-  await largeFile(bench);
   await onetime(bench);
   for (let round = 1; round <= bench.longRounds; round++) {
     bench.report.round = round;

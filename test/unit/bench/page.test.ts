@@ -69,5 +69,29 @@ test('says what could not be measured, and where and how the rest was', () => {
   report.failed('txns', 'etcd', 'it exited');
   const page = withSection('', 'kv', resultsOf(report));
   expect(page).toContain('Not measured: txns (etcd): it exited.');
-  expect(page).toContain('Measured on 1 December 2026 in 1 round: confetd 1.0.0, etcd 3.6.0, Linux 6.1');
+  expect(page).toContain(
+    'Measured on 1 December 2026 in 1 round, at a load of 0 and 0.3 ms for a synced write.',
+  );
+  expect(page).toContain('Unless a section says otherwise, we measured confetd 1.0.0, etcd 3.6.0, Linux 6.1');
+});
+
+test('a section keeps its versions when most others are measured with new ones', () => {
+  const newer = { ...measured(1, 2), versions: { confetd: '2.0.0' } };
+  const page = withSection(withSection(withSection('', 'kv', measured(1, 2)), 'tls', newer), 'watch', newer);
+  expect(page.match(/(measured|with) confetd [\d.]+/g)).toEqual([
+    'measured confetd 2.0.0',
+    'with confetd 1.0.0',
+  ]);
+});
+
+test('names the other program in each cell if the rows have different ones', () => {
+  const report = new Report();
+  for (const other of ['confd', 'fork']) {
+    const figure = { name: `against ${other}`, unit: 'ms', better: 'lower' } as const;
+    report.add(figure, 'confetd', 1);
+    report.add(figure, other, 2);
+  }
+  expect(withSection('', 'large-file', resultsOf(report))).toContain(
+    '| against confd | ms | 1 | confd: 2 | 0.50 |\n| against fork | ms | 1 | fork: 2 | 0.50 |',
+  );
 });
