@@ -1,9 +1,10 @@
 // The figures of the READMEs' table, from docs/benchmarks.md.
 import { readFileSync } from 'node:fs';
+import { formatRatio } from '../../bench/report.js';
 
 const benchmarks = readFileSync('docs/benchmarks.md', 'utf8');
+const FORK = 'The maintained fork of confd';
 const COMPARISON = ['confetd', 'confd 0.16', 'ratio'];
-const NO_RATIO = '–';
 
 /** A row of a table. Its first cell is the name. */
 type Row = (column: string) => string;
@@ -12,9 +13,9 @@ function textOf(section: string): string {
   return benchmarks.split(`\n## ${section}\n`)[1]?.split('\n## ')[0] ?? '';
 }
 
-/** The rows of a section's first table whose name begins with `name`. Columns are found by their beginning too. */
-function rows(section: string, name = ''): readonly [Row, ...Row[]] {
-  const [header = [], , ...body] = (/(^\|.*\n)+/m.exec(textOf(section))?.[0] ?? '')
+/** The rows of a section's first or second table whose name begins with `name`. Columns are found by their beginning too. */
+function rows(section: string, name = '', table: 0 | 1 = 0): readonly [Row, ...Row[]] {
+  const [header = [], , ...body] = (textOf(section).match(/(^\|.*\n)+/gm)?.[table] ?? '')
     .replaceAll('**', '')
     .trim()
     .split('\n')
@@ -36,37 +37,35 @@ function rows(section: string, name = ''): readonly [Row, ...Row[]] {
   return [first, ...others];
 }
 
+function ratioToFork(name: string): string {
+  const [row] = rows(FORK, name);
+  return row('ratio');
+}
+
 function footprint(name: string): readonly string[] {
   const [row] = rows('Footprint', name);
   const confd = row('compared with').replace(/^confd: /, '');
-  return [`${row('confetd')} ${row('unit')}`, `${confd} ${row('unit')}`, row('ratio')];
+  return [`${row('confetd')} ${row('unit')}`, `${confd} ${row('unit')}`, row('ratio'), ratioToFork(name)];
 }
 
 function untilClients(name: string): readonly string[] {
   const [row] = rows('From a put to the clients', name);
-  return COMPARISON.map(row);
+  return [...COMPARISON.map(row), ratioToFork(name)];
 }
 
 function badChanges(): readonly string[] {
   const bad = rows('Bad changes');
-  const broken = (program: string) => bad.filter((row) => row(program).includes('can’t start again')).length;
-  return [`${broken('confetd')} / ${bad.length}`, `${broken('confd 0.16')} / ${bad.length}`, NO_RATIO];
-}
-
-/** A row of a table of totals, whose header says how many cases were tried. */
-function share(section: string, name: string): readonly string[] {
-  const [row] = rows(section, name);
-  const total = /^\| of (\d+) /m.exec(textOf(section))?.[1];
-  if (total === undefined) throw new Error(`"${section}" has no column "of N …"`);
-  return [`${row('confetd')} / ${total}`, `${row('confd 0.16')} / ${total}`, row('ratio')];
+  const besideFork = rows(FORK, '', 1);
+  const broken = (table: readonly Row[], program: string) =>
+    table.filter((row) => row(program).includes('can’t start again')).length;
+  const [ours, confd] = [broken(bad, 'confetd'), broken(bad, 'confd 0.16')];
+  const ratios = [ours / confd, broken(besideFork, 'confetd') / broken(besideFork, 'fork')].map(formatRatio);
+  return [`${ours} / ${bad.length}`, `${confd} / ${bad.length}`, ...ratios];
 }
 
 function figures(): readonly (readonly string[])[] {
   return [
     badChanges(),
-    share('Ordinary slips', 'silent harm'),
-    share('Ordinary slips', 'any harm'),
-    share('Correct operations', 'wrong until somebody intervenes'),
     untilClients('HAProxy, 5,000 servers: one is added'),
     untilClients('nginx, 300 sites: one upstream'),
     untilClients('nginx, one site: one upstream'),
