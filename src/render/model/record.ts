@@ -374,6 +374,9 @@ function resultsOf(
     output,
     steps,
   };
+  // A change that fails before it reaches a stopped service leaves the previous files as unread as they were.
+  const previous = service?.restored ?? service;
+  const staysStopped = status === 'rejected' && result.notified === false && previous?.status === 'stopped';
   return {
     ...ran,
     ...(result.notInEffect !== undefined && { notInEffect }),
@@ -387,7 +390,9 @@ function resultsOf(
             at,
             process,
             revision,
-            restored: undefined,
+            restored: staysStopped
+              ? { status: 'stopped', reason: previous.reason, output: '', steps: [] }
+              : undefined,
           },
   };
 }
