@@ -31,10 +31,12 @@ describe('what is rendered when', () => {
 
   it('uses no timer between a change and a swap', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
+    const putAtMs = rig.clock.monotonicMs();
     rig.source.put({ '/a': '2' });
-    expect(rig.clock.timers).toBe(0);
     await rig.renderer.idle();
-    expect(rig.out('x')).toBe('2');
+    expect([rig.out('x'), rig.clock.monotonicMs()]).toEqual(['2', putAtMs]);
+    // The only timer saves the position in the store.
+    expect(rig.clock.timers).toBe(1);
   });
 
   it('lets neither @revision nor the time change a file whose keys did not', async () => {

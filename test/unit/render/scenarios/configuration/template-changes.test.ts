@@ -52,7 +52,10 @@ describe('a change of a template that no watcher has reported', () => {
     await rig.template('x', 'new $/a and $/b').advance(150);
     expect(rig.out('x')).toBe('old 2');
     await rig.advance(200);
-    expect([rig.out('x'), rig.clock.timers]).toEqual(['new 2 and 1', 0]);
+    expect(rig.out('x')).toBe('new 2 and 1');
+    // The position in the store is saved a second after a change.
+    await rig.advance(1_000);
+    expect(rig.clock.timers).toBe(0);
   });
 
   it('does not bring in another template that is being written', async () => {
@@ -112,6 +115,7 @@ describe('a template that has run into its timeout', () => {
     await rig.advance(3_600_000);
     await rig.renderer.resync();
     await rig.put({ '/b': '2' });
+    await rig.advance(1_000);
     expect(rig.status('x')).toMatchObject({ state: 'failed', renders: before.renders });
     expect(rig.clock.timers).toBe(0);
   });
