@@ -15,9 +15,9 @@ export interface Host {
   readonly presence: Presence;
   /** Undefined before its first report, or if that is ignored. */
   readonly summary: HostSummary | undefined;
-  /** Its last member ID, unless another process has taken the host's name since that was written. */
+  /** The host's last member ID, unless another process has taken the host's name since that was written. */
   readonly member?: string;
-  /** It has managed files as a member. Drains and strict waits count it until it is forgotten, even if it is no member. */
+  /** Set if the host has managed files as a member. Drains and strict waits then count it until it is forgotten. */
   readonly isRequired?: boolean;
 }
 

@@ -12,7 +12,8 @@ export interface Rejection extends RejectedValue {
 
 /**
  * Whether the last renders have validations for a key, and none of them accepts the value. Renders nothing. No render has
- * asked for the keys of a new entry of a list, so another entry stands in for it. Without one, any value is suspect.
+ * asked for the keys of a new entry of a list, so the validations of another entry are used. If the list has none,
+ * the result is true, and only a render can tell.
  */
 export function seemsInvalid(key: string, value: string, parts: DaemonParts): boolean {
   const { mirror } = parts;

@@ -130,7 +130,7 @@ export function keptVariables(
     const old = before.filter(({ path }) => path === dest);
     const wasSet = new Set(findAssigned(old, inherited));
     const wasRead = new Set(findReads(old).map(({ name }) => name));
-    // It is a matter of the file that has set the variable, or that begins to read it.
+    // A variable that needs a restart concerns the file that has set it, or that begins to read it.
     const own = differing.filter(
       ({ name, dest: reader }) =>
         loaded.includes(idOf(name)) || wasSet.has(name) || (reader === dest && !wasRead.has(name)),

@@ -5,7 +5,7 @@ import type { SettingOrigin } from '../../../types.js';
 
 /** The flags of a listening socket in /proc/net/unix. */
 const LISTENING_FLAGS = '00010000';
-/** Its flags, inode and path. The inode is padded to five columns, and the path may have spaces. */
+/** A socket's flags, inode and path in /proc/net/unix. The inode is padded to five columns, and the path may have spaces. */
 const TABLE_ROW = /^\s*(?:\S+ +){3}(\S+) +\S+ +\S+ +(\d+) (.*)$/;
 const MAX_TABLE_BYTES = 16 << 20;
 
