@@ -91,9 +91,11 @@ test('both documented ways to run confetd work', async () => {
   const store = await Daemon.start({ cwd: directory, args: ['--confdir', '.'] });
   await store.confetctl('put', '/a', 'from the store');
   const other = scratch();
-  const flags = words(remote).map((word) => word.replace('http://10.0.0.1:2379', store.url));
-  const { code } = await runConfetd(['--onetime', ...flags, '--confdir', directory], { cwd: other });
-  expect(code).toBe(0);
+  const flags = words(
+    remote.replace('http://10.0.0.1:2379', store.url).replace('/var/lib/confetd', join(other, 'state')),
+  );
+  const { code, stderr } = await runConfetd(['--onetime', ...flags, '--confdir', directory], { cwd: other });
+  expect(code, stderr).toBe(0);
   expect(readFileSync(join(other, 'a.out'), 'utf8')).toBe('from the store\n');
   await store.stop();
 });
