@@ -175,8 +175,8 @@ export class Pool {
 
   /**
    * Makes one call. A read that fails because the member is unavailable is retried on the next endpoint until its time
-   * is up, and then rejects with the last error that a member returned, if there was one. A write is sent once: it only
-   * skips endpoints that couldn't be connected to.
+   * is up or it is aborted, and then rejects with the last error that a member returned, if there was one. A write is
+   * sent once: it only skips endpoints that couldn't be connected to.
    */
   async call<Request, Response>(
     method: Method<Request, Response>,
@@ -193,12 +193,14 @@ export class Pool {
     let lastServerError: unknown;
     for (let attempt = 0; ; attempt++) {
       const connection = await this.ready(Math.max(1, remainingMs()), signal).catch((error: unknown) => {
-        throw codeOf(error) === 'unavailable' ? (lastServerError ?? error) : error;
+        throw codeOf(error) === 'unavailable' || signal?.aborted ? (lastServerError ?? error) : error;
       });
       try {
         const timeouts = { timeoutMs: Math.max(1, remainingMs()), totalTimeoutMs: timeoutMs };
         return await connection.unary(method, request, { ...options, ...timeouts });
       } catch (error) {
+        if (signal?.aborted && codeOf(error) === 'cancelled')
+          throw lastServerError ?? new ConfetdError('cancelled', abortReason(signal));
         const timedOut = codeOf(error) === 'deadline_exceeded';
         const unavailable = codeOf(error) === 'unavailable';
         // An endpoint that doesn't respond may be hung, so retries go to another one.

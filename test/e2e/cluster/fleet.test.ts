@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
-import { eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { checkFailed } from '../../support/reasons.js';
 
 const directories = new Map<string, string>();
@@ -155,6 +155,15 @@ test(
         expect.soft(stdout + stderr, command).toContain("the cluster has no majority: m1 can't reach m2, m3");
       }),
     );
+    const source = ['--backend', 'etcdv3', '--node', cluster.member('m1').endpoint];
+    const preview = await runConfetd([
+      'render',
+      '--diff',
+      '--confdir',
+      directories.get('m1') ?? '',
+      ...source,
+    ]);
+    expect(preview.stderr).toContain('no leader; keys can be read only while a majority');
   },
   CLUSTER_TEST_TIMEOUT_MS,
 );

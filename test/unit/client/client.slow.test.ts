@@ -199,13 +199,16 @@ describe('calls', () => {
     expect((await answer).source).toBe('late');
   });
 
-  test('an abort cancels a call', async () => {
-    const server = await kvServer({ kv: () => 'hang' });
+  test.each([
+    [0, { code: 'cancelled', message: 'time is up' }],
+    [1, { code: 'unavailable', message: unavailable.details }],
+  ])('an abort ends a call that has failed %i times with %j', async (failures, error) => {
+    const server = await kvServer({ kv: (call) => (call <= failures ? unavailable : 'hang') });
     const abort = new AbortController();
     const call = createClient([server.endpoint]).range({ key: KEY }, { signal: abort.signal });
-    const rejected = expect(call).rejects.toMatchObject({ code: 'cancelled' });
-    while (server.calls() === 0) await new Promise((resolve) => setImmediate(resolve));
-    abort.abort();
+    const rejected = expect(call).rejects.toMatchObject(error);
+    while (server.calls() <= failures) await new Promise((resolve) => setImmediate(resolve));
+    abort.abort(new ConfetdError('source', 'time is up'));
     await rejected;
   });
 

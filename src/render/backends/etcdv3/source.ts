@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { ClientOptions, UserCredentials } from '../../../client/index.js';
-import { type Backoff, backoffMs, ConfetdError, codeOf, messageOf } from '../../../lib/index.js';
+import { type Backoff, backoffMs, ConfetdError, codeOf, etcdMessage, messageOf } from '../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../lib/io/index.js';
 import { bytesOf } from '../../../lib/text/index.js';
 import {
@@ -26,6 +26,7 @@ const WATCH_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
 /** Limit for one subscription. Each watcher costs a stream, and a read for each change that another one reports. */
 const MAX_WATCHERS = 64;
 const MAX_NAMED_SUBTREES = 10;
+const NO_LEADER_ADVICE = '; keys can be read only while a majority of the members runs: see confetctl status';
 
 export interface EtcdV3Options extends Pick<ClientOptions, 'endpoints' | 'credentials' | 'clock' | 'random'> {
   /** Has the same endpoints and credentials, and is closed with the source. */
@@ -137,7 +138,8 @@ export class EtcdV3Source implements Source {
   }
 
   #failure(message: string, cause: unknown): ConfetdError {
-    return new ConfetdError('source', `etcdv3 (${this.#cluster.endpoints.join(', ')}): ${message}`, {
+    const advice = message === etcdMessage('noLeader') ? NO_LEADER_ADVICE : '';
+    return new ConfetdError('source', `etcdv3 (${this.#cluster.endpoints.join(', ')}): ${message}${advice}`, {
       cause,
     });
   }
