@@ -1,7 +1,7 @@
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, KeepAlive } from '../../lib/io/index.js';
-import { connectError, connectHttp2, type PeerTls } from '../../store/transport/index.js';
+import { connectError, connectHttp2, type PeerTls, parsePeerUrl } from '../../store/transport/index.js';
 import type { Endpoints } from './endpoints.js';
 
 export interface ConnectionPoolDeps {
@@ -60,20 +60,23 @@ export class ConnectionPool {
     for (const other of this.#current.keys()) {
       if (!this.#endpoints.all.includes(other)) this.#remove(other, (connection) => connection.retire());
     }
-    const { clock, tls, dialTimeoutMs } = this.#deps;
-    const options = { maxSessionMemory: SESSION_MEMORY_MB };
-    const connecting = connectHttp2(url, { clock, tls }, dialTimeoutMs, this.#abort.signal, options).then(
-      (session) =>
-        new MemberConnection(url, session, clock, (reason) => {
-          this.#endpoints.deprioritize(url);
-          this.#endpoints.markFailed(url, reason);
-        }),
-    );
+    const connecting = this.#open(url);
     this.#current.set(url, connecting);
     connecting.catch(() => {
       if (this.#current.get(url) === connecting) this.#current.delete(url);
     });
     return connecting;
+  }
+
+  async #open(url: string): Promise<MemberConnection> {
+    const { clock, tls, dialTimeoutMs } = this.#deps;
+    const hasCertificate = parsePeerUrl(url).tls && (await tls?.())?.cert !== undefined;
+    const options = { maxSessionMemory: SESSION_MEMORY_MB };
+    const session = await connectHttp2(url, { clock, tls }, dialTimeoutMs, this.#abort.signal, options);
+    return new MemberConnection(url, session, hasCertificate, clock, (reason) => {
+      this.#endpoints.deprioritize(url);
+      this.#endpoints.markFailed(url, reason);
+    });
   }
 
   #remove(url: string, end: (connection: MemberConnection) => void): void {
@@ -94,6 +97,7 @@ const WINDOW_BYTES = 4 * 1024 * 1024;
 export class MemberConnection {
   readonly url: string;
   readonly #session: ClientHttp2Session;
+  readonly #hasCertificate: boolean;
   readonly #clock: Clock;
   readonly #onFailure: (reason: string) => void;
   #calls = 0;
@@ -107,11 +111,18 @@ export class MemberConnection {
    * `onFailure` is called when the member has stopped responding, or has closed the connection before it sent anything: in
    * TLS 1.3, a connection is established before the member checks this proxy's certificate.
    */
-  constructor(url: string, session: ClientHttp2Session, clock: Clock, onFailure: (reason: string) => void) {
+  constructor(
+    url: string,
+    session: ClientHttp2Session,
+    hasCertificate: boolean,
+    clock: Clock,
+    onFailure: (reason: string) => void,
+  ) {
     this.url = url;
     this.#failure = `${url}: the peer closed the connection`;
     this.#onFailure = onFailure;
     this.#session = session;
+    this.#hasCertificate = hasCertificate;
     this.#clock = clock;
     session.on('error', (error) => {
       this.#failure = connectError(url, error).message;
@@ -154,8 +165,8 @@ export class MemberConnection {
 
   /** Starts a call. Throws if the connection has been closed since it was acquired. */
   call(headers: OutgoingHttpHeaders): ClientHttp2Stream {
-    // Only TLS needs the empty token (see `forwardedToken`), which etcd 3.4 rejects even if it has no users.
-    const omitsToken = headers.token === '' && /^(http|unix):/.test(this.url);
+    // Only a certificate calls for the empty token (see `forwardedToken`), which an old etcd rejects even without users.
+    const omitsToken = headers.token === '' && !this.#hasCertificate;
     const call = this.#session.request(omitsToken ? { ...headers, token: undefined } : headers, {
       endStream: false,
     });

@@ -3,8 +3,8 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import https from 'node:https';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Child, run } from '../../support/child.js';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { Child, run } from '../../support/child.js';
 import {
   claimPort,
   eventually,
@@ -17,7 +17,7 @@ import {
 } from '../../support/daemon.js';
 import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.js';
 import { NEEDS_CLIENT_CERTIFICATE, UNTRUSTED_CERTIFICATE } from '../../support/messages.js';
-import { etcdctlWithApi2, peer } from '../../support/peers.js';
+import { etcdctlWithApi2, etcdWithV2, peer } from '../../support/peers.js';
 import { Certificates, type Pair } from '../../unit/server/certificates.js';
 
 let files: Certificates;
@@ -187,6 +187,40 @@ test('a proxy serves TLS, and its renderer reads through it', async () => {
   );
   await waitForFile(join(directory, 'out'), (text) => text === 'a=proxied\n', { timeoutMs: 30_000, what });
 }, 70_000);
+
+const etcd34 = etcdWithV2();
+
+test.skipIf(etcd34 === undefined)(
+  'a proxy without a certificate forwards to etcd 3.4, with and without TLS',
+  async () => {
+    const [plain, secure] = [
+      `http://127.0.0.1:${await claimPort()}`,
+      `https://127.0.0.1:${await claimPort()}`,
+    ];
+    const etcd = new Child(etcd34 ?? '', [
+      ...[
+        '--data-dir',
+        join(scratch(), 'etcd'),
+        '--listen-peer-urls',
+        `http://127.0.0.1:${await claimPort()}`,
+      ],
+      ...['--listen-client-urls', `${plain},${secure}`, '--advertise-client-urls', plain],
+      ...['--cert-file', server.certFile, '--key-file', server.keyFile],
+    ]);
+    onTestFinished(async () => void (await etcd.end('SIGKILL')));
+    await etcd.printed('ready to serve client requests');
+    for (const node of [plain, secure]) {
+      const proxyUrl = `http://127.0.0.1:${await claimPort()}`;
+      await spawnConfetd([
+        ...['--backend', 'etcdv3', '--node', node, '--proxy', 'on', '--confdir', scratch()],
+        ...['--listen-client-urls', proxyUrl, ...(node === secure ? ['--client-ca-keys', ca.certFile] : [])],
+      ]).printed('serving clients');
+      const put = await runConfetctl(['--endpoints', proxyUrl, 'put', '/a', '1']);
+      expect(put, node).toMatchObject({ stdout: 'OK\n', stderr: '' });
+    }
+  },
+  70_000,
+);
 
 test('a daemon without a member reads from the member over TLS, with a certificate of its own', async () => {
   const directory = rendering();
