@@ -55,17 +55,16 @@ describe('two members that report, one that does not, and one without files', {
     });
   });
 
-  test('the status warns of every member whose backups fail, until they succeed', async () => {
-    const warned = async (line: string, endpoint?: string) => {
+  test('backups that fail are an error in the status until they succeed, but fail no health check', async () => {
+    const told = async (line: string, endpoint?: string) => {
       const { exitCode, stdout } = await ctl(line, endpoint);
-      expect(exitCode).toBe(0);
-      return stdout.match(/(?<=^warning: member )m\d(?=: no snapshot was saved: the directory)/gm) ?? [];
+      return [exitCode, ...(stdout.match(/^\w+: member m\d(?=: no snapshot was saved: the dir)/gm) ?? [])];
     };
-    expect(await warned('status')).toEqual(['m2', 'm4']);
-    expect(await warned('status --local', cluster.member('m2').endpoint)).toEqual(['m2']);
-    expect(await warned('status --local')).toEqual([]);
+    expect(await told('status')).toEqual([1, 'error: member m2', 'error: member m4']);
+    expect(await told('status --local', cluster.member('m2').endpoint)).toEqual([0, 'warning: member m2']);
+    expect(await told('status --local')).toEqual([0]);
     await mkdir(backups);
-    await eventually(async () => expect(await warned('status')).toEqual([]));
+    await eventually(async () => expect(await told('status')).toEqual([0]));
     expect(await readdir(backups)).not.toEqual([]);
   });
 

@@ -87,24 +87,24 @@ export function memberTroubles({ view, others, listed }: Members, context: Conte
       ? [...membersDown(view, listed, context), ...unstarted.map((member) => notStarted(member, context))]
       : [noMajority(lost, context)];
   const views = [view, ...others];
-  return [...absent, ...expiringCertificates(views, context.nowMs), ...failingBackups(views)];
+  return [...absent, ...failingBackups(views, 'error'), ...expiringCertificates(views, context.nowMs)];
 }
 
-/** The troubles of the one member that a daemon is, or forwards to. Never rejects. */
+/** The troubles of the one member that a daemon is, or forwards to, as warnings: they fail no health check. Never rejects. */
 export async function readOwnTroubles(client: Client): Promise<readonly Trouble[]> {
   const view = client.withTimeout(TIMEOUT_MS).call(ClusterViewService.get, {}, 'read');
   return await view.then(
-    (one) => failingBackups([one]),
+    (one) => failingBackups([one], 'warning'),
     () => [],
   );
 }
 
-function failingBackups(views: readonly ClusterViewResponse[]): readonly Trouble[] {
+function failingBackups(views: readonly ClusterViewResponse[], level: Trouble['level']): readonly Trouble[] {
   return views
     .filter(({ snapshotError }) => snapshotError !== '')
     .sort((a, b) => a.name.localeCompare(b.name))
     .map(({ name, snapshotError }) => ({
-      level: 'warning',
+      level,
       code: 'BackupFailed',
       message: `member ${name}: ${snapshotError}`,
       steps: [{ text: 'Remove the cause there. The member tries again within ten minutes' }],
@@ -136,24 +136,22 @@ function membersDown(
 ): readonly Trouble[] {
   const message = describeDownMembers(view, hosts);
   if (message === undefined) return [];
-  const removals = downMembers(view).map((member) => {
+  const steps = downMembers(view).flatMap((member) => {
+    const { ID, name } = member;
+    const remove = removeCommand(member, store);
     const host = hosts.find((one) => isHostOf(member, one));
     const forget = host && forgetCommand(store, [host.name]);
-    return {
-      text: `If ${member.name} is gone for good${host ? ', and gets no more requests' : ''}`,
-      command: [removeCommand(member, store), ...(forget ? [forget] : [])].join(' && '),
+    const retire = {
+      text: `If ${name} is gone for good${host ? ', and gets no more requests' : ''}`,
+      command: forget ? `${remove} && ${forget}` : remove,
     };
+    const urls = listed.find((one) => one.ID === ID)?.peerURLs.join();
+    if (urls === undefined) return [retire];
+    const add = suggest(store, 'member', 'add', name, `--peer-urls=${urls}`, '--auto-promote');
+    return [retire, { text: `To replace ${name} instead`, command: `${remove} && ${add}` }];
   });
-  const additions = listed
-    .filter(({ ID }) => downMembers(view).some((member) => member.ID === ID))
-    .map(({ name, peerURLs }) => ({
-      text: `To replace ${name}, remove it, and then add it again`,
-      command: suggest(store, 'member', 'add', name, `--peer-urls=${peerURLs.join()}`, '--auto-promote'),
-    }));
   const start = { text: 'Check the network and the log there, and start confetd', command: START };
-  return [
-    { level: 'error', code: 'MemberDown', message, steps: [start, OTHER_UNIT, ...removals, ...additions] },
-  ];
+  return [{ level: 'error', code: 'MemberDown', message, steps: [start, OTHER_UNIT, ...steps] }];
 }
 
 function notStarted(member: Member, { store }: Context): Trouble {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { memberTroubles } from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-troubles.js';
 import { DAY_MS } from '../../../../../../../src/lib/net/index.js';
 import { ClusterViewResponse } from '../../../../../../../src/proto/generated/cluster_view.js';
+import { Member } from '../../../../../../../src/proto/generated/etcd_rpc.js';
 
 const NOW_MS = 1_000 * DAY_MS;
 const CONTEXT = { hosts: [], store: { flags: [], servesKeys: true }, daemon: undefined, nowMs: NOW_MS };
@@ -21,6 +22,18 @@ test.each([
   expect(memberTroubles({ view, others: [], listed: [] }, CONTEXT).map(({ message }) => message)).toEqual(
     expected,
   );
+});
+
+test('the command that replaces a member keeps its host counted', () => {
+  const members = ['a', 'b', 'c'].map((name, i) => ({ ID: BigInt(i + 1), name, isConnected: name !== 'c' }));
+  const view = ClusterViewResponse.fromPartial({ name: 'a', members });
+  const listed = [Member.fromPartial({ ID: 3n, name: 'c', peerURLs: ['http://c:2380'] })];
+  const hosts = [{ name: 'c', presence: 'offline', summary: undefined }] as const;
+  const [trouble] = memberTroubles({ view, others: [], listed }, { ...CONTEXT, hosts });
+  expect(trouble?.steps?.slice(-2).map(({ command }) => command)).toEqual([
+    'confetctl member remove 3 && confetctl forget c',
+    'confetctl member remove 3 && confetctl member add c --peer-urls=http://c:2380 --auto-promote',
+  ]);
 });
 
 test.each([
