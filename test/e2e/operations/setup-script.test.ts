@@ -15,6 +15,8 @@ const CERTIFICATES = [
   'client.key',
 ];
 const ETCD = ['--etcd', 'http://10.0.0.4:2379'];
+const ALONE = 'a=https://a:2380';
+const WITH_OTHERS = `${ALONE},b=https://b:2380`;
 const STUBS = {
   'bin/id': 'echo 0',
   'bin/install': 'for last; do :; done; [ "$1" = -d ] || cp "a/$(basename "$last" .new)" "$last"',
@@ -29,7 +31,7 @@ const STUBS = {
 };
 
 /** The script, with its files in a scratch directory, and stubs for the programs that need root. */
-function host(settings = '') {
+function host(settings = '', members = ALONE) {
   const cwd = scratch();
   const script = readFileSync('packaging/confetd-setup', 'utf8')
     .replace(/^(data|state|certs|settings)=.*/gm, '$1=./$1')
@@ -38,7 +40,7 @@ function host(settings = '') {
     script,
     settings,
     'certs/confetd.yml': '',
-    'a/confetd.yml': 'initial-cluster: a=https://a:2380\ninitial-cluster-state: new\n',
+    'a/confetd.yml': `initial-cluster: ${members}\ninitial-cluster-state: new\n`,
     ...Object.fromEntries(CERTIFICATES.map((name) => [`a/${name}`, ''])),
     ...Object.fromEntries(Object.entries(STUBS).map(([name, text]) => [name, `#!/bin/sh\n${text}\n`])),
   });
@@ -66,12 +68,21 @@ describe.skipIf(process.platform !== 'linux')('confetd-setup', () => {
   });
 
   test.each([
-    ['cluster', 'set up a', ['a']],
-    ['add-a-host', 'set up a', ['a']],
-    ['add-a-host', 'set up a proxy', ['--proxy', 'a']],
-    ['external-etcd', 'set up a host', ETCD],
-  ])('prints what docs/how-to/%s.md shows for "%s"', async (name, label, args) => {
-    expect((await host().setUp(...args)).stdout).toBe(new Page(`how-to/${name}.md`).outputOf(label));
+    ['cluster', 'set up a', ['a'], WITH_OTHERS],
+    ['add-a-host', 'set up a', ['a'], ALONE],
+    ['add-a-host', 'set up a proxy', ['--proxy', 'a'], WITH_OTHERS],
+    ['external-etcd', 'set up a host', ETCD, ALONE],
+  ])('prints what docs/how-to/%s.md shows for "%s"', async (name, label, args, members) => {
+    const { stdout } = await host('', members).setUp(...args);
+    expect(stdout).toBe(new Page(`how-to/${name}.md`).outputOf(label));
+  });
+
+  test.each([
+    ['--unprivileged a', true],
+    [`--join a --initial-cluster ${WITH_OTHERS}`, false],
+    ['--restore good.db a', false],
+  ])('with the directory of the first host, %s says that it joins no cluster: %s', async (args, says) => {
+    expect((await host().setUp(...args.split(' '))).stdout.includes('lists no other member')).toBe(says);
   });
 
   test('a host stays with etcd if nothing is restored, and without arguments', async () => {
