@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { doubleStarMistake } from '../../lib/index.js';
 import type { Probe } from '../service/index.js';
 import { type Environment, expandVariables } from './environment.js';
-import { joinKey } from './keys.js';
+import { directoryOf, joinKey, WILDCARD } from './keys.js';
 import type { Fields } from './toml/fields.js';
 import type { ForEach, Item, Resource } from './types.js';
 
@@ -38,8 +38,7 @@ export function readForEach(
     return undefined;
   }
   const glob = posix.join('/', written).replace(/(?<=.)\/$/, '');
-  const literal = /^[^*?[\\]*/.exec(glob)?.[0] ?? '';
-  if (literal === glob) {
+  if (!WILDCARD.test(glob)) {
     return fields.error(
       'for_each',
       `for_each = ${JSON.stringify(written)} matches one key at most: write a glob such as "/sites/*"`,
@@ -57,7 +56,7 @@ export function readForEach(
       'dest is the same for every item of for_each: write {{name}} (or {{item}}) into it',
     );
   }
-  const root = joinKey(prefix, literal.slice(0, literal.lastIndexOf('/') + 1));
+  const root = joinKey(prefix, directoryOf(glob));
   return { glob, root, subtrees, prune: prune ?? true, mayBeEmptied: !fields.has('min_entries') };
 }
 
@@ -72,7 +71,7 @@ export function itemNameError(
   const hasCommands = (checkCmd ?? verifyCmd ?? reloadCmd ?? recipe) !== undefined;
   const levels = forEach?.glob.split('/') ?? [''];
   // A level without wildcards is the operator's own text.
-  const names = key.split('/').filter((part, index) => part !== levels[index] || /[*?[\\]/.test(part));
+  const names = key.split('/').filter((part, index) => part !== levels[index] || WILDCARD.test(part));
   if (!names.every((name) => ITEM_NAME.test(name) || (!hasCommands && TOKEN.test(name))))
     return 'rename it, using only A-Z, a-z, 0-9 and _.@+=:,- (not - at the start, and not . or .. alone)';
   // The directories before the first placeholder are the operator's own text too.
@@ -102,8 +101,10 @@ export function instantiate(resource: Resource, key: string): Resource | undefin
 }
 
 /** Returns the subtrees needed to find the items and to render them. */
-export function watchedSubtrees({ root, subtrees }: ForEach): readonly string[] {
-  return [...new Set([root, ...subtrees.map(commonSubtree)])];
+export function watchedSubtrees({ glob, root, subtrees }: ForEach): readonly string[] {
+  // `{{item}}` begins with the same directory for all items.
+  const anyItem = `${directoryOf(glob)}/{{name}}`;
+  return [...new Set([root, ...subtrees.map((subtree) => commonSubtree(fillItem(subtree, anyItem)))])];
 }
 
 /** Returns the common subtree of all items: the path up to the last directory before a placeholder. */

@@ -31,9 +31,12 @@ export function readPrefix(fields: Fields, { prefix: global, prefixMode, env }: 
 }
 
 /** Makes an entry of `keys` a pattern, unless it is in a final `/*`. */
-const WILDCARD = /[*?[\\]/;
-/** What follows the directory in which a pattern searches. */
-const FROM_FIRST_WILDCARD = /(?:^|\/)[^/]*[*?[\\].*/;
+export const WILDCARD = /[*?[\\]/;
+
+/** The directory in which a pattern searches; '' is the root. */
+export function directoryOf(pattern: string): string {
+  return pattern.replace(/(?:^|\/)[^/]*[*?[\\].*/, '');
+}
 
 /** Reads the prefix and `keys` of a template. */
 export function readSubtrees(fields: Fields, context: KeysContext): Selection {
@@ -50,9 +53,9 @@ export function readSubtrees(fields: Fields, context: KeysContext): Selection {
   return select(prefix, keys, context);
 }
 
-/** The directory in which a pattern searches, for a message. */
+/** {@link directoryOf}, for a message. */
 export function quotedDirectoryOf(pattern: string): string {
-  return JSON.stringify(pattern.replace(FROM_FIRST_WILDCARD, '') || '/');
+  return JSON.stringify(directoryOf(pattern) || '/');
 }
 
 /** Reads the prefix and `keys` of a hook, whose entries may be patterns. */
@@ -76,8 +79,7 @@ export function readHookKeys(fields: Fields, context: KeysContext): Selection & 
     const isText = context.selection !== 'paths' && !WILDCARD.test(key) && joinKey(prefix, key) !== prefix;
     return isText ? `${pattern}*` : pattern || '/*';
   });
-  const directories = keys.map((key) => key.replace(FROM_FIRST_WILDCARD, ''));
-  return { ...select(prefix, directories, context), patterns: [...new Set(patterns)] };
+  return { ...select(prefix, keys.map(directoryOf), context), patterns: [...new Set(patterns)] };
 }
 
 interface Selection {

@@ -62,4 +62,15 @@ describe('several templates', () => {
       expect(instantiate(parent, key), key).toBeUndefined();
     }
   });
+
+  it.each([
+    ['/certs/*', '/{{item}}', ['/p/certs']],
+    ['/apps/web-*/certs/*', '/{{item}}/key', ['/p/apps']],
+    ['/certs/*', '/private/{{item}}', ['/p/certs', '/p/private/certs']],
+    ['/certs/*', '/{{name}}/key', ['/p/certs', '/p']],
+    ['/*', '/private/{{item}}', ['/p', '/p/private']],
+  ])('of for_each = %j with the keys %j may read only %j', async (glob, keys, subtrees) => {
+    const lines = ['prefix = "/p"', `for_each = "${glob}"`, `keys = ["${keys}"]`];
+    expect(await loadResource(template(...lines).replace('a.conf', '{{item}}'))).toMatchObject({ subtrees });
+  });
 });
