@@ -19,8 +19,9 @@ export interface Controls {
 }
 
 /** The part of a host's status that says which files and hooks it has. */
-type ControlledStatus = ReportedStatus & Pick<RenderStatusResponse, 'hidden'>;
+type ControlledStatus = ReportedStatus & Pick<RenderStatusResponse, 'hidden' | 'hiddenHooks'>;
 
+const HOOK_NAME = /^[^/].*#\d+$/;
 const MAX_NAMED = 5;
 const EVERYTHING = "this host's files and hooks";
 /** A file that is pending for longer waits for something else than the keys. */
@@ -84,8 +85,10 @@ function destsOf(control: Control, status: ControlledStatus): readonly (string |
   const { argument, path } = control.target;
   if (namesHook(control, status)) return [argument];
   const dests = filesNamed(status.resources, argument, path).map(({ dest }) => dest);
-  // The status omits files whose keys the user may not read. The daemon decides what the user may do with those.
-  return dests.length === 0 && status.hidden > 0 ? [path] : dests;
+  if (dests.length > 0) return dests;
+  // The status omits what has keys that the user may not read. The daemon decides what the user may do with that.
+  if (status.hiddenHooks > 0 && HOOK_NAME.test(argument)) return [argument];
+  return status.hidden > 0 ? [path] : [];
 }
 
 /** Returns what the call has affected. */

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { type Control, controlHandler } from '../../../../src/fleet/requests/control.js';
 import { unmatchedGlobs } from '../../../../src/fleet/requests/host-pattern.js';
@@ -26,7 +27,11 @@ function answer(
     accept: async (dest) => ({ dests: await act(dest), effect: '' }),
   });
   return handler(
-    { hosts: '', action, ...(argument !== undefined && { target: { argument, path: argument } }) },
+    {
+      hosts: '',
+      action,
+      ...(argument !== undefined && { target: { argument, path: resolve('/', argument) } }),
+    },
     9,
     new AbortController().signal,
   );
@@ -40,6 +45,16 @@ test('nothing is accepted while the source is lost, but a file can be paused', a
 test('a file that the host lacks is no failure, unless the host may yet get it', async () => {
   expect(await answer('pause', '/c')).toMatchObject({ state: 'absent' });
   expect(await answer('pause', '/c', { filesKnown: false })).toMatchObject({ state: 'failed' });
+});
+
+test.each([
+  ['notify#1', { hiddenHooks: 1 }, 'accepted: notify#1'],
+  ['notify#1', { hiddenHooks: 1, hidden: 1 }, 'accepted: notify#1'],
+  ['c', { hiddenHooks: 1, hidden: 1 }, 'accepted: /c'],
+  ['/c#1', { hiddenHooks: 1, hidden: 1 }, 'accepted: /c#1'],
+  ['notify#1', {}, 'has no file or hook notify#1; there are: /a, /b'],
+])('the daemon decides about %s if the user may not read everything: %o', async (argument, status, text) => {
+  expect(await answer('accept', argument, status)).toMatchObject({ text });
 });
 
 test('a failure says which files of the resource were paused before it', async () => {
