@@ -83,7 +83,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The hook {{ $labels.hook }} on {{ $labels.instance }} fails'
-          description: 'Its changes are kept, and it is retried. `confetctl status --local` on this host shows the output of its command, and how to skip the changes that it fails on.'
+          description: 'The hook has failed or is blocked, and its later changes wait. `confetctl status --local` on this host says why, and how to get it going again.'
 
       - alert: ConfetdConfigError
         expr: confetd_render_config_errors > 0
