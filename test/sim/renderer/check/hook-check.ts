@@ -27,7 +27,7 @@ const idOf = (key: string, revision: number): string => `${key}@${revision}`;
 export class HookCheck {
   readonly hook: SimulatedHook;
   readonly #world: World;
-  /** The keys as the receiver knows them. */
+  /** The keys as the receiver knows them, or would if no change had been skipped. */
   #picture = new Map<string, string | undefined>();
   /** The changes that it has processed, or that an operator has skipped, and the newest one of each key. */
   readonly #settled = new Set<string>();
@@ -126,6 +126,7 @@ export class HookCheck {
       else {
         this.#checkTruth(event);
         this.#checkOrder(event, last.get(event.key), earlier, mayFollowBlock);
+        if (this.hook.runsOnStart) this.#checkNotLate(event, last);
       }
       if (this.hook.afterFiles) this.#checkFiles(event);
       last.set(event.key, event);
@@ -141,31 +142,22 @@ export class HookCheck {
   }
 
   /** The receiver has done its work, whether or not confetd learns of it. */
-  onProcessed({ events, gapRevision }: Received): void {
-    for (const { key, value, change, modRevision } of events) {
-      this.#picture.set(key, value);
-      if (change === 'existing') this.#owed.delete(key);
-      else this.#settle(key, modRevision);
-    }
-    if (gapRevision === undefined) return;
-    this.#world.count('gaps');
-    this.#floor = Math.max(this.#floor, gapRevision);
-    this.#reread();
+  onProcessed(input: Received): void {
+    if (input.gapRevision !== undefined) this.#world.count('gaps');
+    this.#settle(input);
   }
 
   /** An operator accepts the hook, which skips its first failed run, and nothing that it hasn't tried. */
   onAccept({ is }: HookState): void {
     const isPausedAfterFailure = is === 'Paused' && this.#failed === this.#attempted;
     if (is !== 'Failed' && is !== 'Refused' && !isPausedAfterFailure) return;
-    const { events = [], gapRevision = 0 } = this.#attempted ?? {};
+    const { events = [], gapRevision } = this.#attempted ?? {};
     this.#attempted = undefined;
-    for (const { key, change, modRevision } of events) {
-      if (change === 'existing') this.#owed.delete(key);
-      this.#settle(key, modRevision);
+    for (const { key, modRevision } of events)
       this.#skipped.set(key, Math.max(modRevision, this.#skipped.get(key) ?? 0));
-    }
-    this.#floor = Math.max(this.#floor, gapRevision);
-    if (gapRevision > 0) this.#reread();
+    // The retry of a batch may have given the receiver later changes of the same keys.
+    const isNewest = ({ key, modRevision }: ReceivedEvent) => modRevision >= (this.#newest.get(key) ?? 0);
+    this.#settle({ events: events.filter(isNewest), gapRevision });
   }
 
   onWait(from: number, to: number): void {
@@ -189,9 +181,7 @@ export class HookCheck {
   onRecovered(reason: string): void {
     const { keys } = this.#world;
     this.#check('a hook recovers', reason === '' && this.hasReceivedAll, `is behind: ${reason}`);
-    const wrong = this.#keys().filter(
-      (key) => this.#picture.get(key) !== keys.value(key) && !this.#skipped.has(key),
-    );
+    const wrong = this.#keys().filter((key) => this.#picture.get(key) !== keys.value(key));
     const detail = wrong.map((key) => `knows ${key} as ${this.#picture.get(key)}`).join(', ');
     this.#check("a hook's picture equals the keys", wrong.length === 0, detail);
   }
@@ -232,6 +222,15 @@ export class HookCheck {
       'existing keys come after the missed changes, with their latest values',
       this.hook.runsOnStart && isPut && isLatest && passed.length === 0,
       `gets ${describeEvent(event)}, without ${passed.join(' ')}`,
+    );
+  }
+
+  /** A block may excuse that a missed change never arrives, but not that it arrives after an existing key. */
+  #checkNotLate(event: ReceivedEvent, last: ReadonlyMap<string, ReceivedEvent>): void {
+    this.#check(
+      'existing keys come after the missed changes, with their latest values',
+      event.modRevision > this.#startedAt || [...last.values()].every(({ change }) => change !== 'existing'),
+      `gets ${describeEvent(event)} after an existing key`,
     );
   }
 
@@ -327,9 +326,17 @@ export class HookCheck {
     return (this.hook.minEntries ?? 0) > 0 || this.#lostThrough > 0;
   }
 
-  #settle(key: string, revision: number): void {
-    this.#settled.add(idOf(key, revision));
-    this.#newest.set(key, Math.max(revision, this.#newest.get(key) ?? 0));
+  /** Takes note of what the receiver has processed, or an operator has skipped. An existing key stands for no change. */
+  #settle({ events, gapRevision }: Received): void {
+    for (const { key, value, change, modRevision } of events) {
+      this.#picture.set(key, value);
+      this.#newest.set(key, Math.max(modRevision, this.#newest.get(key) ?? 0));
+      if (change === 'existing') this.#owed.delete(key);
+      else this.#settled.add(idOf(key, modRevision));
+    }
+    if (gapRevision === undefined) return;
+    this.#floor = Math.max(this.#floor, gapRevision);
+    this.#reread();
   }
 
   /** All keys of the hook that have ever existed. */

@@ -79,6 +79,8 @@ export type Limit =
   | 'a wait first loads an edit of conf.d'
   | 'an item that awaits its render may read any key'
   | 'a failed wait also names a deleted item'
+  /** "Drift" in life-of-a-file.md, and "Rollbacks and rollouts" in known-limits.md. */
+  | 'an edit that stays holds up another file'
   /** "Up to date" in guarantees.md, and "Files and reloads" in known-limits.md. */
   | "confetd can't see what is loaded";
 

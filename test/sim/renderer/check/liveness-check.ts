@@ -107,6 +107,8 @@ export class LivenessCheck {
     checks.services.onRecovered();
     if (left.length === 0) return;
     this.#world.count('recoveries with an operator');
+    if (left.some((file) => left.some((other) => other !== file && this.#isBrokenEdit(other, file))))
+      this.#world.countLimit('an edit that stays holds up another file');
     for (const { dest } of left.filter((file) => ['Modified', 'KeysMissing'].includes(codeOf(file))))
       await host.operate(`accept ${dest}`, (session) => session.accept(dest));
     await host.retry(undefined);
@@ -126,18 +128,22 @@ export class LivenessCheck {
   }
 
   /**
-   * See known-limits.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. So does,
-   * with `--interval=0`, an edit that conflicts only with their change: see "Drift" in life-of-a-file.md.
+   * See known-limits.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. With
+   * `--interval=0`, an edit fails the change of the one file that it needs: see "Drift" in life-of-a-file.md.
    */
   #isBrokenEdit(edited: ResourceStatus, other: ResourceStatus): boolean {
     const { program, text, treatment } = this.#world.file(edited.dest);
-    const conflictStays =
+    const heldUp = this.#world.file(other.dest);
+    if (codeOf(edited) !== 'Modified' || program !== heldUp.program || program?.verifies([text]) !== false)
+      return false;
+    if (treatment?.file.settings.includes('on_drift = "report"') === true) return true;
+    return (
       this.#world.host.intervalMs === 0 &&
+      stateName(other.status) === 'failed' &&
+      fitTogether(program.files().map((file) => file.text)) &&
       !fitTogether([text]) &&
-      fitTogether(program?.files().map((file) => file.text) ?? []);
-    if (treatment?.file.settings.includes('on_drift = "report"') !== true && !conflictStays) return false;
-    const isRelated = program === this.#world.file(other.dest).program;
-    return codeOf(edited) === 'Modified' && isRelated && program?.verifies([text]) === false;
+      fitTogether([text, heldUp.text])
+    );
   }
 
   async #renewCertificate(service: string): Promise<void> {
