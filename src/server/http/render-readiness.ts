@@ -36,10 +36,12 @@ function evaluate(
   const { notableFiles, filesKnown, configErrors } = status;
   const selected = dest === null ? notableFiles : notableFiles.filter((resource) => resource.dest === dest);
   const notReady = selected.filter((resource) => stateName(resource.status) !== 'up_to_date');
-  // A hook that is running doesn't make the host less ready.
   const hooks = dest === null ? status.hooks.map((hook) => ({ ...hook, dest: `hook ${hook.name}` })) : [];
-  const failedHooks = hooks.filter((hook) => isProblem(stateName(hook.status)));
-  const shown = (verbose ? [...selected, ...hooks] : [...notReady, ...failedHooks]).map(formatResource);
+  // A hook that is running doesn't make the host less ready, unlike one that has yet to reach the store.
+  const stuckHooks = hooks.filter(
+    (hook) => isProblem(stateName(hook.status)) || hook.status?.reason?.code === 'HookWaiting',
+  );
+  const shown = (verbose ? [...selected, ...hooks] : [...notReady, ...stuckHooks]).map(formatResource);
   const errors = (dest === null ? configErrors : []).map((error) => `config error\t${tsvField(error)}`);
   if (selected.length === 0 && dest !== null && filesKnown)
     return { status: 404, lines: [`no resource has dest ${tsvField(dest)}`] };
@@ -53,7 +55,7 @@ function evaluate(
     ...(starting ? [`the keys are not loaded yet${sourceErrorSuffix(status)}`] : []),
     ...errors,
   ];
-  if (notReady.length + failedHooks.length > 0 || starting || lost || errors.length > 0)
+  if (notReady.length + stuckHooks.length > 0 || starting || lost || errors.length > 0)
     return { status: 503, lines };
   return { status: 200, lines: [...lines, 'ok'] };
 }

@@ -1,5 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../src/proto/generated/render.js';
+import {
+  HookStatus,
+  RenderStatusResponse,
+  ResourceStatus,
+  type Status,
+} from '../../../../src/proto/generated/render.js';
 import type { FileSelection } from '../../../../src/proto/index.js';
 import { formatRenderReadiness } from '../../../../src/server/http/render-readiness.js';
 import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
@@ -48,6 +53,14 @@ test('503 while the source of the keys is lost, because the files may be stale',
   const { get } = withFiles([file('/a', upToDate())], lost);
   expect(await get('/readyz/render')).toEqual([503, 'source lost\tsee confetctl status\n']);
   expect(await get('/readyz/render?dest=/a')).toEqual([503, 'source lost\tsee confetctl status\n']);
+});
+
+test.each([
+  ['HookRunning', 200, 'ok\n'],
+  ['HookWaiting', 503, 'hook h#1\tpending\tHookWaiting\n'],
+])('a pending hook counts only if it has not reached the store: %s', async (code, ...expected) => {
+  const hooks = [HookStatus.fromPartial({ name: 'h#1', status: { ...pending(), reason: { code } } })];
+  expect(await withFiles([], { sourceState: 'idle', hooks }).get('/readyz/render')).toEqual(expected);
 });
 
 test('503 while conf.d or a template has errors, a line each; with ?dest only for the file that is affected', async () => {
