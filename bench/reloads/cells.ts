@@ -1,3 +1,4 @@
+import { groupBy } from '../../src/lib/index.js';
 import type { LoadResult } from '../../test/e2e/services/load.js';
 import { percentiles } from '../closed-loop.js';
 import { format, formatRatio, median } from '../report.js';
@@ -101,14 +102,4 @@ function describeOutcome(alike: readonly BadChangeResult[]): string {
     ...(alike.some(({ exited }) => exited) ? ['the program exits'] : []),
   ];
   return problems.length > 0 ? `**${problems.join('; ')}**` : 'not affected, error logged';
-}
-
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item)) ?? [];
-    group.push(item);
-    groups.set(keyOf(item), group);
-  }
-  return groups;
 }

@@ -63,6 +63,7 @@ export {
   isRemoteEtcdError,
   RemoteEtcdError,
 } from './etcd-errors.js';
+export { groupBy, groupsOf } from './group-by.js';
 export { Histogram } from './histogram.js';
 export { isWithin } from './is-within.js';
 export {

@@ -1,5 +1,6 @@
 // Groups the problems of many files, hooks and hosts, so that confetctl and the web page tell each cause once.
 
+import { groupBy, groupsOf } from '../../lib/index.js';
 import { truncatedList, withoutVolatile } from '../../lib/text/index.js';
 import { isForOwnHost, type Step, warningLabel } from '../../proto/index.js';
 import { patternFor } from '../requests/host-pattern.js';
@@ -63,7 +64,7 @@ export function isStaleList({ code }: Pick<ReportedReason, 'code'>): boolean {
 export function groupByCause<One extends Occurrence>(occurrences: readonly One[]): readonly Cause<One>[] {
   const sorted = occurrences.toSorted((a, b) => SEVERITIES.indexOf(a.state) - SEVERITIES.indexOf(b.state));
   const rootOf = rootFinder(sorted);
-  return groupBy(sorted, (one) => fingerprint(rootOf(one))).flatMap((all) =>
+  return groupsOf(sorted, (one) => fingerprint(rootOf(one))).flatMap((all) =>
     alike(all.filter((one) => rootOf(one) === one)).map((cause) => ({
       ...cause,
       consequences: alike(all.filter((one) => rootOf(one) !== one)),
@@ -98,7 +99,7 @@ function rootFinder<One extends Occurrence>(all: readonly One[]): (one: One) => 
   const problems = all.filter(({ state }) => state !== 'warning' && state !== 'pending');
   const files = new Map(problems.map((one) => [`${one.host}\n${one.dest}`, one]));
   const failures = problems.filter(({ state }) => state === 'failed');
-  const failuresByHost = new Map(groupBy(failures, ({ host }) => host).map((own) => [own[0].host, own]));
+  const failuresByHost = groupBy(failures, ({ host }) => host);
   const parentOf = (one: One): One | undefined => {
     const { by, rollout, host } = one.reason;
     if (by) return files.get(`${one.host}\n${by}`);
@@ -148,7 +149,7 @@ function fingerprint({ dest, state, reason: { code, message, by, item = '' } }: 
 }
 
 function alike<One extends Occurrence>(all: readonly One[]): readonly Cause<One>[] {
-  return groupBy(all, fingerprint).map((occurrences) => ({
+  return groupsOf(all, fingerprint).map((occurrences) => ({
     occurrences,
     steps: mergeSteps(occurrences),
     consequences: [],
@@ -160,21 +161,10 @@ function mergeSteps(occurrences: readonly Occurrence[]): readonly Step[] {
   const all = occurrences
     .flatMap(({ host, reason }) => (reason.steps ?? []).map((step, rank) => ({ host, step, rank })))
     .sort((a, b) => a.rank - b.rank);
-  return groupBy(all, ({ step }) => JSON.stringify(step)).map((same) => {
+  return groupsOf(all, ({ step }) => JSON.stringify(step)).map((same) => {
     const [{ step, host }] = same;
     return isForOwnHost(step) && host !== ''
       ? { ...step, hosts: patternFor(same.map((one) => one.host)) }
       : step;
   });
-}
-
-export function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): [Item, ...Item[]][] {
-  const groups = new Map<unknown, [Item, ...Item[]]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return [...groups.values()];
 }

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
+import { groupsOf } from '../../lib/index.js';
 import { inSubtrees } from '../../render/backends/index.js';
 import { limitJsonLength, listOf, StringsSchema, widenSubtrees } from './bounds.js';
-import { groupBy } from './causes.js';
 import type { Host } from './list.js';
 import type { ReportedStatus } from './status.js';
 
@@ -105,17 +105,17 @@ export interface DifferentTemplate {
 export function differentTemplates(hosts: readonly HostWithResources[]): readonly DifferentTemplate[] {
   const active = hosts.filter(({ host }) => host.presence !== 'stopped');
   // Equal records are one object, so the work doesn't grow with the number of hosts that have them.
-  const files = groupBy(active, ({ resources }) => resources).flatMap((same) => {
+  const files = groupsOf(active, ({ resources }) => resources).flatMap((same) => {
     const names = same.map(({ host }) => host.name);
     return (same[0].resources?.files ?? []).flatMap((file) => (file.template ? { ...file, names } : []));
   });
-  const byPath = groupBy(files, ({ dest }) => dest);
-  const byName = groupBy(
+  const byPath = groupsOf(files, ({ dest }) => dest);
+  const byName = groupsOf(
     byPath.filter(({ length }) => length === 1).flat(),
     ({ name, dest }) => name ?? dest,
   );
   return [...byPath, ...byName].flatMap((same) => {
-    const versions = groupBy(same, ({ template }) => template);
+    const versions = groupsOf(same, ({ template }) => template);
     if (versions.length === 1) return [];
     const variants = versions.map((version) => version.flatMap(({ names }) => names));
     return { dest: same[0].dest, name: same[0].name, variants: variants.sort((a, b) => b.length - a.length) };

@@ -1,5 +1,6 @@
 // What `status` and the page say about all hosts, from their summaries alone.
 
+import { groupBy } from '../../lib/index.js';
 import { plural } from '../../lib/text/index.js';
 import { stateText } from '../../proto/index.js';
 import type { Host } from './list.js';
@@ -43,14 +44,8 @@ export interface Variant {
 
 /** Groups the hosts that aren't stopped by a field of their summaries. The most common value comes first. */
 export function variantsOf(hosts: readonly Host[], field: 'version' | 'digest'): readonly Variant[] {
-  const names = new Map<string, string[]>();
-  for (const { name, presence, summary } of hosts) {
-    if (presence === 'stopped' || !summary?.[field]) continue;
-    const group = names.get(summary[field]) ?? [];
-    group.push(name);
-    names.set(summary[field], group);
-  }
-  return [...names]
-    .map(([value, hosts]) => ({ value, hosts }))
+  const known = hosts.filter(({ presence, summary }) => presence !== 'stopped' && summary?.[field]);
+  return [...groupBy(known, ({ summary }) => summary?.[field] ?? '')]
+    .map(([value, same]) => ({ value, hosts: same.map(({ name }) => name) }))
     .sort((a, b) => b.hosts.length - a.hosts.length);
 }

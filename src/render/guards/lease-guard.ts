@@ -1,4 +1,4 @@
-import { compileGlob } from '../../lib/index.js';
+import { compileGlob, groupBy } from '../../lib/index.js';
 import {
   type ChangeBatch,
   cleanKey,
@@ -101,7 +101,11 @@ export class LeaseGuard {
 
   /** `nowMs`, in Unix milliseconds, is the time of revisions for which the source reports none. */
   apply({ changes, origins }: ChangeBatch, nowMs: number): void {
-    for (const [revision, own] of byRevision(changes)) {
+    const byRevision = groupBy(
+      changes,
+      (change) => (change.type === 'put' ? change.pair : change).modRevision,
+    );
+    for (const [revision, own] of byRevision) {
       const origin = origins?.get(revision);
       const isInternal = origin?.changedBy?.isInternal;
       // A member deletes keys by itself only when their lease expires.
@@ -282,15 +286,4 @@ function directoriesOf(name: string): readonly string[] {
   for (let end = 0; end >= 0 && paths.length < MAX_DEPTH; end = name.indexOf('/', end + 1))
     paths.push(name.slice(0, end));
   return paths;
-}
-
-function byRevision(changes: readonly KeyUpdate[]): ReadonlyMap<number, readonly KeyUpdate[]> {
-  const revisions = new Map<number, KeyUpdate[]>();
-  for (const change of changes) {
-    const { modRevision } = change.type === 'put' ? change.pair : change;
-    const own = revisions.get(modRevision) ?? [];
-    revisions.set(modRevision, own);
-    own.push(change);
-  }
-  return revisions;
 }

@@ -1,4 +1,5 @@
 /** What the decisions in this directory are about. All times are milliseconds of a monotonic clock. */
+import { groupBy } from '../../lib/index.js';
 import type { Reason } from './reasons/table.js';
 import type { RecordUpdate, Rejection } from './record.js';
 
@@ -92,11 +93,5 @@ export function destsOf(files: readonly { readonly dest: string }[]): readonly s
 export function byChangeset<Change extends ChangeFacts>(
   changes: readonly Change[],
 ): ReadonlyMap<string, readonly Change[]> {
-  const changesets = new Map<string, Change[]>();
-  for (const change of changes) {
-    const own = changesets.get(change.changeset) ?? [];
-    own.push(change);
-    changesets.set(change.changeset, own);
-  }
-  return changesets;
+  return groupBy(changes, ({ changeset }) => changeset);
 }

@@ -1,5 +1,6 @@
 // The problems of `for_each` items in `confetd validate`. All items share one template, so a position doesn't identify them.
 
+import { groupsOf } from '../../lib/index.js';
 import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
 import { itemKeyOf } from '../desired/index.js';
@@ -29,14 +30,8 @@ export function namingItem(problem: Problem, resource: Resource): ItemProblem {
 
 /** Keeps the first few of equal problems, and replaces the others with one that counts them. */
 export function abridgeItems(problems: readonly ItemProblem[]): readonly Problem[] {
-  const groups = new Map<unknown, ItemProblem[]>();
-  for (const problem of problems) {
-    const id = problem.item?.fingerprint ?? problem;
-    const group = groups.get(id) ?? [];
-    groups.set(id, group);
-    group.push(problem);
-  }
-  return [...groups.values()].flatMap((group) => {
+  const groups = groupsOf(problems, (problem) => problem.item?.fingerprint ?? problem);
+  return groups.flatMap((group) => {
     const next = group[MAX_LINES];
     if (next === undefined) return group;
     const keys = group.slice(MAX_LINES).map(({ item }) => goQuote(item?.key ?? ''));

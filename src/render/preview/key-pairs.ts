@@ -1,3 +1,4 @@
+import { groupBy } from '../../lib/index.js';
 import { checkPairs, mayHavePairs, PemParser } from '../desired/index.js';
 import { describeReason } from '../model/index.js';
 import type { RenderDeps } from '../wiring.js';
@@ -8,12 +9,7 @@ export async function checkKeyPairs(
   deps: Pick<RenderDeps, 'accounts' | 'clock' | 'files' | 'services'>,
   { files, isChecked }: Pick<CheckRequest, 'files' | 'isChecked'>,
 ): Promise<ReadonlyMap<string, Verdict>> {
-  const byService = new Map<string | undefined, ProposedFile[]>();
-  for (const file of files) {
-    const others = byService.get(file.resource.service?.id) ?? [];
-    byService.set(file.resource.service?.id, others);
-    others.push(file);
-  }
+  const byService = groupBy(files, ({ resource }) => resource.service?.id);
   const parser = new PemParser(deps.clock);
   const verdicts = new Map<string, Verdict>();
   for (const ofService of byService.values()) {

@@ -1,5 +1,6 @@
 // The file on disk isn't always what the current keys give: it may be edited, missing, behind its keys, or not yet managed.
 
+import { groupBy } from '../../lib/index.js';
 import { cleanKey } from '../backends/index.js';
 import type { Provenance } from '../desired/index.js';
 import { sha256 } from '../disk/index.js';
@@ -29,12 +30,7 @@ export async function findReplacedFiles(
 ): Promise<ReadonlyMap<string, ReplacedFile>> {
   const files = [...newFiles.values()];
   const names = keys.map(({ key }) => cleanKey(key));
-  const changesets = new Map<string, PreviewFile[]>();
-  for (const file of files) {
-    const members = changesets.get(changesetOf(file.resource)) ?? [];
-    changesets.set(changesetOf(file.resource), members);
-    members.push(file);
-  }
+  const changesets = groupBy(files, ({ resource }) => changesetOf(resource));
   const readsKeys = ({ dependencies }: PreviewFile) => names.some((name) => dependencies?.isAffectedBy(name));
   const replaced = files.filter(({ resource, content, observed }) => {
     if (content === undefined || observed === undefined) return false;

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../lib/index.js';
+import { type ByteString, groupsOf } from '../../lib/index.js';
 import type { HistoryChange } from '../api/history.js';
 
 /** etcd's default for the number of operations in a transaction (--max-txn-ops). */
@@ -9,13 +9,7 @@ export type Transaction = readonly [HistoryChange, ...HistoryChange[]];
 
 /** Groups changes by their revision, and keeps the order of the revisions. */
 export function groupByRevision(changes: readonly HistoryChange[]): readonly Transaction[] {
-  const groups = new Map<number, [HistoryChange, ...HistoryChange[]]>();
-  for (const change of changes) {
-    const group = groups.get(change.revision);
-    if (group === undefined) groups.set(change.revision, [change]);
-    else group.push(change);
-  }
-  return [...groups.values()];
+  return groupsOf(changes, ({ revision }) => revision);
 }
 
 /** Returns the deepest directory that contains all keys, with its final slash; '' if there is none. */

@@ -18,7 +18,7 @@ import {
   unmatchedGlobs,
   withoutHosts,
 } from '../../../fleet/index.js';
-import { codeOf, formatDuration, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
+import { codeOf, formatDuration, groupBy, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.js';
 import { AlarmType } from '../../../proto/generated/etcd_rpc.js';
@@ -220,13 +220,8 @@ export function hostLines(results: readonly { readonly name: string; readonly me
 function groupByMessage(
   results: readonly { readonly name: string; readonly message: string }[],
 ): { readonly names: readonly string[]; readonly message: string }[] {
-  const groups = new Map<string, string[]>();
-  for (const { name, message } of results) {
-    const names = groups.get(message) ?? [];
-    names.push(name);
-    groups.set(message, names);
-  }
-  return [...groups].map(([message, names]) => ({ names, message }));
+  const groups = groupBy(results, ({ message }) => message);
+  return [...groups].map(([message, same]) => ({ names: same.map(({ name }) => name), message }));
 }
 
 const UNCOUNTED_TEXT = {

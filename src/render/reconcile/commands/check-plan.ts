@@ -4,6 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { groupsOf } from '../../../lib/index.js';
 import { type CommandSpec, commandText, substituteDest } from '../../../lib/subprocess/index.js';
 import { checkUserOf, type Resource } from '../../confdir/index.js';
 import type { ManagedFile } from '../../desired/index.js';
@@ -92,18 +93,12 @@ export function planVerification<File extends { readonly resource: Resource }>(
 export function planProposal<
   File extends { readonly resource: Resource; readonly content?: Buffer | undefined },
 >(files: readonly File[], revision: number): readonly PlannedCheck<File>[] {
-  const checks: PlannedCheck<File>[] = [];
-  const groups = new Map<string | undefined, FileInPlace<File>[]>();
-  for (const file of files) {
-    const { resource } = file;
-    const isChecked = file.content !== undefined;
-    const check = isChecked ? planCheck(file, resource, revision) : undefined;
-    if (check !== undefined) checks.push(check);
-    const group = groups.get(resource.groupName) ?? [];
-    groups.set(resource.groupName, group);
-    group.push({ file, revision, isChecked });
-  }
-  return [...checks, ...[...groups.values()].flatMap(planVerification)];
+  const inPlace = files.map((file) => ({ file, revision, isChecked: file.content !== undefined }));
+  const checks = inPlace.flatMap(({ file, isChecked }) =>
+    isChecked ? (planCheck(file, file.resource, revision) ?? []) : [],
+  );
+  const groups = groupsOf(inPlace, ({ file }) => file.resource.groupName);
+  return [...checks, ...groups.flatMap(planVerification)];
 }
 
 /** Whether a command is the `deferrableCheck` of a resource's service. One that the resource sets itself never is. */

@@ -1,3 +1,5 @@
+import { groupBy } from '../../../lib/index.js';
+
 /** The order in which a one-shot run handles its files. Like confd, it follows conf.d, which setups rely on. */
 
 export interface OrderedFile {
@@ -22,12 +24,7 @@ export type OrderStep<File> =
  * position, and a shared reload follows the last one. A group that can't be separated is handled at its last resource.
  */
 export function orderOf<File extends OrderedFile>(files: readonly File[]): readonly OrderStep<File>[] {
-  const groups = new Map<string, File[]>();
-  for (const file of files) {
-    const grouped = groups.get(file.group) ?? [];
-    grouped.push(file);
-    groups.set(file.group, grouped);
-  }
+  const groups = groupBy(files, ({ group }) => group);
   const isSplit = (grouped: readonly File[]): boolean =>
     grouped.every(({ isSeparable }) => isSeparable) &&
     new Set(grouped.map(({ resource }) => resource)).size > 1;

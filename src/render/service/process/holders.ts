@@ -6,7 +6,7 @@
  * open QUIC connections.
  */
 import { isIPv6 } from 'node:net';
-import { systemCode } from '../../../lib/index.js';
+import { groupBy, systemCode } from '../../../lib/index.js';
 import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 import { isWorker, runsProgram } from './search.js';
@@ -77,9 +77,10 @@ export class SocketHolders {
     }
 
     const own = await this.#ownListeners(spec, main, replaced, listeners);
-    const ownByPort = new Map<number, Listener[]>();
-    for (const one of listeners)
-      if (own.has(one.inode)) ownByPort.set(one.port, [...(ownByPort.get(one.port) ?? []), one]);
+    const ownByPort = groupBy(
+      listeners.filter(({ inode }) => own.has(inode)),
+      ({ port }) => port,
+    );
     const unexplained = listeners.filter(
       (one) => !own.has(one.inode) && ownByPort.get(one.port)?.some((ours) => takesFrom(one, ours)),
     );
