@@ -1,4 +1,4 @@
-import type { RequestedRenderer } from '../../src/fleet/requests/handlers.js';
+import type { RequestedRenderer } from '../../src/fleet/requests/wait.js';
 import type { Renderer } from '../../src/render/daemon.js';
 import { judgeChange, judgeRevision } from '../../src/render/status/index.js';
 

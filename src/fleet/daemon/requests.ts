@@ -3,8 +3,8 @@ import type { HookFiles } from '../../render/hooks/index.js';
 import { controlHandler } from '../requests/control.js';
 import { type DrainedRenderer, drainHandler } from '../requests/drain.js';
 import { filesHandler } from '../requests/files.js';
-import { requestHandlers } from '../requests/handlers.js';
 import { Responder, type ResponderDeps } from '../requests/responder.js';
+import { waitHandler } from '../requests/wait.js';
 import type { FleetStore } from './store.js';
 
 export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'soleName' | 'flushReport'> {
@@ -30,7 +30,7 @@ export class FleetRequests {
     const deps = await store.open();
     if (deps === undefined || this.#state !== 'opening') return;
     const handlers = {
-      ...requestHandlers(render),
+      wait: waitHandler(render),
       files: filesHandler(render, deps.clock),
       control: controlHandler(render),
       drain: drainHandler(render, deps.clock),

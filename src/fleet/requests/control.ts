@@ -3,9 +3,9 @@ import { filesNamed, truncatedList } from '../../lib/text/index.js';
 import type { RenderAcceptResponse, RenderStatusResponse } from '../../proto/generated/render.js';
 import { truncateMiddle } from '../hosts/bounds.js';
 import type { ReportedStatus } from '../hosts/status.js';
-import type { RequestedRenderer } from './handlers.js';
 import type { FleetAnswer, FleetRequest } from './records.js';
 import type { Handler } from './responder.js';
+import type { RequestedRenderer } from './wait.js';
 
 /** What an operator wants of a host: `pause`, `resume`, `retry` or `accept`. */
 export type Control = Omit<FleetRequest<'control'>, 'hosts'>;

@@ -3,9 +3,9 @@ import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
 import { plural, truncatedList } from '../../lib/text/index.js';
 import type { DrainQuery, HostDrainState } from '../../render/index.js';
 import { truncateMiddle } from '../hosts/bounds.js';
-import { awaitRequest, type RequestedRenderer, SERVERS_MS, whyServersPending } from './handlers.js';
 import type { FleetAnswer } from './records.js';
 import type { ProgressHandler } from './responder.js';
+import { awaitRequest, type RequestedRenderer, SERVERS_MS, whyServersPending } from './wait.js';
 
 export interface DrainedRenderer extends RequestedRenderer {
   drainState(query: DrainQuery): Promise<HostDrainState>;

@@ -1,8 +1,8 @@
 import { HostReporter } from '../../../src/fleet/hosts/reporter.js';
 import { ProcessLeases } from '../../../src/fleet/leases/process-leases.js';
 import { Session } from '../../../src/fleet/queue/session.js';
-import { requestHandlers } from '../../../src/fleet/requests/handlers.js';
 import { type Handlers, Responder, type ResponderDeps } from '../../../src/fleet/requests/responder.js';
+import { waitHandler } from '../../../src/fleet/requests/wait.js';
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Log } from '../../../src/lib/io/log.js';
@@ -188,9 +188,9 @@ export class RenderingHost {
       { name, version: 'sim', ttlMs: REPORT_TTL_MS },
       { ...ports, status: async () => (await started).briefStatus() },
     );
-    const handlers = requestHandlers({ wait: async (...args) => (await started).wait(...args) });
+    const handler = waitHandler({ wait: async (...args) => (await started).wait(...args) });
     const wait: Handlers['wait'] = async (request, revision, signal) => {
-      const answer = await handlers.wait(request, revision, signal);
+      const answer = await handler(request, revision, signal);
       if (answer === undefined) return undefined;
       this.#trace(`answers for revision ${request.revision}: ${JSON.stringify(answer)}`);
       waitCheck.answered(revision, name, answer, { file: this.file, loaded: this.#loaded });
@@ -198,7 +198,6 @@ export class RenderingHost {
     };
     const responder = new Responder(
       {
-        ...handlers,
         wait,
         files: async () => undefined,
         control: async () => undefined,

@@ -1,8 +1,8 @@
 // The answers of a real renderer, where revisions can mislead.
 
 import { expect, test } from 'vitest';
-import { requestHandlers } from '../../../../src/fleet/requests/handlers.js';
 import type { FleetRequest } from '../../../../src/fleet/requests/records.js';
+import { waitHandler } from '../../../../src/fleet/requests/wait.js';
 import { judgedWait } from '../../../support/judged-wait.js';
 import { Rig, resource, sourceOf } from '../../render/scenarios/support/rig.js';
 
@@ -14,8 +14,8 @@ async function started(more: Parameters<typeof resource>[1] = {}): Promise<Rig> 
 }
 
 function ask({ renderer }: Rig, request: Partial<FleetRequest<'wait'>>) {
-  const handlers = requestHandlers({ wait: judgedWait(() => renderer) });
-  return handlers.wait({ hosts: '', ...request }, 1_000, new AbortController().signal);
+  const handler = waitHandler({ wait: judgedWait(() => renderer) });
+  return handler({ hosts: '', ...request }, 1_000, new AbortController().signal);
 }
 
 async function restore(rig: Rig): Promise<void> {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { requestHandlers } from '../../../../src/fleet/requests/handlers.js';
 import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.js';
+import { waitHandler } from '../../../../src/fleet/requests/wait.js';
 import { RenderProblem, RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.js';
 import { REASONS } from '../../../../src/render/model/index.js';
 import { judgeChange } from '../../../../src/render/status/index.js';
@@ -9,12 +9,12 @@ import { judgeChange } from '../../../../src/render/status/index.js';
 const { signal } = new AbortController();
 const CHANGE = { revision: 5, change: { keys: ['/a', '/b'], since: 5 } };
 
-function handlers(response: Partial<RenderWaitResponse>, judge = judgeChange) {
-  return requestHandlers({ wait: async () => judge(RenderWaitResponse.fromPartial(response)) });
+function handler(response: Partial<RenderWaitResponse>, judge = judgeChange) {
+  return waitHandler({ wait: async () => judge(RenderWaitResponse.fromPartial(response)) });
 }
 
-const answer = (request: Partial<FleetRequest<'wait'>>, ...args: Parameters<typeof handlers>) =>
-  handlers(...args).wait({ hosts: '', ...request }, 9, signal);
+const answer = (request: Partial<FleetRequest<'wait'>>, ...args: Parameters<typeof handler>) =>
+  handler(...args)({ hosts: '', ...request }, 9, signal);
 
 const problem = (dest: string, state: Status_State, code: keyof typeof REASONS, message = 'why') =>
   RenderProblem.fromPartial({ dest, state, reason: { code, message, caveat: REASONS[code].caveat ?? '' } });

@@ -21,27 +21,25 @@ const MAX_MESSAGES = 5;
 const MAX_CHANGED = 10;
 const MAX_SUBJECT_LENGTH = 200;
 
-export function requestHandlers(renderer: RequestedRenderer) {
-  return {
-    /** While a server isn't up, `progress` gets the reason, so that the caller has it when its time is up. */
-    async wait(
-      request: FleetRequest<'wait'>,
-      revision: number,
-      signal: AbortSignal,
-      progress?: (answer: FleetAnswer<'wait'>) => Promise<void>,
-    ): Promise<FleetAnswer<'wait'> | undefined> {
-      let answer = await awaitRequest(renderer, request, revision);
-      let told: string | undefined;
-      while (answer !== undefined) {
-        const reason = whyServersPending(answer);
-        if (reason === undefined) return answer;
-        if (signal.aborted) return undefined;
-        if (reason !== told) await progress?.({ ...answer, state: 'pending' });
-        told = reason;
-        answer = await awaitRequest(renderer, request, revision, { serversTimeoutMs: SERVERS_MS });
-      }
-      return undefined;
-    },
+/** While a server isn't up, `progress` gets the reason, so that the caller has it when its time is up. */
+export function waitHandler(renderer: RequestedRenderer) {
+  return async (
+    request: FleetRequest<'wait'>,
+    revision: number,
+    signal: AbortSignal,
+    progress?: (answer: FleetAnswer<'wait'>) => Promise<void>,
+  ): Promise<FleetAnswer<'wait'> | undefined> => {
+    let answer = await awaitRequest(renderer, request, revision);
+    let told: string | undefined;
+    while (answer !== undefined) {
+      const reason = whyServersPending(answer);
+      if (reason === undefined) return answer;
+      if (signal.aborted) return undefined;
+      if (reason !== told) await progress?.({ ...answer, state: 'pending' });
+      told = reason;
+      answer = await awaitRequest(renderer, request, revision, { serversTimeoutMs: SERVERS_MS });
+    }
+    return undefined;
   };
 }
 
