@@ -295,11 +295,12 @@ export class Progress {
   #respond(report: RevisionReport, request: WaitRequest): RenderWaitResponse {
     const { loader } = this.#deps;
     const { problems, affected, change, ...progress } = report;
+    const isForAllFiles = request.includesEarlier === true;
     const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean =>
-      request.includesEarlier === true || subtrees.some(change.hasKeyIn);
+      isForAllFiles || subtrees.some(change.hasKeyIn);
     // A template that can't be loaded concerns a change only through the files that it holds back.
     const fails = (error: ConfigError): boolean =>
-      request.includesEarlier === true || (error.templates === undefined && mayRead(error));
+      isForAllFiles || (error.templates === undefined && mayRead(error));
     const invalid = ({ message }: ConfigError): Notice => ({
       dest: '',
       reason: { code: 'ConfigInvalid', detail: message },
@@ -308,9 +309,8 @@ export class Progress {
       dest: '',
       warning: { code: 'ConfigIgnored', detail: message },
     });
-    const files =
-      request.includesEarlier === true ? [...this.#deps.controller.files] : this.#noteworthy(affected);
-    const skipped = request.includesEarlier === true ? [] : this.#skippedOf(report, request.revision);
+    const files = isForAllFiles ? [...this.#deps.controller.files] : this.#noteworthy(affected);
+    const skipped = isForAllFiles ? [] : this.#skippedOf(report, request.revision);
     const skipping = new Set(skipped.map(({ dest }) => dest));
     const held = this.#heldBack(
       affected,
@@ -326,7 +326,7 @@ export class Progress {
     ];
     const { revision, since = revision } = request;
     const isOfChange = (warning: ShownWarning): boolean =>
-      request.includesEarlier === true || mayHaveCaused(warning, change.names, since <= revision);
+      isForAllFiles || mayHaveCaused(warning, change.names, since <= revision);
     const ofOtherFile = (error: ConfigError): Notice => {
       const [first] = error.templates === undefined ? [] : this.#heldBack(files, [error]);
       return first === undefined ? invalid(error) : { dest: first[0], reason: first[1].reason };
@@ -334,14 +334,9 @@ export class Progress {
     const notices = [
       ...errors.filter((error) => !fails(error)).map(ofOtherFile),
       ...loader.warnings.filter(mayRead).map(ignored),
-      ...(request.includesEarlier === true ? [] : [...deletionsOf(report), ...eventsOf(report)]),
+      ...(isForAllFiles ? [] : [...deletionsOf(report), ...eventsOf(report)]),
       ...files.flatMap((file) =>
-        this.#noticesOf(
-          file,
-          mayRead(file.resource),
-          request.includesEarlier === true || affected.has(file),
-          isOfChange,
-        ),
+        this.#noticesOf(file, mayRead(file.resource), isForAllFiles || affected.has(file), isOfChange),
       ),
     ].filter((notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)));
     // What has failed on a key may well read it.
