@@ -95,19 +95,16 @@ export class Client {
     return this.call(KVService.put, PutRequest.fromPartial(request), 'write');
   }
 
-  deleteRange(
-    request: Partial<DeleteRangeRequest>,
-    options?: Partial<CallOptions>,
-  ): Promise<DeleteRangeResponse> {
-    return this.call(KVService.deleteRange, DeleteRangeRequest.fromPartial(request), 'write', options);
+  deleteRange(request: Partial<DeleteRangeRequest>): Promise<DeleteRangeResponse> {
+    return this.call(KVService.deleteRange, DeleteRangeRequest.fromPartial(request), 'write');
   }
 
   txn(request: Partial<TxnRequest>): Promise<TxnResponse> {
     return this.call(KVService.txn, { ...EMPTY_TXN, ...request }, 'write');
   }
 
-  compact(request: Partial<CompactionRequest>, options?: Partial<CallOptions>): Promise<CompactionResponse> {
-    return this.call(KVService.compact, CompactionRequest.fromPartial(request), 'write', options);
+  compact(request: Partial<CompactionRequest>): Promise<CompactionResponse> {
+    return this.call(KVService.compact, CompactionRequest.fromPartial(request), 'write');
   }
 
   leaseGrant(request: Partial<LeaseGrantRequest>): Promise<LeaseGrantResponse> {
@@ -174,8 +171,8 @@ export class Client {
   }
 
   /** Defragments the database of the member at this endpoint, which returns free space to its file system. */
-  defragment(endpoint: string, timeoutMs?: number): Promise<DefragmentResponse> {
-    return this.#callEndpoint(endpoint, MaintenanceService.defragment, {}, timeoutMs);
+  defragment(endpoint: string): Promise<DefragmentResponse> {
+    return this.#callEndpoint(endpoint, MaintenanceService.defragment, {});
   }
 
   /** Returns the hash of the keys of the member at this endpoint; revision 0 means the newest. */
@@ -296,8 +293,8 @@ export class Client {
     endpoint: string,
     method: Method<Request, Response>,
     request: Request,
-    timeoutMs = this.#pool.options.requestTimeoutMs,
   ): Promise<Response> {
+    const timeoutMs = this.#pool.options.requestTimeoutMs;
     const connection = await this.#pool.readyAt(parseEndpoint(endpoint), timeoutMs);
     return connection.unary(method, request, { timeoutMs });
   }

@@ -37,7 +37,7 @@ export {
   isSkipped,
   isUnconfirmed,
 } from './hosts/details.js';
-export { type Host, type HostList, listHosts, type Presence } from './hosts/list.js';
+export { type Host, listHosts } from './hosts/list.js';
 export {
   type ClusterView,
   describeDownMembers,
@@ -52,7 +52,7 @@ export {
   readFleet,
   readResources,
 } from './hosts/read.js';
-export { type ReportedReason, reportedReason } from './hosts/reason.js';
+export type { ReportedReason } from './hosts/reason.js';
 export { buildReport } from './hosts/report.js';
 export {
   ALL_RESOURCES,
@@ -65,7 +65,6 @@ export {
 } from './hosts/resources.js';
 export { type ReadKeys, SharedRecords } from './hosts/shared-records.js';
 export type { ReasonFields, ReportedStatus } from './hosts/status.js';
-export type { HostSummary } from './hosts/summary.js';
 export {
   bySeverity,
   describeTotals,
@@ -75,7 +74,7 @@ export {
   type Variant,
   variantsOf,
 } from './hosts/totals.js';
-export { ALIVE_PREFIX, HOST_LIST_PREFIXES, HOSTS_PREFIX, hostKeys, listSyncKey } from './keys.js';
+export { ALIVE_PREFIX, HOST_LIST_PREFIXES, hostKeys, listSyncKey } from './keys.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './leases/process-leases.js';
 export { CLAIM_TTL_MS, PrefixClaim } from './list-syncs/claim.js';
 export { isListSyncLease, type KeyLease, keyLease } from './list-syncs/key-lease.js';

@@ -18,9 +18,9 @@ import { asLines, goQuote, hexBytes } from './text.js';
 /** The default format: keys and values on lines of their own, for people and shell loops. */
 export function simplePrinter(options: SimpleOptions): Printer {
   const text = (bytes: Buffer): Output => (options.hex ? hexBytes(bytes) : bytes);
-  const keyValue = (kv: KeyValue | undefined, valueOnly = options.valueOnly): Output[] => {
+  const keyValue = (kv: KeyValue | undefined): Output[] => {
     if (kv === undefined) return ['\n', '\n'];
-    return valueOnly ? [text(kv.value), '\n'] : [text(kv.key), '\n', text(kv.value), '\n'];
+    return options.valueOnly ? [text(kv.value), '\n'] : [text(kv.key), '\n', text(kv.value), '\n'];
   };
 
   const printer: Printer = {

@@ -50,9 +50,8 @@ export function readDetails(
 export function readResources(
   api: Api,
   fleet: Omit<Fleet, 'ignored'>,
-  limit = ALL_RESOURCES,
 ): Promise<SharedRecords<HostResources>> {
-  return SharedRecords.resources().load(fleet.hosts, keysOf(api, fleet), limit);
+  return SharedRecords.resources().load(fleet.hosts, keysOf(api, fleet), ALL_RESOURCES);
 }
 
 function keysOf(api: Api, { revision, unstored }: Omit<Fleet, 'ignored'>): ReadKeys {

@@ -1,13 +1,13 @@
 import { type Backoff, backoffMs, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, type Random, rateLimitedLog, sleep } from '../../lib/io/index.js';
 import { bytesOf, printableLine } from '../../lib/text/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../proto/index.js';
 import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.js';
 import { ALIVE_PREFIX } from '../keys.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
+import { readKey } from '../records/single-key.js';
 import { hostMatcher } from './host-pattern.js';
 import { answerPrefix, REQUESTS_PREFIX, requestPrefix } from './keys.js';
 import {
@@ -157,11 +157,11 @@ export class Responder {
   }
 
   async #hasAnswered(kind: RequestKind, { lease, modRevision }: Entry, host: string): Promise<boolean> {
-    const stored = await this.#read(answerPrefix(modRevision) + host);
+    const stored = await readKey(this.#deps.api, answerPrefix(modRevision) + host);
     if (stored?.lease !== lease) return false;
     const answer = parseRecord(SCHEMAS[kind].answer, toEntry(stored));
     if (!(answer instanceof IgnoredRecord) && isPending(answer)) return false;
-    return isCurrentAnswer(stored, await this.#read(ALIVE_PREFIX + host));
+    return isCurrentAnswer(stored, await readKey(this.#deps.api, ALIVE_PREFIX + host));
   }
 
   #parse(entry: Entry) {
@@ -184,7 +184,7 @@ export class Responder {
   /** Returns false unless the request is still open, and this process still owns the host's name. */
   async #write({ key, lease, modRevision }: Entry, host: string, answer: object): Promise<boolean> {
     const { api, leases, soleName } = this.#deps;
-    const alive = await this.#read(ALIVE_PREFIX + host);
+    const alive = await readKey(this.#deps.api, ALIVE_PREFIX + host);
     const ownsName = alive === undefined ? host === soleName?.() : leases.holder(alive.lease) === undefined;
     if (!ownsName) return false;
     const put = {
@@ -201,9 +201,5 @@ export class Responder {
       failure: [],
     });
     return succeeded;
-  }
-
-  async #read(key: string) {
-    return (await this.#deps.api.range(RangeRequest.fromPartial({ key: bytesOf(key) }))).kvs[0];
   }
 }

@@ -17,7 +17,7 @@ export {
   shellExitCode,
 } from './child.js';
 export { invocationOf, isVariableName } from './context.js';
-export { commandEnvironment, fitsEnvironmentVariable, searchPath } from './environment.js';
+export { fitsEnvironmentVariable, searchPath } from './environment.js';
 export { describeExit, type Exit } from './exit.js';
 export { killProcessGroup } from './process-group.js';
 export { commandRunner } from './run.js';

@@ -8,13 +8,11 @@ import { openSource, type Source, type SourceDeps, type SourceSpec } from '../..
 import { watchPaths } from '../../render/confdir/index.js';
 
 /** Like {@link withSrvNodes}, but waits --timeout for records that don't exist yet. */
-export function waitForSrvNodes(
-  flags: DaemonFlags,
-  log: Log,
-  clock: Clock = new NodeClock(),
-): Promise<DaemonFlags> {
+export function waitForSrvNodes(flags: DaemonFlags, log: Log): Promise<DaemonFlags> {
   let attempts = 0;
-  return retryFor(clock, flags.timeout, () => withSrvNodes(flags, attempts++ === 0 ? log : silentLog));
+  return retryFor(new NodeClock(), flags.timeout, () =>
+    withSrvNodes(flags, attempts++ === 0 ? log : silentLog),
+  );
 }
 
 /** Opens the backend of a command that runs once, and so has no member of its own. */

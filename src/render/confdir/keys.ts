@@ -25,7 +25,7 @@ export interface KeysContext {
 }
 
 /** Reads `prefix`, which all tables that name keys have in common. */
-export function readPrefix(fields: Fields, { prefix: global, prefixMode, env }: KeysContext): string {
+function readPrefix(fields: Fields, { prefix: global, prefixMode, env }: KeysContext): string {
   const own = expandVariables(fields, 'prefix', fields.string('prefix'), env) ?? '';
   return prefixMode === 'join' ? joinKey(global ?? '', own) : cleanPrefix(global ?? own);
 }

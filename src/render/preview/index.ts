@@ -11,7 +11,6 @@
  */
 
 export { checkProposedKeys, type OutdatedFile } from './check-proposal.js';
-export { DryRun } from './dry-run.js';
 export { requireHistory } from './key-changes.js';
 export { Keyless } from './keyless.js';
 export { printDocument, withoutPosition } from './output.js';

@@ -159,7 +159,7 @@ export class Previewer {
 }
 
 /** The destinations of the resources at one revision of the keys. */
-export class RevisionPreview {
+class RevisionPreview {
   readonly resources: readonly Resource[];
   /** Errors about the items of a `for_each`, as `FILE:LINE: message`. */
   readonly errors: readonly string[];

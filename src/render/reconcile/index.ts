@@ -25,7 +25,6 @@ export type { Listener } from './listener.js';
 export type { ReloadGroup, ReloadGroupDeps } from './reload-group.js';
 export type { FileReport, GroupReport, ReportedGroup, Schedule } from './reports.js';
 export type {
-  Content,
   RolloutMember,
   RolloutReport,
   RolloutSlots,

@@ -39,8 +39,6 @@ export interface Listener {
     retryAtMs: (file: ManagedFile) => number | undefined,
     keys: () => Mirror,
   ): void;
-  /** The service of a group has crashed, was stopped, or runs again, without a change of its files. */
-  onHealthChanged(group: ReportedGroup): void;
   /** The service was asked about a file that wasn't in effect. `file.notInEffect` has the answer. */
   onRechecked(file: ManagedFile): void;
   /** The service now includes a file that it didn't. */

@@ -31,7 +31,6 @@ export type {
   DrainObservation,
   DrainRequest,
   DrainState,
-  Identification,
 } from './drain/types.js';
 export type { FileUses } from './drivers/driver.js';
 export { createDriver } from './drivers/select.js';
@@ -46,7 +45,7 @@ export type { ProcessId } from './process/tree.js';
 export type { ProbeBaseline } from './proof/change-probes.js';
 export { type ComparedService, compareFiles } from './proof/compare.js';
 export { probe } from './proof/probe.js';
-export type { Readiness, ReadinessRequest } from './readiness.js';
+export type { ReadinessRequest } from './readiness.js';
 export { PROBE_ADDRESSES, probeKey, probesTimeoutMs } from './recipe/probe-settings.js';
 export { findMatches } from './recipe/regex-search.js';
 export { loadingOf } from './recipe/roles.js';

@@ -245,6 +245,7 @@ export class Reporter implements Listener {
     return this.#awaitsCommand && result.status === 'stopped';
   }
 
+  /** The service of a group has crashed, was stopped, or runs again, without a change of its files. */
   onHealthChanged({ managedFiles, health }: ReportedGroup): void {
     const [file] = managedFiles;
     const service = file?.resource.service?.name;

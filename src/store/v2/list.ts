@@ -18,7 +18,7 @@ const NODE_ROWS = 0.5;
  * keys are those at the view's revision. Directories have no history: an empty one that is deleted while a long listing
  * is in progress may be missing.
  */
-export function* listDirectory(view: ReadView, path: ByteString, recursive: boolean): Sliced<V2Node[]> {
+function* listDirectory(view: ReadView, path: ByteString, recursive: boolean): Sliced<V2Node[]> {
   const tree = new Tree(path, recursive);
   yield* scan(
     path,

@@ -153,12 +153,12 @@ export type FileDetails = GatewayJson<RenderWhyResponse>;
 /** Maximum number of entries in each list of a file's dependencies. */
 const MAX_LISTED = 20;
 
-/** Fetches the details of one of the serving host's files. */
-export function fetchFileDetails(dest: string, limit = MAX_LISTED): Promise<FileDetails> {
-  return call<RenderWhyResponse>('/render/why', { dest, limit });
+/** Fetches the details of one of the serving host's files, without the lists of its dependencies. */
+export function fetchFileDetails(dest: string): Promise<FileDetails> {
+  return call<RenderWhyResponse>('/render/why', { dest, limit: 0 });
 }
 
-/** Like {@link fetchFileDetails}, and includes the text of the file and of its templates. */
+/** Like {@link fetchFileDetails}, and includes those lists, and the text of the file and of its templates. */
 export function fetchFileWithTexts(dest: string): Promise<FileDetails> {
   return call<RenderWhyResponse>('/render/why', { dest, limit: MAX_LISTED, texts: true });
 }

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { HOSTS_PREFIX } from '../../../src/fleet/index.js';
+import { HOSTS_PREFIX } from '../../../src/fleet/keys.js';
 import { eventually } from '../../support/daemon.js';
 import { eachStore } from '../../support/stores.js';
 import { freeLoopbackNetwork } from './terminal.js';

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { reportedReason } from '../../../src/fleet/index.js';
+import { reportedReason } from '../../../src/fleet/hosts/reason.js';
 import { encodeReason } from '../../../src/render/status/index.js';
 import { Daemon, scratch } from '../../support/daemon.js';
 import { reportedFile } from '../../support/file-status.js';

@@ -82,7 +82,7 @@ export function forgetCommand(connection: Connection, hosts: readonly string[]):
 }
 
 /** The command of a step; undefined if it has none. */
-export function commandOf(step: Step, { flags, servesKeys }: Connection): string | undefined {
+function commandOf(step: Step, { flags, servesKeys }: Connection): string | undefined {
   if (servesKeys || isForOwnHost(step)) return commandLine(step, flags);
   // The daemon knows where its store is. The user's own credentials take precedence over its proposals.
   const all = [...(step.storeFlags ?? []), ...flags.filter((flag) => !flag.startsWith('--endpoints='))];

@@ -61,7 +61,7 @@ export function waitRequestOf({
 }
 
 /** The names under which templates see keys. */
-export function namesOf(keys: readonly Buffer[]): string[] {
+function namesOf(keys: readonly Buffer[]): string[] {
   return keys.map((key) => cleanKey(byteText(key)));
 }
 

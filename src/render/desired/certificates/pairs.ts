@@ -87,7 +87,7 @@ export async function checkPairs(changed: readonly ProposedVersion[], deps: Pair
  * Finds the changes in `after` that would leave a pair unusable, in addition to those that are `refused` already. Of two
  * halves that don't match, one that works with the other's old version is let through. This function is pure.
  */
-export function judgePairs(
+function judgePairs(
   pairs: readonly KeyPair[],
   before: ReadonlyMap<string, Half>,
   after: ReadonlyMap<string, Half>,

@@ -12,7 +12,7 @@ export type PemProblem = CertificateProblem | KeyProblem;
  * The certificate that a server would present; undefined if the file has none, or is a bundle of certificates to trust.
  * A single one always counts, because `openssl req -x509` marks its certificates as authorities.
  */
-export function leafOf({ certificates, key }: Pem): Certificate | undefined {
+function leafOf({ certificates, key }: Pem): Certificate | undefined {
   const [first] = certificates;
   if (key !== undefined) return certificates.find(({ publicKey }) => isSameKey(publicKey, key)) ?? first;
   if (certificates.length === 1) return first;

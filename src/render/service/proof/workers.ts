@@ -1,3 +1,4 @@
+import { plural } from '../../../lib/text/index.js';
 import { isShortage } from '../os/errors.js';
 import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { unlessDenied } from '../process/holders.js';
@@ -56,7 +57,7 @@ export function workersStrategy(title: string, os: OperatingSystem): ProofStrate
             reason: `only ${newCount} of ${workerCount} new workers`,
             isInconclusive: false,
           };
-        const reason = `${newCount} new worker${newCount === 1 ? '' : 's'}`;
+        const reason = plural(newCount, 'new worker');
         // A crashed worker is replaced too, but then the others keep listening. After a reload, old workers may remain
         // until their last connection closes, but without listeners.
         try {

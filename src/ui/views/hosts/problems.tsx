@@ -143,7 +143,7 @@ function Consequence({ cause }: { readonly cause: Cause }) {
 
 /** Shows the manual edit of one of the serving host's files, if the user may see it. */
 function ManualEditDiff({ dest, message }: { readonly dest: string; readonly message: string }) {
-  const { value: details } = useAsync(() => fetchFileDetails(dest, 0), [message]);
+  const { value: details } = useAsync(() => fetchFileDetails(dest), [message]);
   if (details?.status?.status?.reason?.code !== 'Modified' || !details.diff) return null;
   return (
     <MaskedDiff subtrees={details.subtrees}>

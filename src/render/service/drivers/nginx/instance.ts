@@ -4,6 +4,7 @@ import { commandText } from '../../../../lib/subprocess/index.js';
 import { selectArguments } from '../../check/arguments.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
 import { runsProgram } from '../../process/search.js';
+import { ifAlive } from '../../process/tree.js';
 import type { ServiceSpec } from '../../types.js';
 import { readTopLevel } from './configuration.js';
 import { type FileCache, Snapshot } from './files.js';
@@ -52,7 +53,9 @@ export class Instance {
     const [hasPidFile, hasLogFile] = [isGiven(spec, 'pid_file'), isGiven(spec, 'log_file')];
     if (spec.config === undefined || (hasPidFile && hasLogFile)) return spec;
     const master =
-      (await this.#ifAlive(this.#master)) ?? (await this.#ifAlive(lastMain)) ?? (await this.#search(spec));
+      (await ifAlive(this.#master, this.#os.processes)) ??
+      (await ifAlive(lastMain, this.#os.processes)) ??
+      (await this.#search(spec));
     const { directives, invocation } = await this.#readTopLevel(spec, master);
     const stated = await this.#statedPidFile(spec, pidFileOf(directives, invocation), master);
     const pidFile = hasPidFile ? spec.pidFile : await this.#choosePidFile(spec, stated, master);
@@ -67,7 +70,7 @@ export class Instance {
   /** See `Driver.workerUser`. */
   async workerUser(spec: ServiceSpec): Promise<string | undefined> {
     const { processes } = this.#os;
-    const master = await this.#ifAlive(this.#master);
+    const master = await ifAlive(this.#master, this.#os.processes);
     // A master that isn't root ignores the directive.
     if (master !== undefined && (await processes.untrustedUid(master.pid)) !== undefined) return undefined;
     const { directives } = await this.#readTopLevel(spec, master);
@@ -186,11 +189,6 @@ export class Instance {
   async #readPid(path: string | undefined): Promise<number | undefined> {
     const file = path === undefined ? undefined : await this.#os.files.read(path).catch(() => undefined);
     return /^\d+\s*$/.test(file?.text ?? '') ? Number(file?.text) : undefined;
-  }
-
-  async #ifAlive(known: ProcessInfo | undefined): Promise<ProcessInfo | undefined> {
-    const found = known && (await this.#os.processes.find(known.pid));
-    return found?.started === known?.started ? found : undefined;
   }
 }
 

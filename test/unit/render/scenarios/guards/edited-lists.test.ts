@@ -3,7 +3,7 @@ import { inSubtrees, type Snapshot, type SourceListener } from '../../../../../s
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { Templates } from '../../../../../src/render/index.js';
 import { renderOnce } from '../../../../../src/render/once.js';
-import { DryRun } from '../../../../../src/render/preview/index.js';
+import { DryRun } from '../../../../../src/render/preview/dry-run.js';
 import { ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
 
 const KEYS = { subtrees: ['/s', '/t', '/name'] };
