@@ -15,13 +15,13 @@ const CHART_LINK = `![${CHART_TITLE}](images/benchmarks.svg)`;
 const INTRODUCTION = `# Benchmarks
 This page compares confetd’s store with etcd, and its rendering with confd 0.16.0 from 2018, the original’s last release. Some sections also measure [confd’s maintained fork](#the-maintained-fork-of-confd) or consul-template.
 
-**Every ratio is confetd’s cost divided by the other program’s, so less is better.** At 0.50, confetd needs half the time or memory. For a rate, the cost is the time per request, so half the rate gives a ratio of 2.0. The chart, whose scale is logarithmic, and the first table show the main results.
+**Every ratio is confetd’s cost divided by the other program’s, so less is better.** At 0.50, confetd needs half the time or memory. For a rate, the cost is the time per request, so half the rate gives a ratio of 2.0. The chart shows the main ratios on a logarithmic scale, and the sections below have their figures.
 `;
 
 const METHOD = `## How we measure
 All programs and their clients share one machine. In each *round*, we measure the programs one after the other, and the tables show the median of all rounds. A ratio is the median of the rounds’ ratios, so it can differ from the quotient of the figures beside it. On a quiet machine, ratios vary by about a tenth between runs.
 
-The last line of each section gives its number of rounds, and the load average before it began. **A load above the number of cores means that other work competed for the processor,** which makes the times longer and the ratios less exact.
+The last line of each section gives its number of rounds, the load average before it began, and the time that the disk then took for one synced write. **A load above the number of cores means that other work competed for the processor,** which makes the times longer and the ratios less exact.
 
 The tables use these terms:
 - A *put* writes a key, a *range* reads keys, and a *txn* is a transaction.
@@ -35,16 +35,11 @@ The tables use these terms:
 
 Rows about watches, and rows that name a number of connections, are measured with etcd’s Go client, which can need more processor time than the server. The other rows use small clients written for Node.js.
 
-To repeat the measurements:
-1. On Debian, install Go, nginx, HAProxy, socat and the package \`etcd-server\`. Build consul-template with \`test/support/peers/consul.sh\`.
-2. Set \`CONFD\` to the path of confd 0.16.0, and \`CONFD_FORK\` to that of abtreece/confd 0.41 or newer.
-3. Run \`BENCH_ROUNDS=3 npm run bench\` on an idle machine, and allow one to two hours. To measure one section, name it: \`npm run bench -- kv\`.
-
-The command builds the executable, unless \`TEST_EXECUTABLE\` names one. It rewrites this page, and saves the values of all rounds in \`out/bench/\`.
+You can [repeat the measurements](CONTRIBUTING.md#benchmarks) on your own machine.
 `;
 
 /** The last line of a section names the programs and the machine, unless they are those of most sections. */
-const SETUP = /^(Measured on .* for a synced write)(?:, with (.*))?\.$/m;
+const SETUP = /^(Measured on .*? ms\))(?:, with (.*))?\.$/m;
 const USUAL_SETUP = /^Unless a section says otherwise, we measured (.*)\.$/m;
 
 const QUICK = `## Short runs, with the data in memory
@@ -52,15 +47,18 @@ Contributors compare their changes with these ratios, using \`npm run bench -- q
 
 Several ratios are worse than those above, because Node.js needs some seconds to optimize the code that it runs most, and because a disk hides differences in processor time.`;
 
-/** A row of the part `reloads`: the change, both times, and confetd's as a share of confd's. */
-const UNTIL_CLIENTS = /^\| ([^|]+) \| ([\d,.]+) ms \| ([\d,.]+) ms \| ([\d.]+) \|/;
+/** A row of the part `reloads`: the change, both times, and their ratio. */
+const UNTIL_CLIENTS = /^\| ([^|]+) \| [\d,.]+ ms \| [\d,.]+ ms \| ([\d.]+) \|/;
 
-/** Rewrites the section of this part, and the table and the chart of the main figures. Returns the page's path. */
+/** A row whose name is bold: the name, the unit, both figures, and their ratio. */
+const MAIN_ROW = /^\| \*\*(.+)\*\* (?:\|[^|]*){3}\| ([\d.]+) \|/;
+
+/** Rewrites the section of this part, and the chart of the main ratios. Returns the page's path. */
 export async function writePage(part: PartName, results: Results): Promise<string> {
   const page = await readFile(PAGE, 'utf8').catch(() => '');
   const written = withSection(page, part, results, recordedRatios());
   await writeFile(PAGE, written);
-  await writeFile(CHART, renderChart(written));
+  await writeFile(CHART, ratioChart(CHART_TITLE, mainRatios(written)));
   return PAGE;
 }
 
@@ -79,10 +77,7 @@ export function withSection(page: string, part: PartName, results: Results, reco
   const usual = mostCommon(complete.flatMap((section) => SETUP.exec(section)?.[2] ?? []));
   const inOrder = complete.map((section) => section.replace(`, with ${usual}.`, '.'));
   const method = `${METHOD}\nUnless a section says otherwise, we measured ${usual}.`;
-  const rows = mainFigures(inOrder.join('\n'));
-  const header = ['', 'unit', 'confetd', 'compared with', 'ratio'];
-  const summary = rows.length > 0 ? [CHART_LINK, markdown({ header, rows })] : [];
-  return `${[INTRODUCTION, ...summary, method, ...inOrder, ...quickSection(recorded)].map((text) => text.trimEnd()).join('\n\n')}\n`;
+  return `${[INTRODUCTION, CHART_LINK, method, ...inOrder, ...quickSection(recorded)].map((text) => text.trimEnd()).join('\n\n')}\n`;
 }
 
 function mostCommon(items: readonly string[]): string | undefined {
@@ -95,20 +90,11 @@ function quickSection(recorded: Ratios): readonly string[] {
   return rows.length === 0 ? [] : [QUICK, markdown({ header: ['', 'ratio'], rows })];
 }
 
-/** The times until a change reaches the clients, and the rows of all sections whose names are bold. */
-function mainFigures(sections: string): readonly (readonly string[])[] {
-  let baseline = '';
-  return sections.split('\n').flatMap((line) => {
-    const [, change, ours, theirs, share] = UNTIL_CLIENTS.exec(line) ?? [];
-    if (change !== undefined) return [[change, 'ms', `${ours}`, `confd: ${theirs}`, `${share}`]];
-    const [title = '', unit = '', confetd = '', baselineValue, ratio = '–'] = line.slice(2, -2).split(' | ');
-    if (ratio === 'ratio') baseline = baselineValue ?? '';
-    const [, name] = /^\*\*(.*)\*\*$/.exec(title) ?? [];
-    if (name === undefined) return [];
-    if (baselineValue === undefined) return [[name, unit, confetd, '–', ratio]];
-    // In a table with several other programs, each cell names its own.
-    const prefix = baseline === 'compared with' ? '' : `${baseline}: `;
-    return [[name, unit, confetd, `${prefix}${baselineValue}`, ratio]];
+/** The ratios for the chart: those of the times until a change reaches the clients, and those of bold rows. */
+export function mainRatios(page: string): readonly (readonly [string, number])[] {
+  return page.split('\n').flatMap((line) => {
+    const [, name = '', ratio] = UNTIL_CLIENTS.exec(line) ?? MAIN_ROW.exec(line) ?? [];
+    return Number(ratio) > 0 ? [[name, Number(ratio)] as const] : [];
   });
 }
 
@@ -136,12 +122,15 @@ function renderSection(part: PartName, results: Results): string {
       `${machine.cores} cores (${machine.cpu})`,
       `${machine.memoryGiB} GiB of memory`,
     ].join(', ');
-    const load = `a load of ${machine.loadAverageBefore[0]} and ${machine.fdatasyncMs} ms for a synced write`;
-    return `Measured on ${date.format(new Date(machine.at))} in ${rounds}, at ${load}, with ${setup}.`;
+    const load = `load ${machine.loadAverageBefore[0]}, synced write ${machine.fdatasyncMs} ms`;
+    return `Measured on ${date.format(new Date(machine.at))} in ${rounds} (${load}), with ${setup}.`;
   }
 }
 
-/** If the rows have different baselines, each cell names its own. */
+/**
+ * If the rows have different baselines, each cell names its own. A row that adds to an earlier one, such as
+ * "puts: p99" after "puts", doesn't repeat that name.
+ */
 function figures(rows: readonly Row[]): TextTable {
   const baselines = [...new Set(rows.flatMap(({ baseline }) => baseline ?? []))];
   const isMixed = baselines.length > 1;
@@ -149,8 +138,10 @@ function figures(rows: readonly Row[]): TextTable {
   const header = ['', 'unit', 'confetd', ...compared.flatMap((title) => [title, 'ratio'])];
   const cells = rows.map(({ name, isMain, unit, confetd, baseline, baselineValue, ratio }) => {
     const prefix = isMixed && baseline !== undefined ? `${baseline}: ` : '';
+    const parent = rows.find((row) => name.startsWith(`${row.name}: `));
+    const label = parent === undefined ? name : name.replace(`${parent.name}:`, '↳');
     return [
-      isMain ? `**${name}**` : name,
+      isMain ? `**${name}**` : label,
       unit,
       format(confetd),
       ...(baselines.length === 0 ? [] : [`${prefix}${format(baselineValue)}`, formatRatio(ratio)]),
@@ -164,12 +155,4 @@ function markdown({ header, rows }: TextTable): string {
   const isNumber = (column: number): boolean => rows.every((row) => /^[\d–]/.test(row[column] ?? '–'));
   const rule = header.map((_, column) => (column > 0 && isNumber(column) ? '--:' : '---'));
   return [header, rule, ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
-}
-
-function renderChart(page: string): string {
-  const ratios = mainFigures(page).map(([name = '', , , , ratio]) => [name, Number(ratio)] as const);
-  return ratioChart(
-    CHART_TITLE,
-    ratios.filter(([, ratio]) => ratio > 0),
-  );
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withSection } from '../../../bench/page/page.js';
+import { mainRatios, withSection } from '../../../bench/page/page.js';
 import { type Figure, Report } from '../../../bench/report.js';
 import type { Results } from '../../../bench/results.js';
 
@@ -47,19 +47,22 @@ test('a part replaces its own section and leaves the others, in the order in whi
   expect(again).toBe(both.replace('| 1,000 | 4,000 | 4.0 |', '| 5,000 | 4,000 | 0.80 |'));
 });
 
-test('begins with the main figures of all sections', () => {
+test('the chart has the main ratios of all sections', () => {
   const cluster = withSection('', 'cluster', measured(100, 200, { isMain: true }));
   const both = withSection(cluster, 'kv', measured(1_000, 4_000, { name: 'other puts', isMain: true }));
-  expect(both.split('## ')[0]).toContain(
-    `| other puts | 1/s | 1,000 | etcd: 4,000 | 4.0 |
-| puts | 1/s | 100 | etcd: 200 | 2.0 |`,
-  );
+  expect(mainRatios(both)).toEqual([
+    ['other puts', 4],
+    ['puts', 2],
+  ]);
 });
 
 test('the time until a change reaches the clients comes first, and the short runs last', () => {
   const reloads = '\n## From a put to the clients\n| nginx | 50.0 ms | 1,000 ms | 0.050 | 0 and 3 |\n';
   const page = withSection(reloads, 'kv', measured(1_000, 4_000, { isMain: true }), { puts: 0.5 });
-  expect(page).toContain('| nginx | ms | 50.0 | confd: 1,000 | 0.050 |\n| puts | 1/s |');
+  expect(mainRatios(page)).toEqual([
+    ['nginx', 0.05],
+    ['puts', 4],
+  ]);
   expect(page.endsWith('| puts | 0.50 |\n')).toBe(true);
 });
 
@@ -69,9 +72,7 @@ test('says what could not be measured, and where and how the rest was', () => {
   report.failed('txns', 'etcd', 'it exited');
   const page = withSection('', 'kv', resultsOf(report));
   expect(page).toContain('Not measured: txns (etcd): it exited.');
-  expect(page).toContain(
-    'Measured on 1 December 2026 in 1 round, at a load of 0 and 0.3 ms for a synced write.',
-  );
+  expect(page).toContain('Measured on 1 December 2026 in 1 round (load 0, synced write 0.3 ms).');
   expect(page).toContain('Unless a section says otherwise, we measured confetd 1.0.0, etcd 3.6.0, Linux 6.1');
 });
 
@@ -82,6 +83,15 @@ test('a section keeps its versions when most others are measured with new ones',
     'measured confetd 2.0.0',
     'with confetd 1.0.0',
   ]);
+});
+
+test('a row that adds to another one doesn’t repeat its name', () => {
+  const report = new Report();
+  for (const name of ['puts', 'puts: p99', 'gets: p99'])
+    report.add({ name, unit: 'ms', better: 'lower' }, 'confetd', 1);
+  expect(withSection('', 'kv', resultsOf(report))).toContain(
+    '| puts | ms | 1 |\n| ↳ p99 | ms | 1 |\n| gets: p99 | ms | 1 |',
+  );
 });
 
 test('names the other program in each cell if the rows have different ones', () => {
