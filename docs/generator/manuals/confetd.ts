@@ -49,7 +49,7 @@ const SUPERVISED_COMMAND = section(
     'When confetd or the command exits, so does the other. confetd exits with the command’s exit code, or with 0 if the command was ended by its `kill_signal`.',
   ),
   paragraph(
-    'If standard input is a terminal, the command shares the terminal, and gets Ctrl-C directly. Signals that would go to the command’s process group then go to the command and its descendants. While Ctrl-S stops the terminal, confetd buffers 4 MB of its own output, and then drops lines.',
+    'If standard input is a terminal, the command shares the terminal, and gets Ctrl-C directly. Signals that would go to the command’s process group then go to the command and its descendants.',
   ),
   paragraph('The table `[exec]` has these settings:'),
   terms([
