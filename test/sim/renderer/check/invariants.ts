@@ -73,9 +73,8 @@ export const HOOK_INVARIANTS = [
 export type Limit =
   /** "Mounts that hang" in life-of-a-file.md. */
   | 'a wait gives a mount one second'
-  /** "Needless reloads" in life-of-a-file.md. */
+  /** "Limits" in life-of-a-file.md. */
   | 'a doubt costs one reload'
-  /** "Good changes that are delayed or blamed" in life-of-a-file.md. */
   | 'a wait first loads an edit of conf.d'
   | 'an item that awaits its render may read any key'
   | 'a failed wait also names a deleted item'
