@@ -2,7 +2,7 @@
 
 import type { RejectedValue } from '../../proto/generated/render.js';
 import { cleanKey, type Mirror } from '../backends/index.js';
-import { itemAbove, type ManagedFile } from '../desired/index.js';
+import { isSkipped, itemAbove, type ManagedFile, skippedItem } from '../desired/index.js';
 import type { DaemonParts } from './parts.js';
 
 export interface Rejection extends RejectedValue {
@@ -12,8 +12,8 @@ export interface Rejection extends RejectedValue {
 
 /**
  * Whether the last renders have validations for a key, and none of them accepts the value. Renders nothing. No render has
- * asked for the keys of a new entry of a list, so the validations of another entry are used. If the list has none,
- * the result is true, and only a render can tell.
+ * asked for the keys of a new entry of a list, so another entry stands in for it. If none can, the result is true,
+ * and only a render can tell.
  */
 export function seemsInvalid(key: string, value: string, parts: DaemonParts): boolean {
   const { mirror } = parts;
@@ -27,11 +27,22 @@ export function seemsInvalid(key: string, value: string, parts: DaemonParts): bo
     const isListed =
       items.includes(directory + part) || lookups.some(({ directories }) => directories.has(directory));
     if (!isListed || exists(mirror, directory + part)) continue;
-    const [other] = mirror.children(directory)[rest === '' ? 'leaves' : 'directories'];
+    const others = mirror.children(directory)[rest === '' ? 'leaves' : 'directories'];
+    const other = others.find((entry) => isRendered(`${directory}/${entry}${rest}`, parts));
     // This ends, because each call has one more part that exists.
     return other === undefined || seemsInvalid(`${directory}/${other}${rest}`, value, parts);
   }
   return false;
+}
+
+/** Whether templates have got as far as a key: no list skips its entry, and the files of its item were rendered. */
+function isRendered(name: string, parts: DaemonParts): boolean {
+  if ([...readersOf(name, parts)].some(({ renderer }) => isSkipped(renderer.skipped, name))) return false;
+  return parts.expansion.parents.every((parent) => {
+    const item = itemAbove(parent, name);
+    if (item === undefined) return skippedItem(parent, name) === undefined;
+    return parts.controller.files.get(item.dest)?.renderer.hasCompleted;
+  });
 }
 
 /**

@@ -88,6 +88,11 @@ export class FileRenderer {
     return new Set([this.#dependencies, this.#complete?.lookups].filter((lookups) => lookups !== undefined));
   }
 
+  /** Whether its template has ever run to its end. */
+  get hasCompleted(): boolean {
+    return this.#complete !== undefined;
+  }
+
   /** The keys that the last render has left out; none if it failed. */
   get skipped(): ValidatedKeys['skipped'] {
     return this.#skipped;

@@ -61,6 +61,6 @@ export { Pauses } from './pauses.js';
 export { originsOf } from './sensitive/origins.js';
 export { discard, discardInPreview, type Redact, Redactions } from './sensitive/redactions.js';
 export { Sensitivity, sharingGroups } from './sensitive/sensitivity.js';
-export { skippedOfChange } from './skipped.js';
+export { isSkipped, skippedOfChange } from './skipped.js';
 export type { KeySnapshot } from './snapshot.js';
 export { hasSameKeys } from './visible-keys.js';

@@ -82,6 +82,24 @@ test.each([
   expect(rig.renderer.seemsInvalid('/apps/third/web/a', '10.0.0.1:80')).toBe(false);
 });
 
+test.each([
+  ['a skipped directory', APPS, {}, '/apps/a b/web/a'],
+  ['a skipped item', ITEM, FOR_EACH, '/apps/a b/web/a'],
+  [
+    'an item that lacks a key',
+    `{{getv (printf "/%s" (getenv "CONFETD_NAME"))}}${ITEM}`,
+    FOR_EACH,
+    '/apps/a/b',
+  ],
+])('%s does not stand in for a new one', async (_, template, more, key) => {
+  const keys = { [key]: '10.0.0.1:80', '/first': '', '/second': '' };
+  const { rig, rejecting } = await setUp({ a: template }, keys, more);
+  expect(await rejecting('/apps/first/web/a', '10.0.0.1')).toBe('a.hbs');
+  await rig.put({ '/apps/first/web/a': '10.0.0.1:80' });
+  expect(await rejecting('/apps/second/web/a', '10.0.0.1')).toBe('a.hbs');
+  expect(rig.renderer.seemsInvalid('/apps/second/web/a', '10.0.0.1:80')).toBe(false);
+});
+
 test('a new directory is not refused for the type of another one', async () => {
   const template = `{{range validLsdir "/apps"}}{{validGetv (printf "/apps/%s/a" .) (ternary "port" "ip" (eq . "old"))}}{{end}}`;
   const { rejecting } = await setUp({ a: template }, { '/apps/old/a': '80' });
