@@ -9,11 +9,20 @@ export function withoutFinalBreak<Data>(data: Data): Data | string {
   return /^([^\r\n]*)\r?\n$/.exec(data)?.[1] ?? data;
 }
 
-/** Like {@link withoutFinalBreak}, also for the texts in lists, maps and pairs. */
+/** The lists and maps of JSON or YAML. A line break in one of their texts was written on purpose. */
+const parsed = new WeakSet<object>();
+
+export function markParsed(value: Value): void {
+  if (!(isList(value) || isMap(value)) || parsed.has(value)) return;
+  parsed.add(value);
+  for (const item of Object.values(value)) markParsed(item);
+}
+
+/** Like {@link withoutFinalBreak}, also for the texts in pairs, and in lists and maps that weren't parsed. */
 export function withoutFinalBreaks(value: Value, tick: () => void): Value {
   tick();
   if (value instanceof KeyValue) return new KeyValue(value.key, withoutFinalBreak(value.value));
+  if (!(isList(value) || isMap(value)) || parsed.has(value)) return withoutFinalBreak(value);
   if (isList(value)) return value.map((item) => withoutFinalBreaks(item, tick));
-  if (!isMap(value)) return withoutFinalBreak(value);
   return newMap(Object.entries(value).map(([name, field]) => [name, withoutFinalBreaks(field, tick)]));
 }

@@ -1,7 +1,7 @@
 import { FunctionError, type ParamType, type TemplateFunction } from '../../function.js';
 import { hasParsedType } from '../../functions/conversions.js';
 import { toInteger } from '../../functions/numbers.js';
-import { withoutFinalBreak, withoutFinalBreaks } from '../../line-breaks.js';
+import { markParsed, withoutFinalBreak, withoutFinalBreaks } from '../../line-breaks.js';
 import { phrase, plain } from '../../phrase.js';
 import { parseSwitch } from '../../switches.js';
 import { describeValue, isAbsent, isList, isMap, type Value } from '../../values.js';
@@ -32,6 +32,7 @@ export function callFunction(
   run.beforeCall(values, literals);
   const result = fn.run(run, values);
   run.afterCall(result);
+  if (fn.parsedTypes !== undefined && typeof values[0] === 'string') markParsed(result);
   run.callee = '';
   return result;
 }

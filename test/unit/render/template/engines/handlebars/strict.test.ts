@@ -240,6 +240,15 @@ describe('print', () => {
       expect(await render('{{quote (print pw @nl)}}', { keys })).toBe('"s3\\n"');
     });
 
+    test.each([
+      '{{toJson (json log)}}',
+      '{{#with (parseYAML log)}}{{toJson this}}{{/with}}',
+      '{{#with (json log)}}{{toJson (dict "formats" formats)}}{{/with}}',
+    ])('is not one within parsed data: %s', async (source) => {
+      const log = JSON.stringify({ formats: [`%h${end}`] });
+      expect(await render(source, { keys: { '/log': log + end } })).toBe(log);
+    });
+
     test('is not that of a value with several lines', async () => {
       const keys = { '/a': `a${end}b${end}`, '/b': `b${end}${end}` };
       expect(await render('{{toJson a}}', { keys })).toBe(JSON.stringify(keys['/a']));
