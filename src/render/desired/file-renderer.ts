@@ -29,12 +29,9 @@ const NONE_SKIPPED: ValidatedKeys['skipped'] = new Map();
 /** The revision and the time that a template has seen, and the digest of its text. */
 export type Stamp = Pick<FileVersion, 'revision' | 'nowMs' | 'sha256'>;
 
-export interface Rendered {
+export interface Rendered extends Omit<RenderResult, 'text'> {
   readonly content: Buffer;
   readonly stamp: Stamp;
-  readonly mistakes: RenderResult['mistakes'];
-  readonly hasOnlyFalseWords: boolean;
-  readonly invalidLists: RenderResult['invalidLists'];
 }
 
 /** The input of one render. Its keys must not change meanwhile, because a render with lookups is asynchronous. */
@@ -58,6 +55,8 @@ export interface FileRendererDeps extends Pick<DesiredDeps, 'clock' | 'memory' |
 export class FileRenderer {
   readonly #deps: FileRendererDeps;
   readonly lookups = new LookupCache();
+  /** Of the last render that didn't fail. See {@link RenderResult}. */
+  mistakePositions: RenderResult['mistakePositions'];
   #dependencies: Dependencies | undefined;
   /** The lookups of the last render that didn't fail, and its template. */
   #complete: { readonly lookups: Dependencies; readonly template: Template } | undefined;
@@ -215,8 +214,8 @@ export class FileRenderer {
       this.#complete = { lookups: view.dependencies, template };
       this.#skipped = markOverwrites(result.skipped ?? NONE_SKIPPED, this.#validated, keys, resource.prefix);
       this.#validated = { revision: keys.revision, valid: view.validKeys, skipped: this.#skipped };
-      const { mistakes, hasOnlyFalseWords = false, invalidLists } = result;
-      return { content, stamp: this.#stamp, mistakes, hasOnlyFalseWords, invalidLists };
+      this.mistakePositions = result.mistakePositions;
+      return { ...result, content, stamp: this.#stamp };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;
       const error = sensitivity.redactError(resource, thrown);

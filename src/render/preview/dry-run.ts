@@ -10,7 +10,7 @@ import {
   stateOf,
   type Warning,
 } from '../model/index.js';
-import { type Dependencies, describeSkipped, type SkippedKey } from '../template/index.js';
+import { type Dependencies, describeSkipped, type RenderResult, type SkippedKey } from '../template/index.js';
 import { type Assembly, assemble, type RenderDeps } from '../wiring.js';
 
 const DRY_RUN: Omit<Policy, 'distrustsEmptyStore' | 'rejectsUnknownLists'> = {
@@ -54,6 +54,8 @@ export interface PreviewFile {
   readonly warnings: readonly { readonly code: Warning['code']; readonly message: string }[];
   /** All keys that the template has skipped. */
   readonly skipped: ReadonlyMap<string, SkippedKey>;
+  /** Where a Go template has mistakes. */
+  readonly mistakePositions?: RenderResult['mistakePositions'];
   /** The keys that the render looked up; undefined if it failed before that. */
   readonly dependencies: Dependencies | undefined;
   /** The observed state of the destination; undefined if it wasn't requested or can't be inspected. */
@@ -145,7 +147,7 @@ export class DryRun {
       );
       if (unguarded.desired !== undefined) ({ desired, observed, reason } = unguarded);
     }
-    const { skipped } = file.renderer;
+    const { skipped, mistakePositions } = file.renderer;
     const warnings = [...evaluation.warnings.values()].flatMap((warning) => {
       if (warning === undefined) return [];
       const { code } = warning;
@@ -166,6 +168,7 @@ export class DryRun {
           : failure,
       warnings,
       skipped,
+      mistakePositions,
       dependencies: file.renderer.dependencies,
       observed,
       isPrivate: file.renderer.inputs.isPrivate || observed === undefined,

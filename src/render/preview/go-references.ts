@@ -1,8 +1,8 @@
-import { positionAt } from '../../lib/text/index.js';
 import {
   allNodes,
   type CommandNode,
   type CompileOptions,
+  goPosition,
   parseGoTemplate,
   type Statements,
 } from '../template/index.js';
@@ -25,19 +25,19 @@ export function goReferences(text: string, fileName: string, options: CompileOpt
   const undefinedTemplates: Omit<KeyReference, 'key'>[] = [];
   for (const node of allNodes(trees.values())) {
     if (node.type === 'template' && !trees.has(node.name))
-      undefinedTemplates.push({ name: node.name, ...positionAt(text, node.offset) });
+      undefinedTemplates.push({ name: node.name, ...goPosition(text, node.offset) });
     if (node.type === 'pipe') {
       for (const [index, command] of node.commands.entries()) {
         const [first] = command.operands;
         if (first.type !== 'identifier' || !readsKeys(first.name)) continue;
         const key = firstArgument(command, node.commands[index - 1]);
-        if (key !== undefined) keys.push({ name: first.name, key, ...positionAt(text, first.offset) });
+        if (key !== undefined) keys.push({ name: first.name, key, ...goPosition(text, first.offset) });
       }
     }
   }
   const topLevelFields = [...allNodes([withSameDot(trees.get(fileName) ?? [])])].flatMap((node) => {
     const [name = 'Env'] = node.type === 'field' ? node.fields : [];
-    return node.type === 'field' && name !== 'Env' ? [{ name, ...positionAt(text, node.offset) }] : [];
+    return node.type === 'field' && name !== 'Env' ? [{ name, ...goPosition(text, node.offset) }] : [];
   });
   return { keys, undefinedTemplates, topLevelFields };
 }

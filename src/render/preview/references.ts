@@ -12,7 +12,7 @@ import {
   mistakeInPath,
 } from '../template/index.js';
 
-/** A call that looks up a literal key, glob or directory in the store. Lines and columns start at 1. */
+/** A call that looks up a literal key, glob or directory in the store. Its position is that of the call's errors. */
 export interface KeyReference {
   readonly name: string;
   readonly key: string;

@@ -1,8 +1,8 @@
 // The checks and the output of `confetd validate`. Its flags are in main/commands/validate.ts.
 
 import { existsSync } from 'node:fs';
-import { dirname, isAbsolute, join } from 'node:path';
-import { ConfetdError, messageOf } from '../../lib/index.js';
+import { basename, dirname, isAbsolute, join } from 'node:path';
+import { ConfetdError, type ErrorPosition, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/log/index.js';
 import { goQuote, plural, truncatedList } from '../../lib/text/index.js';
 import { type Finding, isFailure } from '../../success/index.js';
@@ -48,13 +48,18 @@ export interface ValidationRequest {
     | ((
         resources: readonly Resource[],
         rest: Pick<MockData, 'others' | 'otherReaders'>,
-      ) => Promise<CheckedFiles>)
+      ) => Promise<MockOutput>)
     | undefined;
 }
 
 export interface CheckedFiles {
   readonly files: readonly FileDocument[];
   readonly problems: readonly ItemProblem[];
+}
+
+export interface MockOutput extends CheckedFiles {
+  /** Where the renders have failed or reported a mistake. */
+  readonly reportedAt: readonly ErrorPosition[];
 }
 
 /** The problems are those of conf.d, of the templates and of the rendered files, in this order. */
@@ -101,13 +106,17 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
       otherReaders: isComplete ? [...others, ...configuration.hooks] : [{ subtrees: [''] }],
     });
     files.push(...rendered.files);
-    // A call that has made a render fail needs no warning as well.
-    const hasFailed = ({ file, line, column }: Problem): boolean =>
-      rendered.problems.some((one) => one.file === file && one.line === line && one.column === column);
-    const warned = new Set(templateProblems.filter((one) => one.severity === 'warning' && hasFailed(one)));
-    problems = [...problems.filter((problem) => !warned.has(problem)), ...rendered.problems];
+    // What a render has reported needs no warning as well.
+    const places = new Set(rendered.reportedAt.map(placeOf));
+    problems = problems.filter((problem) => problem.severity === 'error' || !places.has(placeOf(problem)));
+    problems.push(...rendered.problems);
   }
   return { templates, files, problems };
+}
+
+/** A render knows only the base name of a Go template. */
+function placeOf({ file, line, column }: ErrorPosition): string {
+  return `${file.endsWith('.hbs') ? file : basename(file)}:${line}:${column}`;
 }
 
 function resolveResourceFile(confdir: string, name: string): string {
@@ -202,7 +211,7 @@ export async function checkMockOutput(
   previewer: Previewer,
   resources: readonly Resource[],
   mock: MockData,
-): Promise<CheckedFiles> {
+): Promise<MockOutput> {
   const { path, keys } = mock;
   const preview = await previewer.at(keys, resources);
   const rendered = await preview.render(() => true, { disk: false, ignoreGroups: true });
@@ -247,7 +256,11 @@ export async function checkMockOutput(
     );
     problems.push(fileProblem(path, `no file or hook reads ${named}`, severityOf('unread')));
   }
-  return { files, problems };
+  const reportedAt = rendered.flatMap(
+    ({ failure, mistakePositions = [] }) =>
+      (failure?.code === 'TemplateFailed' && failure.position) || mistakePositions,
+  );
+  return { files, problems, reportedAt };
 }
 
 /** The mock keys are the change that is validated. With `--strict`, the warnings fail it too. */

@@ -13,6 +13,7 @@
 
 export { allNodes, type CommandNode, type Statements } from './engines/gotemplate/parse/nodes.js';
 export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';
+export { goPosition } from './engines/gotemplate/parse/token-stream.js';
 export { Handlebars, parseHandlebars } from './engines/handlebars/parse.js';
 export { bracesInKey, canMatch, keyArgument, mistakeInPath } from './functions/key-arguments.js';
 export { pathBase } from './functions/paths.js';

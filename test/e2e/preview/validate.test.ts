@@ -63,7 +63,7 @@ describe('confetd validate', () => {
       expect.stringMatching(/^c\.tmpl:2:0: error: .*none\.tmpl can't be read: there is no such file$/),
       expect.stringMatching(/^d\.tmpl:1:0: error: .*function "nosuch" not defined$/),
       expect.stringMatching(/^parts\/unused\.hbs:1:\d+: error: unknown function upcase/),
-      expect.stringMatching(String.raw`^b\.tmpl:1:24: error: ${UNKNOWN_TEMPLATE} "none"`),
+      expect.stringMatching(String.raw`^b\.tmpl:1:23: error: ${UNKNOWN_TEMPLATE} "none"`),
       expect.stringMatching(
         /^opt\.tmpl.*warning: does not exist, so a render that reaches its include fails/,
       ),
@@ -88,7 +88,7 @@ describe('confetd validate', () => {
     expect(stdout.replaceAll(`${directory}/`, '').trimEnd().split('\n')).toEqual([
       expect.stringMatching(/^conf\.d\/d\.toml:.* delimiters are only for Go templates/),
       expect.stringMatching(/^templates\/a\.tmpl:1:0: error: .*undefined variable "\$value"$/),
-      expect.stringMatching(/^templates\/part\.tmpl:1:16: warning: getv "\/other": the path lies outside/),
+      expect.stringMatching(/^templates\/part\.tmpl:1:15: warning: getv "\/other": the path lies outside/),
       expect.stringMatching(/2 errors, 1 warning$/),
     ]);
   });
@@ -126,6 +126,29 @@ describe('confetd validate', () => {
     const { stdout } = await validate(directory, '--resource', 'a.toml', '--mock', 'keys.yaml');
     expect(stdout.match(/1:\d+: \w+/g)).toEqual(['1:25: warning', '1:8: error']);
   });
+
+  test.each([
+    ['{{getv "/b" "1"}}', OUTSIDE_KEYS, []],
+    ['{{getv "/b" "1"}}', OUTSIDE_KEYS, ['--strict']],
+    ['é{{getv "/b"}}', OUTSIDE_KEYS, []],
+    ['{{include "part.tmpl"}}', OUTSIDE_KEYS, []],
+    ['{{.Port}}', 'no field but .Env', []],
+  ])(
+    '--mock reports the mistake in %s once, and one that the render does not reach',
+    async (text, message, flags) => {
+      const directory = confdir({
+        'conf.d/a.toml': resource('a.tmpl', 'keys = ["/a"]\n'),
+        'templates/a.tmpl': `{{getv "/a"}}${text}{{if false}}{{getv "/c"}}{{end}}`,
+        'templates/part.tmpl': '{{"/b" | exists}}',
+        'keys.yaml': 'a: 1',
+      });
+      const { stdout } = await validate(directory, '--resource', 'a.toml', '--mock', 'keys.yaml', ...flags);
+      expect(stdout.split('\n').slice(0, -2)).toEqual([
+        expect.stringContaining('getv "/c"'),
+        expect.stringContaining(message),
+      ]);
+    },
+  );
 
   test('--mock renders, runs check commands, and neither writes nor reloads', async () => {
     const own = scratch();

@@ -63,13 +63,17 @@ export function mistakeInPath(
   name: string,
   written: string,
   keys: Pick<KeyView, 'canExist'>,
-  resource = 'this resource',
+  resource?: string,
 ): string | undefined {
   const kind = keyArgument(name) ?? 'key';
   const path = ADDS_SLASH.test(name) ? written.replace(/^\/?/, '/') : written;
   const isRoot = kind === 'directory' ? /^\/*$/.test(path) : path === '/';
   const malformed = isRoot ? undefined : mistakeInForm(path, kind);
   if (malformed !== undefined || keys.canExist(path, kind)) return malformed;
+  return outsideKeys(resource);
+}
+
+export function outsideKeys(resource = 'this resource'): string {
   return `the path lies outside the keys of ${resource}: add it to keys, or correct it`;
 }
 

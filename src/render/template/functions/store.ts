@@ -3,8 +3,9 @@ import { sortAsBytes } from '../../../lib/text/index.js';
 import type { Pair } from '../../backends/index.js';
 import { variableAdvice, variableToSet } from '../error-keys.js';
 import { argument, define, type FunctionContext, FunctionError, hint } from '../function.js';
-import { phrase } from '../phrase.js';
+import { phrase, plain } from '../phrase.js';
 import { KeyValue } from '../values.js';
+import { outsideKeys } from './key-arguments.js';
 
 /**
  * Functions that read the store. `context.keys` records each lookup as a dependency, including those that find nothing.
@@ -90,8 +91,10 @@ export function missingKeyError(context: FunctionContext, key: string): Function
   context.keys.onMissing?.();
   const missingVariable = variableToSet(context.keys, key, context.literals.includes(key));
   const slash = key.startsWith('/') ? '' : hint(context, `a key begins with a slash, as in "/${key}"`);
+  const outside =
+    key.startsWith('/') && !context.keys.canExist(key, 'key') ? ` (hint: ${outsideKeys()})` : '';
   return new FunctionError(
-    phrase`key does not exist: ${argument(context, key)}${{ text: slash, summary: '' }}${variableAdvice(missingVariable)}`,
+    phrase`key does not exist: ${argument(context, key)}${{ text: slash, summary: '' }}${plain(outside)}${variableAdvice(missingVariable)}`,
     { missingVariable },
   );
 }

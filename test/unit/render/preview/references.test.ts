@@ -11,18 +11,18 @@ describe('literal keys of a template', () => {
     const { keys, undefinedTemplates } = goReferences(text, 'a.tmpl');
     const found = keys.map(({ name, key, line, column }) => [name, key, line, column]);
     expect(found.sort((a, b) => String(a[1]).localeCompare(String(b[1])))).toEqual([
-      ['getv', '/a', 1, 3],
-      ['gets', '/b/*', 2, 9],
-      ['getv', '/d', 2, 67],
-      ['ls', '/e', 3, 23],
-      ['getvs', '/f', 3, 55],
+      ['getv', '/a', 1, 2],
+      ['gets', '/b/*', 2, 8],
+      ['getv', '/d', 2, 66],
+      ['ls', '/e', 3, 22],
+      ['getvs', '/f', 3, 54],
     ]);
     expect(undefinedTemplates).toEqual([]);
   });
 
   it('.tmpl: a template that the file doesn’t define', () => {
     const text = '{{define "here"}}{{end}}{{template "here"}}\n{{block "b" .}}{{template "gone" .}}{{end}}';
-    expect(goReferences(text, 'a.tmpl').undefinedTemplates).toEqual([{ name: 'gone', line: 2, column: 27 }]);
+    expect(goReferences(text, 'a.tmpl').undefinedTemplates).toEqual([{ name: 'gone', line: 2, column: 26 }]);
   });
 
   it('.hbs: in mustaches, blocks, arguments and partials’ values', () => {

@@ -1,18 +1,11 @@
 import type { ErrorPosition } from '../../../../lib/index.js';
-import {
-  byteLength,
-  bytesOf,
-  byteText,
-  goQuote,
-  hasLoneBytes,
-  truncated,
-} from '../../../../lib/text/index.js';
+import { bytesOf, byteText, goQuote, hasLoneBytes, truncated } from '../../../../lib/text/index.js';
 import { type Phrase, phrase, plain } from '../../phrase.js';
 import { RenderRun } from '../../render-run.js';
 import type { RenderContext } from '../../types.js';
 import type { Value, ValueMap } from '../../values.js';
 import { formatNode, type Node } from './parse/nodes.js';
-import { lineAt, type TemplateSource } from './parse/token-stream.js';
+import { goPosition, type TemplateSource } from './parse/token-stream.js';
 
 /** Maximum length of a node, or of the message, in an error. */
 const MAX_SHOWN_LENGTH = 8192;
@@ -67,6 +60,8 @@ export class GoRun extends RenderRun {
   readonly #mistakes = new Map<string, string>();
   /** Kept apart, so that they never take the place of a graver mistake. */
   readonly #falseWords = new Map<string, string>();
+  /** See `RenderResult`. */
+  readonly mistakePositions: ErrorPosition[] = [];
   #variables: ValueMap | undefined;
   #text = '';
 
@@ -112,8 +107,9 @@ export class GoRun extends RenderRun {
     const { name, text } = this.activeTemplate.source;
     const id = `${name}:${node?.offset}`;
     if (found.has(id) || found.size >= MAX_MISTAKES) return;
-    const place =
-      node && `${name}:${lineAt(text, node.offset)}: at <${truncated(formatNode(node), MAX_MISTAKE_CODE)}>`;
+    const position = { file: name, ...goPosition(text, node?.offset ?? 0) };
+    this.mistakePositions.push(position);
+    const place = node && `${name}:${position.line}: at <${truncated(formatNode(node), MAX_MISTAKE_CODE)}>`;
     found.set(id, `${place ?? name}: ${typeof message === 'string' ? message : message()}`);
   }
 
@@ -146,14 +142,7 @@ export class GoRun extends RenderRun {
     const { name, source } = this.activeTemplate;
     const shown = phrase`${message}`;
     if (node === undefined) return new ExecError(`template: ${name}`, shown, cause);
-    const { offset } = node;
-    // The column counts bytes, starting at 0.
-    const column = byteLength(source.text.slice(source.text.lastIndexOf('\n', offset - 1) + 1, offset));
-    const position = {
-      file: source.name,
-      line: lineAt(source.text, offset),
-      column: offset === 0 ? 0 : column,
-    };
+    const position = { file: source.name, ...goPosition(source.text, node.offset) };
     const code = truncated(formatNode(node), MAX_SHOWN_LENGTH);
     const prefix = `template: ${position.file}:${position.line}:${position.column}: executing ${goQuote(name)} at <${code}>`;
     return new ExecError(prefix, shown, cause, position);

@@ -31,8 +31,8 @@ export function goTemplate(
       },
       (error) => toRenderError(run, error),
     );
-    const { mistakes, hasOnlyFalseWords } = run;
-    return mistakes.length === 0 ? result : { ...result, mistakes, hasOnlyFalseWords };
+    const { mistakes, mistakePositions, hasOnlyFalseWords } = run;
+    return mistakes.length === 0 ? result : { ...result, mistakes, mistakePositions, hasOnlyFalseWords };
   }
 
   function include(run: GoRun, name: string, data: Value): string {

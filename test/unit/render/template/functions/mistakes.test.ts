@@ -132,6 +132,15 @@ describe('a function that reads outside of the resource’s keys', () => {
     },
   );
 
+  test.each(['getv "/db/host"', 'validGetv "/db/host" "host"'])(
+    'is not merely called missing: %s',
+    async (call) => {
+      expect(await renderError(`{{${call}}}`, setup)).toContain(OUTSIDE_KEYS);
+      await expect(inGo(call)).rejects.toThrow(OUTSIDE_KEYS);
+      await expect(inGo(call.replace('/db', '/app'))).rejects.toThrow(/\/app\/host$/);
+    },
+  );
+
   test.each([
     ['getv "/app/none" "d"', setup],
     ['len (gets "/*/a")', setup],

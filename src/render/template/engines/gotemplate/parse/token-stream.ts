@@ -1,5 +1,5 @@
 import type { ErrorPosition } from '../../../../../lib/index.js';
-import { truncated } from '../../../../../lib/text/index.js';
+import { byteLength, truncated } from '../../../../../lib/text/index.js';
 import type { CompileOptions } from '../../../template-engine.js';
 import { tokenize } from './lexer.js';
 import { formatToken, type Token, type TokenType } from './tokens.js';
@@ -41,6 +41,12 @@ export function lineAt(text: string, offset: number): number {
   )
     line++;
   return line;
+}
+
+/** As in Go, the column counts bytes, starting at 0. */
+export function goPosition(text: string, offset: number): { readonly line: number; readonly column: number } {
+  const before = text.slice(0, offset);
+  return { line: lineAt(text, offset), column: byteLength(before.slice(before.lastIndexOf('\n') + 1)) };
 }
 
 const AFTER_END: Token = { type: 'error', offset: -1, value: '' };
