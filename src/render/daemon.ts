@@ -30,6 +30,7 @@ import {
   type KeySnapshot,
   Loader,
   type ManagedFile,
+  observedSource,
   originsOf,
   type Provenance,
   provenanceOf,
@@ -137,7 +138,7 @@ export class Renderer {
     });
     const { directory, definitions, expansion, journals, sensitivity, reporter, sourceGuard } = assembly;
     source.detectRestores?.({ stateFiles: directory, log });
-    this.source = sourceGuard.observed(source);
+    this.source = observedSource(source, sourceGuard);
     sourceGuard.onChange(() => this.#reconsiderAll());
     this.#retention = new KeyRetention({
       clock,

@@ -51,6 +51,7 @@ export { type KeysChanged, type Range, UNKNOWN_ORIGIN } from './keys/changes.js'
 export { type KeyEvent, KeyFeed } from './keys/feed.js';
 export { HiddenKeys, type HiddenKeysDeps } from './keys/hidden-keys.js';
 export { KeyIndex } from './keys/key-index.js';
+export { observedSource } from './keys/observed-source.js';
 export { isInReadSet, readSetOf } from './keys/read-set.js';
 export { KeyRetention } from './keys/retention.js';
 export { selectorOfSubtrees } from './keys/selector.js';

@@ -70,6 +70,11 @@ async function stateOfOldHost(more: Partial<Hook> = {}): Promise<MemoryFiles> {
   return await host.stop();
 }
 
+function damaged(files: MemoryFiles, name: string): MemoryFiles {
+  files.put(`/state/${name}`, '{"ori');
+  return files;
+}
+
 describe.each([
   ['a restored store', 'c-7'],
   ['another cluster', 'd'],
@@ -90,6 +95,17 @@ describe.each([
     await host.settled(source.put('/a', 'later'));
     expect(host.runs).toEqual(['replaced', 'later']);
     const again = await startHost(source, await host.stop());
+    expect([again.runs, await again.code()]).toEqual([[], undefined]);
+  });
+
+  it('a damaged source.json neither ends the block, nor brings it back', async () => {
+    const source = await storeWith(origin, 'old');
+    const blocked = await startHost(source, await stateOfOldHost());
+    const host = await startHost(source, damaged(await blocked.stop(), 'source.json'));
+    expect([host.runs, await host.code()]).toEqual([[], 'SourceChanged']);
+    await host.settled(host.session.accept(undefined));
+    expect(host.runs).toEqual(['replaced']);
+    const again = await startHost(source, damaged(await host.stop(), 'source.json'));
     expect([again.runs, await again.code()]).toEqual([[], undefined]);
   });
 
@@ -138,8 +154,11 @@ describe.each([
 
 it('a restart with the previous store ends the block', async () => {
   const blocked = await startHost(await storeWith('d', 'other'), await stateOfOldHost());
-  const host = await startHost(await storeWith('c', 'old', 'x', 'y', 'new', 'later'), await blocked.stop());
+  const source = await storeWith('c', 'old', 'x', 'y', 'new', 'later');
+  const host = await startHost(source, await blocked.stop());
   expect([host.runs, await host.code()]).toEqual([['later'], undefined]);
+  const again = await startHost(source, damaged(await host.stop(), 'source.json'));
+  expect(await again.code()).toBeUndefined();
 });
 
 it('a supervised command starts without an item that a restore has brought back', async () => {
@@ -167,8 +186,7 @@ it('a member that lags blocks no hook', async () => {
 });
 
 it.each(['source.json', 'hooks.json'])('a damaged %s blocks nothing', async (name) => {
-  const files = await stateOfOldHost();
-  files.put(`/state/${name}`, '{"ori');
+  const files = damaged(await stateOfOldHost(), name);
   const host = await startHost(await storeWith('c', 'old', 'x', 'y', 'new'), files);
   expect(await host.code()).toBeUndefined();
 });

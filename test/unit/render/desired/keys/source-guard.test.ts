@@ -1,0 +1,83 @@
+import { expect, it } from 'vitest';
+import type { Snapshot, SourceListener } from '../../../../../src/render/backends/index.js';
+import { observedSource, SourceGuard } from '../../../../../src/render/desired/index.js';
+import { StateDirectory } from '../../../../../src/render/disk/index.js';
+import { Rig } from '../../scenarios/support/rig.js';
+
+/** A guard whose subscriptions are driven one by one. `snapshots` has what their hooks have got. */
+function setUp() {
+  const { files, clock, deps, source } = new Rig();
+  const { log } = deps;
+  const guard = new SourceGuard({
+    directory: new StateDirectory(files, '/state', log),
+    clock,
+    log,
+    acceptsSource: false,
+  });
+  const listeners: SourceListener[] = [];
+  const snapshots: Snapshot[] = [];
+  source.subscribe = (_subtrees, listener) => {
+    listeners.push(listener);
+    return { close: async () => {} };
+  };
+  const subscribe = () => {
+    const index = listeners.length;
+    observedSource(source, guard).subscribe([''], {
+      resumeFrom: () => undefined,
+      snapshot: (snapshot) => snapshots.push(snapshot),
+      changes: () => {},
+      connected: () => {},
+      disconnected: () => {},
+    });
+    return {
+      read(revision: number, more: Partial<Snapshot> = {}): void {
+        listeners[index]?.snapshot({ origin: 'c', revision, pairs: [], ...more });
+        listeners[index]?.newest?.(revision);
+      },
+      reach: (revision: number) =>
+        listeners[index]?.changes({ revision, changes: [], committedAtMs: undefined }),
+    };
+  };
+  return { guard, subscribe, snapshots };
+}
+
+it('a snapshot that another subscription has overtaken blocks nothing', () => {
+  const { guard, subscribe } = setUp();
+  const [fast, slow] = [subscribe(), subscribe()];
+  fast.read(11);
+  slow.read(10);
+  expect([guard.reason, guard.neededRevision]).toEqual([undefined, 0]);
+  subscribe().read(10);
+  expect(guard.reason).toMatchObject({ kind: 'lostRevision' });
+});
+
+it('a subscription that meets a restore only after it was accepted does not block the host again', async () => {
+  const { guard, subscribe } = setUp();
+  const [fast, slow] = [subscribe(), subscribe()];
+  fast.read(100);
+  slow.read(100);
+  fast.read(10);
+  expect(guard.reason).toMatchObject({ kind: 'lostRevision' });
+  await guard.accept();
+  fast.reach(11);
+  slow.read(10);
+  expect(guard.reason).toBeUndefined();
+});
+
+it('a snapshot that is repeated for another backend is no sign of a member that lags', () => {
+  const { guard, subscribe } = setUp();
+  const resumed = subscribe();
+  resumed.read(10, { currentRevision: 10 });
+  resumed.reach(20);
+  resumed.read(20, { currentRevision: 10 });
+  expect([guard.reason, guard.neededRevision]).toEqual([undefined, 0]);
+});
+
+it('hooks keep their positions in a later store that has the ID of an abandoned one', () => {
+  const { subscribe, snapshots } = setUp();
+  const hook = subscribe();
+  hook.read(1);
+  hook.read(5, { origin: 'd' });
+  hook.read(9);
+  expect(snapshots.map(({ abandoned }) => abandoned)).toEqual([undefined, 'c', undefined]);
+});
