@@ -10,7 +10,7 @@ const BLOCK_FILE = 'source.blocked';
 /** A newer revision is saved after this delay, so that a burst of changes costs one write. */
 const SAVE_DELAY_MS = 1_000;
 
-/** The store whose keys the host has accepted, as a `KnownStore`, and the state of `SourceGuard`. */
+/** The last `KnownStore` whose keys the host has used, the kind of its block, and `SourceGuard.acceptedAt`. */
 const RecordSchema = v.object({
   origin: v.string(),
   revision: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
@@ -61,7 +61,7 @@ export class SourceFile {
     return this.#saved;
   }
 
-  /** Saves in the background. If only the revision has grown, that is worth a write only if `hasNewKeys`. */
+  /** Saves in the background. A newer revision alone is worth a write only if files or hooks have got keys with it. */
   update(record: SourceRecord, hasNewKeys: boolean): void {
     const saved = this.#saved;
     this.#record = record;

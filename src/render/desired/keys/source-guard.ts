@@ -42,7 +42,7 @@ export class SourceGuard {
   readonly #listeners: (() => void)[] = [];
   /** Follows the present store, also while the host is blocked. */
   #history: History = { store: NO_STORE, neededRevision: 0 };
-  /** `previous` stays in the saved record, so that a restart with that store ends a block for another origin. */
+  /** `previous` is the store from before the block. It stays in the saved record until the block ends. */
   #block: { readonly reason: SourceChange; readonly previous: KnownStore } | undefined;
   #acceptedAt = 0;
   /** `--accept-source` applies only until the first store that this process finds has been judged. */
@@ -82,7 +82,8 @@ export class SourceGuard {
   async load(): Promise<void> {
     const { block, acceptedAt, ...store } = await this.#file.load();
     this.#acceptedAt = acceptedAt;
-    // The first snapshot shows another origin again, but it may hide a lost revision.
+    // Later writes hide a lost revision, so that block is taken from the record. A block for another origin begins again
+    // with the first snapshot, unless the previous store is back.
     if (block === 'lostRevision') this.#block = { reason: LOST_REVISION, previous: store };
     else this.#history.store = store;
     if (this.#acceptsNext) this.#endBlock();
