@@ -78,7 +78,7 @@ ${HAPROXY.config(`frontend site
     const service = `service = ${HAPROXY.service(directory).replace('{', '{ allow_restart = true,')}`;
     writeFiles(home, resourceFiles(directory, 'haproxy.cfg', template, ['/mode', '/line'], service));
     onTestFinished(() => killDaemon(directory));
-    const command = `${peer('haproxy')} -W -D -p haproxy.pid -f ${directory}/haproxy.cfg >/dev/null 2>&1`;
+    const command = `${peer('haproxy')} -W -D -S ${directory}/own.sock -p haproxy.pid -f ${directory}/haproxy.cfg >/dev/null 2>&1`;
     await run('sh', ['-c', command], { cwd: directory });
     const daemon = await Daemon.start({ cwd: home, args: ['--confdir', home] });
     onTestFinished(async () => void (await daemon.stop()));

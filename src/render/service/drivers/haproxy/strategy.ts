@@ -67,7 +67,10 @@ export function haproxyStrategy({
       draining.clear();
       if (main === undefined) return pollStart(os);
       const master = await findMaster(main, signal);
-      return master === undefined ? pollWorkers(main, os) : pollMaster(master.ask, master.list, os);
+      if (master === undefined) return pollWorkers(main, os);
+      const poll = pollMaster(master.ask, master.list, os);
+      // The path of the socket leads through /proc, so it is of no use after a restart.
+      return (current, deadline) => (current.pid === main.pid ? poll : pollStart(os))(current, deadline);
     },
 
     isReloading: (main) => isReloading(main, os),

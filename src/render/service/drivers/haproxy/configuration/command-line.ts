@@ -5,6 +5,8 @@ export interface Options {
   /** The files and directories of `-f` and after `--`, in order. */
   readonly files: readonly string[];
   readonly pidFile: string | undefined;
+  /** `-W`: the main process is a master, which forks a worker. */
+  readonly hasMaster: boolean;
   readonly masterSocket: string | undefined;
   /** `-dW`: HAProxy doesn't start if there is a warning. */
   readonly rejectsWarnings: boolean;
@@ -28,6 +30,7 @@ export function parseCommandLine(commandLine: string): Options {
   return {
     files: [...valuesOf('-f'), ...valuesOf('--').flatMap((text) => text.split(' '))],
     pidFile: valuesOf('-p').at(-1),
+    hasMaster: options.includes('-W') || options.includes('-Ws'),
     masterSocket: valuesOf('-S')[0]
       ?.split(',')[0]
       ?.replace(/^unix@/, ''),

@@ -8,6 +8,7 @@ import type { ReloadResult } from '../../../control/reload.js';
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
 import { workersOf } from '../../../process/tree.js';
 import type { ProofPoll } from '../../../proof/strategy.js';
+import { parseCommandLine } from '../configuration/command-line.js';
 import { type ProcessList, parseProcessList } from './command-socket.js';
 
 /** Sends one command to the master socket, and resolves with the response. */
@@ -105,8 +106,13 @@ export async function pollWorkers(before: ProcessInfo, os: OperatingSystem): Pro
 
 /** Verifies a start. HAProxy exits if its first worker fails to load the files. */
 export function pollStart(os: OperatingSystem): ProofPoll {
-  return async (main) =>
-    (await isReloading(main, os)) ? LOADING : { state: 'active', reason: 'it is running' };
+  return async (main) => {
+    const { hasMaster } = parseCommandLine(await os.processes.commandLine(main.pid));
+    const lacksWorker = hasMaster && (await listWorkers(main, os)).length === 0;
+    return lacksWorker || (await isReloading(main, os))
+      ? LOADING
+      : { state: 'active', reason: 'it is running' };
+  };
 }
 
 async function listWorkers(main: ProcessInfo, { processes }: OperatingSystem): Promise<readonly number[]> {

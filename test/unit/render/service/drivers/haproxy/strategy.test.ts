@@ -93,6 +93,16 @@ test('a request that the master never answers for a worker doesn’t hold up the
   expect(await host.finish(poll(main, forever))).toMatchObject({ state: 'active' });
 });
 
+test('a restart is proved by the first worker, without the socket of the previous master', async () => {
+  respondWith({ 'show proc': list(4, 0, 50) });
+  const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
+  respondWith({});
+  const next = host.start('haproxy', { title: `haproxy -W -S ${MASTER}` });
+  expect(await host.finish(poll(next, forever))).toMatchObject({ state: 'pending' });
+  host.start('haproxy', { parent: next.pid });
+  expect(await host.finish(poll(next, forever))).toMatchObject({ state: 'active' });
+});
+
 test('the master process says that a reload has failed, and why if it can', async () => {
   const failed = { 'show proc': list(5, 1, 50) };
   expect(await pollResults(failed, { ...failed, 'show startup-logs': FAILURE })).toMatchObject([

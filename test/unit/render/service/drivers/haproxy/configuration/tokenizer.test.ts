@@ -103,6 +103,7 @@ test('the options of a command line', () => {
   ).toEqual({
     files: ['/a b.cfg', 'd', 'x', 'y'],
     pidFile: '/p',
+    hasMaster: true,
     masterSocket: 'm.sock',
     rejectsWarnings: true,
   });
