@@ -74,6 +74,16 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       ).toBe('');
     });
 
+    it('needs a restart for a variable that its master keeps, but not for what a socket already has', async () => {
+      const config = (line: string, options: string): string =>
+        `global\n  ${line}\n  description "v\${KEPT}"\n  stats socket /run/haproxy/kept.sock ${options}\n${main}`;
+      expect(await put('lb', config('setenv KEPT 1', ''))).toBe('');
+      expect(await put('lb', config('setenv KEPT 1', 'mode 755 user root group haproxy'))).toBe('');
+      // The master of Debian 12 and 13 keeps its variables.
+      expect(await put('lb', config('', ''))).toContain('the variable KEPT');
+      expect(await put('lb', main)).toBe('');
+    });
+
     it('has the account and the drop-ins of each instance of a unit', async () => {
       await host.write('/etc/systemd/system/lb@.service', INSTANCE_UNIT);
       for (const [name, port] of [

@@ -201,6 +201,9 @@ export interface Sockets {
 export interface FileIdentity {
   readonly id: string;
   readonly uid: number;
+  readonly gid: number;
+  /** Without the type of the file. */
+  readonly mode: number;
   readonly isDirectory: boolean;
   /** Differs after the file was written or replaced. */
   readonly version: string;

@@ -53,6 +53,7 @@ export class SimulatedHost implements OperatingSystem {
   readonly ages = new Map<string, number>();
   /** Owner of a file or socket; root unless given. */
   readonly owners = new Map<string, number>();
+  readonly permissions = new Map<string, { mode: number; gid: number }>();
   readonly installed = new Set(['web']);
   readonly commands = new Map<string, () => Partial<CommandResult> | Promise<Partial<CommandResult>>>();
   readonly daemons = new Map<string, () => LaunchStatus>();
@@ -240,7 +241,10 @@ export class SimulatedHost implements OperatingSystem {
     identify: async (path) => {
       const version = this.texts.get(path);
       const uid = this.owners.get(path) ?? 0;
-      return version === undefined ? undefined : { id: path, uid, isDirectory: false, version };
+      const permissions = this.permissions.get(path) ?? { mode: 0o644, gid: 0 };
+      return version === undefined
+        ? undefined
+        : { id: path, uid, ...permissions, isDirectory: false, version };
     },
     status: async (path) => {
       const text = this.texts.get(path);

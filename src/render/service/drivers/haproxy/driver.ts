@@ -140,16 +140,11 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
       for (const name of findAssigned(before, await environment())) assigned.names.add(name);
       return compareWith([]);
     }
-    const master = await processes.start(main.pid);
     const variables = listenersHaveVariables([...before, ...after]) ? await environment() : unknown;
-    const sockets = {
-      before: findListeners(before, variables).unix,
-      after: findListeners(after, variables).unix,
-    };
-    const finders = [await keptPermissions(configuration, sockets, master, os)];
+    const finders = [await keptPermissions(configuration, variables, main, os)];
 
     if (assigned.process !== processKey(main)) assigned = { process: processKey(main), names: new Set() };
-    const inherited = inheritedVariables(master);
+    const inherited = await inheritedVariables(main, os);
     if (inherited === undefined) return compareWith(finders);
     for (const name of [...findAssigned(before, inherited), ...findReported(configuration, change.files)])
       assigned.names.add(name);

@@ -33,8 +33,8 @@ export function compareSocketOptions(
   const left: string[] = [];
   let example = '';
   for (const [key, socket] of after) {
-    const old = before.get(key);
-    if (old === undefined) continue;
+    // `loaded` also counts if the previous file isn't known, as at a retry.
+    const old = before.get(key) ?? socket;
     const hasOptions = old.options.size > 0 || socket.options.size > 0;
     const isOwn = hasOptions && (old.statement.dest === dest || socket.statement.dest === dest);
     if (!isOwn && loaded === '') continue;

@@ -96,7 +96,8 @@ export const linuxFiles: OsFiles = {
     if (stats === undefined) return undefined;
     const id = `${stats.dev}:${stats.ino}`;
     const version = `${id}:${stats.size}:${stats.ctimeNs}`;
-    return { id, uid: Number(stats.uid), isDirectory: stats.isDirectory(), version };
+    const [uid, gid, mode] = [Number(stats.uid), Number(stats.gid), Number(stats.mode) & 0o7777];
+    return { id, uid, gid, mode, isDirectory: stats.isDirectory(), version };
   },
 
   // These system calls are synchronous, because a round trip to the thread pool takes ten times as long as they do.

@@ -214,18 +214,11 @@ test('a Unix socket that another process listens on is a conflict', async () => 
 });
 
 describe('a reload', () => {
-  const process = {
-    uid: 0,
-    gid: 0,
-    groups: [],
-    hasChangedUser: false,
-    mayBindLowPorts: true,
-    directory: '/',
-  };
-  /** `variables` are those of a master that keeps them. */
-  async function compare(before: string, after: string, variables?: string, loaded = '') {
+  /** `variables` are those of a master that keeps them. As with Debian's unit, `Processes.start` shows nothing of it. */
+  async function compare(before: string | undefined, after: string, variables?: string, loaded = '') {
     const environment = variables === undefined ? [] : ['HAPROXY_CFGFILES=x', ...variables.split(' ')];
-    main.start = { ...process, environment, commandLine: 'haproxy', argv: ['haproxy'] };
+    host.texts.set(`/proc/${main.pid}/environ`, environment.join('\0'));
+    host.texts.set(`/proc/${main.pid}/status`, 'Umask:\t0022\nUid:\t0\t0\t0\t0\nGid:\t0\t0\t0\t0\n');
     const [changed] = change(`global\n${before}\n`, `global\n${after}\n`) as [FileChange];
     const kept = {
       cause: 'settings',
@@ -235,7 +228,8 @@ describe('a reload', () => {
       settings: loaded,
       content: '',
     } as const;
-    const file = { ...changed, notInEffect: loaded === '' ? undefined : kept };
+    const known = before === undefined ? { ...changed, before } : changed;
+    const file = { ...known, notInEffect: loaded === '' ? undefined : kept };
     return (await host.finish(rig.analyze([file], main))).startupSettings(file, 'before', loaded);
   }
   const bind = (options: string): string => `frontend f\nbind /a ${options}`;
@@ -253,9 +247,42 @@ describe('a reload', () => {
     [bind(''), bind('group web'), 'different'],
     [bind(''), bind('user nobody'), 'different'],
     [bind('gid 33'), bind('group web uid 0'), 'same'],
+    [bind(''), bind('mode 755'), 'same'],
+    [bind('mode 755'), bind(''), 'same'],
+    [bind('mode 600'), bind(''), 'different'],
   ])('from %j to %j leaves the socket %s', async (before, after, state) => {
     host.groups.set('web', 33);
     expect(await compare(before, after)).toMatchObject({ state });
+  });
+
+  test('leaves nothing to do for a permission that the socket has been given by hand', async () => {
+    const { loaded } = await compare(bind('mode 666'), bind('mode 600'));
+    host.texts.set('/a', '');
+    host.permissions.set('/a', { mode: 0o600, gid: 33 });
+    expect(await compare(bind('mode 600'), bind('mode 600'), undefined, loaded)).toMatchObject({
+      state: 'same',
+    });
+    expect(await compare(bind(''), bind('mode 600'))).toMatchObject({ state: 'same' });
+    expect(await compare(bind('mode 666'), bind('mode 666 level user'))).toMatchObject({ state: 'same' });
+    expect(await compare(bind(''), bind('mode 600 gid 34'))).toMatchObject({ example: 'the group of /a' });
+  });
+
+  test('of an unknown file leaves a stated permission that the socket lacks', async () => {
+    host.texts.set('/a', '');
+    host.permissions.set('/a', { mode: 0o666, gid: 33 });
+    expect(await compare(undefined, bind('mode 600'))).toMatchObject({ example: 'the mode of /a' });
+    expect(await compare(undefined, bind('mode 666'))).toMatchObject({ state: 'same' });
+    // This file may be left over from an earlier process.
+    expect(await compare('', bind('mode 600'))).toMatchObject({ state: 'same' });
+  });
+
+  test.each([
+    [0o2775, 'same'],
+    [0o775, 'different'],
+  ])('that removes the group of a directory with the mode %d leaves the socket %s', async (mode, state) => {
+    host.texts.set('/', '');
+    host.permissions.set('/', { mode, gid: 33 });
+    expect(await compare(bind('gid 33'), bind(''))).toMatchObject({ state });
   });
 
   test.each([
@@ -286,11 +313,14 @@ describe('a reload', () => {
     [`setenv V 1${USE}`, USE],
   ])('keeps %j across later changes and a restart of confetd, until it is back', async (first, second) => {
     const { loaded } = await compare(first, second, 'V=1');
-    rig = new DriverRig(host);
-    expect(await compare(second, `${second}\n#`, 'V=1', loaded)).toMatchObject({
-      state: 'different',
-      loaded,
-    });
+    // A retry doesn't know the previous file.
+    for (const before of [undefined, second]) {
+      rig = new DriverRig(host);
+      expect(await compare(before, `${second}\n#`, 'V=1', loaded)).toMatchObject({
+        state: 'different',
+        loaded,
+      });
+    }
     expect(rig.driver.assignedVariables?.().has('V')).toBe(second === USE);
     expect(await compare(second, first, 'V=1', loaded)).toMatchObject({ state: 'same' });
   });

@@ -206,7 +206,7 @@ test.each<[string, FileChange, boolean]>([
 
 describe('startup settings', () => {
   const listen = (args: string): string => `server { listen ${args}; }`;
-  const compare = async (before: string, after: string, loaded = '') => {
+  const compare = async (before: string | undefined, after: string, loaded = '') => {
     const master = startMaster();
     for (const address of ['0.0.0.0', '127.0.0.1', '::']) host.listen(master, 1, { address });
     const earlier = {
@@ -217,7 +217,8 @@ describe('startup settings', () => {
       settings: loaded,
       content: '',
     } as const;
-    const file = { ...change(SITE, before, after), notInEffect: loaded === '' ? undefined : earlier };
+    const changed = { ...change(SITE, before ?? '', after), ...(before === undefined && { before }) };
+    const file = { ...changed, notInEffect: loaded === '' ? undefined : earlier };
     return (await analyze([file], master)).startupSettings(file, 'before', loaded);
   };
 
@@ -270,6 +271,8 @@ describe('startup settings', () => {
     const { loaded, example } = await compare(on, off);
     expect(example).toBe('listen [::]:1 ipv6only=off');
     expect(await compare(off, `${off} # more`, loaded)).toMatchObject({ state: 'different', loaded });
+    // A retry doesn't know the previous file.
+    expect(await compare(undefined, off, loaded)).toMatchObject({ state: 'different', loaded });
     expect((await compare(off, on, loaded)).state).toBe('same');
   });
 });
