@@ -33,7 +33,7 @@ const LEASE_SECONDS = 30;
 
 /** Calls the host that serves the page, which needs no permission for the store's requests. */
 export async function controlServingHost(controls: readonly HostControl[]): Promise<readonly HostAnswer[]> {
-  const status = { ...(await fetchRenderStatus()), hidden: 0 };
+  const status = { ...(await fetchRenderStatus()), hidden: 0, hiddenHooks: 0 };
   const answers: HostAnswer[] = [];
   for (const control of controls) {
     const answer = await applyControl(toControl(control), status, {
