@@ -39,6 +39,17 @@ async function readProc({ pid }: ProcessInfo, name: string, { files }: Operating
   return (await files.read(`/proc/${pid}/${name}`, MAX_PROC_BYTES).catch(() => undefined))?.text ?? '';
 }
 
+const PERMISSIONS = ['mode', 'owner', 'group'] as const;
+type Permissions = Readonly<Record<(typeof PERMISSIONS)[number], number | string | undefined>>;
+
+/** One permission of a socket, with the files that name the socket, and the IDs of its old and new value. */
+interface SocketSetting {
+  readonly name: string;
+  readonly dests: readonly string[];
+  readonly before: string;
+  readonly after: string;
+}
+
 /** HAProxy sets the mode, owner and group of a Unix socket only when it creates it. An entry is `SETTING=VALUE`. */
 export async function keptPermissions(
   { before, after, invocation }: Configuration,
@@ -46,35 +57,16 @@ export async function keptPermissions(
   master: ProcessInfo,
   os: OperatingSystem,
 ): Promise<FindKept> {
-  const status = await readProc(master, 'status', os);
-  const own = (name: string) => new RegExp(`^${name}:\\s*(\\d+)`, 'm').exec(status)?.[1];
-  const umask = Number.parseInt(own('Umask') ?? '22', 8);
+  const masterStatus = await readProc(master, 'status', os);
   const oldSockets = new Map(findListeners(before, variables).unix.map((socket) => [socket.path, socket]));
   const unknown = after.filter(({ change }) => change && change.before === undefined && !change.isNew);
-  const settings: { name: string; dests: readonly string[]; before: string; after: string }[] = [];
+  const settings: SocketSetting[] = [];
   for (const socket of findListeners(after, variables).unix) {
     const old = oldSockets.get(socket.path);
     if (old === undefined && !unknown.some(({ path }) => path === socket.source.path)) continue;
     const path = `${invocation.root}${joinPath(invocation.directory, socket.path)}`;
-    const [file, parent] = await Promise.all([os.files.identify(path), os.files.identify(dirname(path))]);
-    const current = { mode: file?.mode, owner: file?.uid, group: file?.gid };
-    const group = parent !== undefined && parent.mode & SET_GROUP_ID ? parent.gid : own('Gid');
-    const defaults = { mode: 0o777 & ~umask, owner: own('Uid'), group };
-    const [previous, stated] = [old && (await permissionsOf(old, os)), await permissionsOf(socket, os)];
-    for (const key of ['mode', 'owner', 'group'] as const) {
-      const wanted = stated[key] ?? defaults[key];
-      if (file !== undefined && `${current[key]}` === `${wanted}`) continue;
-      // Without the previous file, the socket shows what was loaded, but anybody may have set what the file leaves open.
-      const shown = stated[key] === undefined ? wanted : (current[key] ?? wanted);
-      const was = previous === undefined ? shown : (previous[key] ?? defaults[key]);
-      const dests = [socket.source.path, (old ?? socket).source.path];
-      settings.push({
-        name: `the ${key} of ${socket.path}`,
-        dests,
-        before: idOf(`${was}`),
-        after: idOf(`${wanted}`),
-      });
-    }
+    const defaults = await defaultPermissions(dirname(path), masterStatus, os);
+    settings.push(...(await unmetSettings(socket, old, { path, defaults }, os)));
   }
   // With `unix-bind` or a variable, a global section decides on the sockets of other files.
   const globals = after.filter(({ document }) => document.sections.some(({ kind }) => kind === 'global'));
@@ -87,8 +79,57 @@ export async function keptPermissions(
     });
 }
 
-/** Those that the files state. An account that confetd can't look up stays a name. */
-async function permissionsOf({ permissions }: UnixListener, { accounts }: OperatingSystem) {
+/** The permissions that the socket at `path` should have and doesn't. `old` is undefined if the previous file isn't known. */
+async function unmetSettings(
+  socket: UnixListener,
+  old: UnixListener | undefined,
+  { path, defaults }: { readonly path: string; readonly defaults: Permissions },
+  os: OperatingSystem,
+): Promise<readonly SocketSetting[]> {
+  const onDisk = await permissionsOnDisk(path, os);
+  const stated = await statedPermissions(socket, os);
+  const statedBefore = old && (await statedPermissions(old, os));
+  return PERMISSIONS.flatMap((key) => {
+    const after = stated[key] ?? defaults[key];
+    if (onDisk !== undefined && `${onDisk[key]}` === `${after}`) return [];
+    // Without the previous file, the socket shows what was loaded, but anybody may have set what the file leaves open.
+    const guessed = stated[key] === undefined ? after : (onDisk?.[key] ?? after);
+    const before = statedBefore === undefined ? guessed : (statedBefore[key] ?? defaults[key]);
+    const dests = [socket.source.path, (old ?? socket).source.path];
+    return {
+      name: `the ${key} of ${socket.path}`,
+      dests,
+      before: idOf(`${before}`),
+      after: idOf(`${after}`),
+    };
+  });
+}
+
+async function permissionsOnDisk(path: string, { files }: OperatingSystem): Promise<Permissions | undefined> {
+  const file = await files.identify(path);
+  return file && { mode: file.mode, owner: file.uid, group: file.gid };
+}
+
+/** Those of a socket that the master creates in a directory, if the files state none. `status` is its /proc/PID/status. */
+async function defaultPermissions(
+  directory: string,
+  status: string,
+  os: OperatingSystem,
+): Promise<Permissions> {
+  const field = (name: string) => new RegExp(`^${name}:\\s*(\\d+)`, 'm').exec(status)?.[1];
+  const parent = await os.files.identify(directory);
+  return {
+    mode: 0o777 & ~Number.parseInt(field('Umask') ?? '22', 8),
+    owner: field('Uid'),
+    group: parent !== undefined && parent.mode & SET_GROUP_ID ? parent.gid : field('Gid'),
+  };
+}
+
+/** An account that confetd can't look up stays a name. */
+async function statedPermissions(
+  { permissions }: UnixListener,
+  { accounts }: OperatingSystem,
+): Promise<Permissions> {
   const { mode = '0', uid, gid, user, group } = permissions;
   return {
     mode: Number.parseInt(mode, 8) || undefined,
