@@ -32,9 +32,14 @@ export function callFunction(
   run.beforeCall(values, literals);
   const result = fn.run(run, values);
   run.afterCall(result);
-  if (fn.parsedTypes !== undefined && typeof values[0] === 'string') markParsed(result);
+  if (fn.parsedTypes !== undefined && mayHoldBreak(fn, values[0])) markParsed(result);
   run.callee = '';
   return result;
+}
+
+/** Whether the data in a text can have a line break. Marking it costs more than parsing JSON, which needs an escape for one. */
+function mayHoldBreak(parser: TemplateFunction, text: Value): boolean {
+  return typeof text === 'string' && (parser.name === 'parseYAML' || /\\(?:n|u000[aA])/.test(text));
 }
 
 /**

@@ -249,6 +249,13 @@ describe('print', () => {
       expect(await render(source, { keys: { '/log': log + end } })).toBe(log);
     });
 
+    test.each([
+      ['json', '{"a":"x\\u000A"}'],
+      ['parseYAML', 'a: |\n  x\n'],
+    ])('is not one that %s reads from %j', async (parser, text) => {
+      expect(await render(`{{toJson (${parser} text)}}`, { keys: { '/text': text } })).toBe('{"a":"x\\n"}');
+    });
+
     test('is not that of a value with several lines', async () => {
       const keys = { '/a': `a${end}b${end}`, '/b': `b${end}${end}` };
       expect(await render('{{toJson a}}', { keys })).toBe(JSON.stringify(keys['/a']));
