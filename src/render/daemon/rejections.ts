@@ -5,6 +5,9 @@ import { cleanKey, type Mirror } from '../backends/index.js';
 import { isSkipped, itemAbove, type ManagedFile, skippedItem } from '../desired/index.js';
 import type { DaemonParts } from './parts.js';
 
+/** How many entries of a list are tried as a stand-in. Each may cost a search through all files, in one turn of the event loop. */
+const MAX_STAND_INS = 100;
+
 export interface Rejection extends RejectedValue {
   /** Set if the key would create the file: what decides who may see it. */
   readonly newFile?: { readonly subtrees: readonly string[]; readonly isPrivate?: boolean };
@@ -28,7 +31,9 @@ export function seemsInvalid(key: string, value: string, parts: DaemonParts): bo
       items.includes(directory + part) || lookups.some(({ directories }) => directories.has(directory));
     if (!isListed || exists(mirror, directory + part)) continue;
     const others = mirror.children(directory)[rest === '' ? 'leaves' : 'directories'];
-    const other = others.find((entry) => isRendered(`${directory}/${entry}${rest}`, parts));
+    const other = others
+      .slice(0, MAX_STAND_INS)
+      .find((entry) => isRendered(`${directory}/${entry}${rest}`, parts));
     // This ends, because each call has one more part that exists.
     return other === undefined || seemsInvalid(`${directory}/${other}${rest}`, value, parts);
   }
@@ -37,12 +42,13 @@ export function seemsInvalid(key: string, value: string, parts: DaemonParts): bo
 
 /** Whether templates have got as far as a key: no list skips its entry, and the files of its item were rendered. */
 function isRendered(name: string, parts: DaemonParts): boolean {
-  if ([...readersOf(name, parts)].some(({ renderer }) => isSkipped(renderer.skipped, name))) return false;
-  return parts.expansion.parents.every((parent) => {
+  const hasFiles = parts.expansion.parents.every((parent) => {
     const item = itemAbove(parent, name);
     if (item === undefined) return skippedItem(parent, name) === undefined;
     return parts.controller.files.get(item.dest)?.renderer.hasCompleted;
   });
+  // The readers come last, because all files that were never rendered may be among them.
+  return hasFiles && ![...readersOf(name, parts)].some(({ renderer }) => isSkipped(renderer.skipped, name));
 }
 
 /**

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/index.js';
+import { FileSet } from '../../../../../src/render/desired/file/file-set.js';
 import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
 import { readOnlyDisk } from '../../template/support.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -98,6 +99,20 @@ test.each([
   await rig.put({ '/apps/first/web/a': '10.0.0.1:80' });
   expect(await rejecting('/apps/second/web/a', '10.0.0.1')).toBe('a.hbs');
   expect(rig.renderer.seemsInvalid('/apps/second/web/a', '10.0.0.1:80')).toBe(false);
+});
+
+test.each([
+  ['skipped directories', APPS, {}, 'a b', 300, 101],
+  // Each of these may read any key, so each search finds them all.
+  ['items whose template is broken', '{{if}', FOR_EACH, 'a', 20, 1],
+])('the searches for readers are few among %s', async (_, template, more, name, length, maxSearches) => {
+  const keys = Array.from({ length }, (_, index) => [`/apps/${name}${index}/web/a`, '10.0.0.1:80']);
+  const { rig, rejecting } = await setUp({ a: template }, Object.fromEntries(keys), more);
+  const search = vi.spyOn(FileSet.prototype, 'candidates');
+  onTestFinished(() => search.mockRestore());
+  expect(rig.renderer.seemsInvalid('/apps/new/web/a', '10.0.0.1:80')).toBe(true);
+  expect(search.mock.calls.length).toBeLessThanOrEqual(maxSearches);
+  expect(await rejecting('/apps/new/web/a', '10.0.0.1:80')).toBe('');
 });
 
 test('a new directory is not refused for the type of another one', async () => {
