@@ -58,6 +58,8 @@ function observing(listener: SourceListener, guard: SourceGuard): SourceListener
     },
     newest: (revision) => {
       guard.onNewest(revision, seenBeforeSnapshot);
+      // If that has begun a history, the next snapshot must be compared with a revision of it.
+      if (seen.history !== guard.seen.history) reach(revision);
       listener.newest?.(revision);
     },
   };

@@ -64,6 +64,16 @@ it('a subscription that meets a restore only after it was accepted does not bloc
   expect(guard.reason).toBeUndefined();
 });
 
+it('a second restore blocks the host again, although no key has changed since the first', async () => {
+  const { guard, subscribe } = setUp();
+  const files = subscribe();
+  files.read(100);
+  files.read(10);
+  await guard.accept();
+  files.read(5);
+  expect(guard.reason).toMatchObject({ kind: 'lostRevision' });
+});
+
 it('a snapshot that is repeated for another backend is no sign of a member that lags', () => {
   const { guard, subscribe } = setUp();
   const resumed = subscribe();
