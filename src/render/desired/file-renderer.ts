@@ -2,6 +2,7 @@ import { bytesOf } from '../../lib/text/index.js';
 import type { Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { sha256 } from '../disk/index.js';
+import { hasHistory } from '../guards/index.js';
 import type { FileVersion, Warning } from '../model/index.js';
 import {
   type Dependencies,
@@ -146,7 +147,9 @@ export class FileRenderer {
     this.#areLookupsExpired = false;
     if (hasKeyChange || expectsChange) this.lookups.clear();
     const stamp = this.#stamp ?? applied;
-    if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '') {
+    // A revision that the store has yet to reach is one of an earlier store. Keeping it would block the file as too new.
+    const isAhead = hasHistory(input.keys.origin) && (stamp?.revision ?? 0) > input.keys.revision;
+    if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '' && !isAhead) {
       const rendered = await this.#renderAt(input, stamp);
       const isSame = rendered.stamp.sha256 === stamp.sha256;
       if (isSame || wasRedefined) this.#unstable = 0;

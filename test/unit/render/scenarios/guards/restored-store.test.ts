@@ -150,6 +150,21 @@ describe.each([
     expect([(await once(restored, 'y', true)).ok, rig.out('y')]).toEqual([true, 'old']);
     expect((await once(restored, 'y')).ok).toBe(true);
   });
+
+  it('--accept-source is needed only once, also for a file that stays the same', async () => {
+    const rig = new Rig().template('x', '$/a');
+    const once = (source: Source, acceptSource = false) =>
+      renderOnce([resource('x')], source, rig.deps, {
+        templates: '/c/templates',
+        stateDirectory: '/state',
+        options: { acceptSource },
+        signal: new AbortController().signal,
+      });
+    await once(Object.assign(sourceOf({ '/a': 'same' }, 12), { origin: 'c' }));
+    await once(Object.assign(sourceOf({ '/a': 'same' }, 5), { origin }), true);
+    const { ok } = await once(Object.assign(sourceOf({ '/a': 'later' }, 6), { origin }));
+    expect([ok, rig.out('x')]).toEqual([true, 'later']);
+  });
 });
 
 it('a restart with the previous store ends the block', async () => {
