@@ -142,10 +142,12 @@ export class Network {
     return new Network(await Namespaces.create(['--net', 'sh', '-ec', script]));
   }
 
-  /** Gives the network namespace of a process the interface eth0. */
-  async connect(pid: number): Promise<void> {
+  /** Gives the network namespace of a process the interface eth0. Returns a function that removes it again. */
+  async connect(pid: number): Promise<() => Promise<void>> {
     const port = `port${this.#ports++}`;
     await this.#namespaces.ip(`link add ${port} up master br0 type veth peer name eth0 netns ${pid}`);
+    // The port may have gone already, with its namespace.
+    return () => this.#namespaces.ip(`link delete ${port}`).catch(() => {});
   }
 
   close(): Promise<void> {
@@ -171,6 +173,7 @@ export interface HostOptions {
 export class BootedHost {
   readonly #namespaces: Namespaces;
   readonly #cgroup: string;
+  #disconnect: (() => Promise<void>) | undefined;
 
   private constructor(namespaces: Namespaces, cgroup: string) {
     this.#namespaces = namespaces;
@@ -197,7 +200,7 @@ export class BootedHost {
     const host = new BootedHost(namespaces, cgroup);
     try {
       if (link !== undefined) {
-        await link.network.connect(namespaces.pid);
+        host.#disconnect = await link.network.connect(namespaces.pid);
         await namespaces.ip('link set eth0 up');
         if (link.address !== undefined) await namespaces.ip(`address add ${link.address}/24 dev eth0`);
       }
@@ -266,8 +269,11 @@ export class BootedHost {
   }
 
   /** Kills the host, like a power cut, and discards its files. */
-  stop(): Promise<void> {
-    return this.#namespaces.close();
+  async stop(): Promise<void> {
+    await this.#namespaces.close();
+    // Sockets that are still closing keep the network namespace for a minute or more. It would go on answering for its
+    // address, which the next host may have.
+    await this.#disconnect?.();
   }
 
   /** The PID of the host's process 1, as seen from outside the host. */
