@@ -288,7 +288,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     a = await bootNew('a');
     await copy(b, 'a', a);
     const addition = await suggested(b, 'confetctl member add');
-    await b.sh(await suggested(b, 'confetctl member remove'));
+    // The other suggested removal also forgets the host, which a replacement must not do.
+    const replacement = (await output(b, 'confetctl status')).replace(/.*To replace a instead/s, '');
+    await b.sh(printed(replacement, 'confetctl member remove').replace(` && ${addition}`, ''));
     await a.sh(printed(await eventually(() => b.sh(addition)), 'confetd-setup'));
     await expectMembers(a, ['a', 'b', 'c']);
     await expectServed(a, 'web');
