@@ -56,7 +56,7 @@ export interface FileRendererDeps extends Pick<DesiredDeps, 'clock' | 'memory' |
 export class FileRenderer {
   readonly #deps: FileRendererDeps;
   readonly lookups = new LookupCache();
-  /** Of the last render that didn't fail. See {@link RenderResult}. */
+  /** Where the last render that didn't fail has found mistakes in a Go template. */
   mistakePositions: RenderResult['mistakePositions'];
   #dependencies: Dependencies | undefined;
   /** The lookups of the last render that didn't fail, and its template. */

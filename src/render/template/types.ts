@@ -155,7 +155,7 @@ export interface RenderResult {
   readonly invalidLists?: readonly string[];
   /** The first few mistakes that didn't stop the render, each with its position and without values; absent if there are none. */
   readonly mistakes?: readonly string[];
-  /** Where a Go template has them. `file` is only a base name. */
+  /** Where a Go template has its mistakes. `file` is only a base name. */
   readonly mistakePositions?: readonly ErrorPosition[];
   /** Whether all mistakes are words such as `off` that a Go condition has taken for true, which may be what was meant. */
   readonly hasOnlyFalseWords?: boolean;

@@ -118,7 +118,7 @@ export function privilegedContext(check: CheckContext): CheckContext {
 }
 
 /** The variables of a process whose values must not be shown: see `hideSecrets`. */
-export function secretsOfProcess({ environment }: ProcessStart): CheckVariables {
+export function secretsOfProcess({ environment }: Pick<ProcessStart, 'environment'>): CheckVariables {
   return Object.fromEntries(
     Object.entries(parseAssignments(environment)).filter(
       ([name]) => !PROCESS_STATE.test(name) && !ORDINARY.test(name),

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { parseAssignments } from '../../check/environment-file.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
+import { readProcFile } from '../../process/proc-file.js';
 import type { FileChange } from '../../types.js';
 import type { Analysis, StartupSettings } from '../driver.js';
 import { type Configuration, joinPath } from './configuration/configuration.js';
@@ -10,7 +11,6 @@ import { findDirectives, type Source } from './configuration/document.js';
 import { expand, findListeners, type UnixListener, variablesOf } from './configuration/listeners.js';
 import { tokenize, type Variables } from './configuration/tokenizer.js';
 
-const MAX_PROC_BYTES = 1 << 20;
 /** The bit of a directory's mode that gives its group to new files. */
 const SET_GROUP_ID = 0o2000;
 
@@ -34,11 +34,6 @@ export function compareWith(finders: readonly FindKept[]): Analysis['startupSett
 
 const idOf = (text: string): string => hash('sha256', text).slice(0, 16);
 
-/** `Processes.start` won't do, because it hides a process with mounts of its own, which Debian's unit gives the master. */
-async function readProc({ pid }: ProcessInfo, name: string, { files }: OperatingSystem): Promise<string> {
-  return (await files.read(`/proc/${pid}/${name}`, MAX_PROC_BYTES).catch(() => undefined))?.text ?? '';
-}
-
 const PERMISSIONS = ['mode', 'owner', 'group'] as const;
 type Permissions = Readonly<Record<(typeof PERMISSIONS)[number], number | string | undefined>>;
 
@@ -57,7 +52,7 @@ export async function keptPermissions(
   master: ProcessInfo,
   os: OperatingSystem,
 ): Promise<FindKept> {
-  const masterStatus = await readProc(master, 'status', os);
+  const masterStatus = await readProcFile(master, 'status', os);
   const oldSockets = new Map(findListeners(before, variables).unix.map((socket) => [socket.path, socket]));
   const unknown = after.filter(({ change }) => change && change.before === undefined && !change.isNew);
   const settings: SocketSetting[] = [];
@@ -110,7 +105,7 @@ async function permissionsOnDisk(path: string, { files }: OperatingSystem): Prom
   return file && { mode: file.mode, owner: file.uid, group: file.gid };
 }
 
-/** Those of a socket that the master creates in a directory, if the files state none. `status` is its /proc/PID/status. */
+/** The permissions of a new socket in a directory, if the configuration states none. `status` is the master's /proc/PID/status. */
 async function defaultPermissions(
   directory: string,
   status: string,
@@ -146,7 +141,7 @@ export async function inheritedVariables(
   master: ProcessInfo,
   os: OperatingSystem,
 ): Promise<Variables | undefined> {
-  const environment = await readProc(master, 'environ', os);
+  const environment = await readProcFile(master, 'environ', os);
   const values = new Map(Object.entries(parseAssignments(environment.split('\0'))));
   return values.has('HAPROXY_CFGFILES') ? (name) => values.get(name) : undefined;
 }

@@ -6,6 +6,7 @@ import { secretsOfProcess } from '../../../check/context.js';
 import { hideSecrets } from '../../../check/secrets.js';
 import type { ReloadResult } from '../../../control/reload.js';
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
+import { readProcFile } from '../../../process/proc-file.js';
 import { workersOf } from '../../../process/tree.js';
 import type { ProofPoll } from '../../../proof/strategy.js';
 import { parseCommandLine } from '../configuration/command-line.js';
@@ -120,12 +121,8 @@ async function listWorkers(main: ProcessInfo, { processes }: OperatingSystem): P
 }
 
 /** The alerts among HAProxy's messages, which may quote the values of its variables. */
-async function alertsIn(
-  messages: string,
-  main: ProcessInfo,
-  { processes }: OperatingSystem,
-): Promise<string> {
+async function alertsIn(messages: string, main: ProcessInfo, os: OperatingSystem): Promise<string> {
   const alerts = (messages.match(/^\[ALERT\].*\n/gm) ?? []).join('');
-  const start = await processes.start(main.pid);
-  return start === undefined ? alerts : hideSecrets(alerts, secretsOfProcess(start), start.commandLine);
+  const environment = (await readProcFile(main, 'environ', os)).split('\0');
+  return hideSecrets(alerts, secretsOfProcess({ environment }), await os.processes.commandLine(main.pid));
 }

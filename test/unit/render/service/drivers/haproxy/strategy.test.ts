@@ -150,6 +150,13 @@ describe('a change', () => {
     expect(reloads).toEqual(['reload']);
   });
 
+  test('hides the variables that an alert quotes, also if the master has mounts of its own', async () => {
+    host.processes.start = () => Promise.resolve(undefined);
+    host.texts.set(`/proc/${main.pid}/environ`, 'TOKEN=harmless-example\0');
+    const answer = "Success=0\n--\n[ALERT] (51) : cannot bind 'harmless-example'\n";
+    expect((await apply('3.4.7', answer)).output).toMatch(/cannot bind '\$\{TOKEN\}'$/);
+  });
+
   test('shows an alert once, although the log has it too', async () => {
     host.files.tail = () => Promise.resolve(FAILURE);
     expect(await apply('3.4.7', `Success=0\n--\n${FAILURE}`)).toMatchObject({ output: FAILURE.trim() });
