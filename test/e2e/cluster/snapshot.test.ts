@@ -1,5 +1,8 @@
-import { afterEach, describe, expect, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
+import { watch } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
+import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
+import { SEGMENT_BYTES } from '../../../src/store/wal/index.js';
 import { put } from '../../compat/etcd/rpc.js';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
@@ -10,6 +13,9 @@ import { Workload } from './workload.js';
 const RETAINED_ENTRIES = 500;
 /** etcd always retains 5,000 log entries; confetd retains as many as --snapshot-count says. */
 const LAG_ENTRIES = CLUSTER_KIND === 'etcd' ? 7_000 : 3_000;
+/** confetd also retains the rest of the WAL's oldest segment, so the entries have to fill more than two segments. */
+const LAG_BYTES = CLUSTER_KIND === 'etcd' ? 0 : 2.25 * SEGMENT_BYTES;
+const PADDING_BYTES = 1_000_000;
 
 describe('a follower that lags behind the compacted log', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
@@ -20,11 +26,12 @@ describe('a follower that lags behind the compacted log', { timeout: CLUSTER_TES
     const leader = await cluster.leader();
     const [follower] = cluster.others(leader) as [ClusterMember, ClusterMember];
     await follower.kill();
+    await padLog(leader, LAG_BYTES);
     await fill(leader, LAG_ENTRIES);
     const workload = await new Workload(cluster).start();
     follower.start('existing');
-    // Kill it at some point during the catch-up, which can't be observed from outside.
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    // The transfer to a member of etcd can't be observed in the same way.
+    await (CLUSTER_KIND === 'etcd' ? follower.ready() : transferStarted(follower));
     await follower.kill();
     await workload.writes(100);
     await follower.restart();
@@ -33,8 +40,29 @@ describe('a follower that lags behind the compacted log', { timeout: CLUSTER_TES
     await workload.stop();
     await verify('a follower caught up by snapshot', cluster, workload);
     expect((await follower.status()).raftIndex).toBeGreaterThan(LAG_ENTRIES);
+    if (CLUSTER_KIND === 'confetd') {
+      const logs = cluster.others(follower).map(({ process }) => process?.output);
+      expect(logs.join('')).toMatch(/"succeeded":true.*finished sending a snapshot/);
+    }
   });
 });
+
+/** Resolves once the member has begun to write a snapshot that it receives. */
+function transferStarted({ dataDir }: ClusterMember): Promise<void> {
+  return new Promise((resolve) => {
+    const watcher = watch(join(dataDir, 'member/snap'), (_event, name) => {
+      if (name === 'db.tmp') resolve();
+    });
+    onTestFinished(() => watcher.close());
+  });
+}
+
+/** Adds bytes to the log but not to the history, which `verify` reads: a transaction's other branch is only logged. */
+async function padLog(member: ClusterMember, bytes: number): Promise<void> {
+  const requestPut = put('/padding', 'p'.repeat(PADDING_BYTES));
+  const txn = TxnRequest.fromPartial({ failure: [{ request: { $case: 'requestPut', value: requestPut } }] });
+  for (let written = 0; written < bytes; written += PADDING_BYTES) await member.call(KVService.txn, txn);
+}
 
 async function fill(member: ClusterMember, count: number): Promise<void> {
   const channel = channelTo(member.endpoint);
@@ -42,7 +70,7 @@ async function fill(member: ClusterMember, count: number): Promise<void> {
   const writer = async (): Promise<void> => {
     while (number < count) {
       const key = `/fill/${number++}`;
-      const result = await unary(channel, KVService.put, put(key, 'f'.repeat(200)), 10_000);
+      const result = await unary(channel, KVService.put, put(key, 'f'.repeat(2_000)), 10_000);
       if (!('response' in result)) throw new Error(`${key}: ${result.details}`);
     }
   };
