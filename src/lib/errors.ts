@@ -1,3 +1,4 @@
+import { constants } from 'node:os';
 import { AssertionError } from './assert.js';
 
 /**
@@ -102,6 +103,15 @@ export function systemError(code: string, message: string): Error {
 /** The `code` of a Node system error (`ENOSPC`, `EADDRINUSE`, …), if it is one. */
 export function systemCode(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+}
+
+/**
+ * Whether a write has failed because the disk is full, or the account has exceeded its disk quota. Node.js has no name
+ * for the second error, and gives it the code "Unknown system error -122" (versions 20 to 26), so only its number tells.
+ */
+export function isOutOfSpace(error: unknown): boolean {
+  if (systemCode(error) === 'ENOSPC') return true;
+  return error instanceof Error && 'errno' in error && error.errno === -constants.errno.EDQUOT;
 }
 
 /** Whether an error comes from a mistake in the code. Node.js gives a code to those that bad input causes. */

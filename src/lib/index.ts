@@ -50,6 +50,7 @@ export {
   isAddonError,
   isBug,
   isErrorCode,
+  isOutOfSpace,
   messageOf,
   positionOf,
   systemCode,

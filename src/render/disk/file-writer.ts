@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { ConfetdError, isOutOfSpace, messageOf, systemCode } from '../../lib/index.js';
 import type { Log, Random } from '../../lib/io/index.js';
 import type { Resource } from '../confdir/index.js';
 import type { Backups } from './backups.js';
@@ -303,7 +303,7 @@ export class FileWriter {
       try {
         return await this.#replace(entry, exists, previous);
       } catch (error) {
-        if (!isDiskFull(error)) throw error;
+        if (!isOutOfSpace(error)) throw error;
       }
       // The content fits into the blocks of its copy.
       const { content, ...attributes } = previous;
@@ -324,7 +324,7 @@ export class FileWriter {
       if ((await this.#read(temporary))?.content.equals(content) !== true) return false;
       await this.swap({ ...entry, temporary, attributes, content });
     } catch (error) {
-      if (!isDiskFull(error)) return false;
+      if (!isOutOfSpace(error)) return false;
       // A file that is overwritten in place needs the space that the copy has reserved.
       await this.discard({ temporary });
       await this.#deps.files.overwrite(path, attributes, content, isPem(content));
@@ -450,10 +450,6 @@ function isReadOnlyDirectory(error: unknown, { stageDir }: Pick<Resource, 'stage
 
 function isEncoded(copy: string, { path }: WriteTarget): boolean {
   return dirname(copy) === dirname(path);
-}
-
-function isDiskFull(error: unknown): boolean {
-  return ['ENOSPC', 'EDQUOT'].includes(systemCode(error) ?? '');
 }
 
 function unlessMissing(error: unknown): undefined {

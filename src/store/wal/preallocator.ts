@@ -1,4 +1,4 @@
-import { type Backoff, backoffMs, systemCode } from '../../lib/index.js';
+import { type Backoff, backoffMs, isOutOfSpace } from '../../lib/index.js';
 import { type Clock, type Disk, sleep } from '../../lib/io/index.js';
 import { closedError } from './errors.js';
 import { type PreallocatedFile, preallocateFile } from './segment-file.js';
@@ -78,7 +78,7 @@ export class Preallocator {
         this.#setDiskFull(false);
         return prepared;
       } catch (error) {
-        if (!isDiskFullError(error)) throw error;
+        if (!isOutOfSpace(error)) throw error;
         this.#setDiskFull(true);
         await sleep(this.#clock, backoffMs(retries, DISK_FULL_BACKOFF), this.#closing.signal);
       }
@@ -90,9 +90,4 @@ export class Preallocator {
     this.#isDiskFull = full;
     this.#onDiskFull?.(full, this.#directory);
   }
-}
-
-function isDiskFullError(error: unknown): boolean {
-  const code = systemCode(error);
-  return code === 'ENOSPC' || code === 'EDQUOT';
 }
