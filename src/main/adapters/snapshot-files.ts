@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { SnapshotFiles } from '../../cli/index.js';
-import { DEFAULT_QUOTA_BYTES, readMemberIdentity } from '../../config/index.js';
+import { readMemberIdentity } from '../../config/index.js';
 import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { NodeClock, NodeRandom } from '../../lib/node/index.js';
@@ -15,7 +15,7 @@ import {
   snapshotMembers,
   snapshotStatus,
 } from '../../store/snapshot/index.js';
-import { lmdbStateDeps } from './lmdb-state.js';
+import { sqliteStateDeps } from './sqlite-state.js';
 
 const disk = new NodeDisk();
 
@@ -40,8 +40,7 @@ export const snapshotFiles: SnapshotFiles = {
       await prepareDirectory(disk, directory);
       const lock = await lockDirectory(directory);
       try {
-        const quotaBytes = Math.max(DEFAULT_QUOTA_BYTES, 2 * file.database.bytes);
-        const deps = { ...lmdbStateDeps(disk, quotaBytes), clock: new NodeClock(), log: silentLog };
+        const deps = { ...sqliteStateDeps(disk), clock: new NodeClock(), log: silentLog };
         if ((await findUnusedMember(directory, deps)) !== undefined)
           await archiveUnusedMember(directory, deps);
         const revision = await restoreMember(

@@ -56,8 +56,9 @@ export class Lifecycle {
       this.stop = resolve;
       this.fail = reject;
     });
-    // An error may occur during startup, when nothing awaits the exit code yet.
-    this.exitCode.catch(() => {});
+    // This also handles an error during startup, when nothing else awaits the exit code yet.
+    const abort = () => this.#closing.abort();
+    this.exitCode.then(abort, abort);
     let first: { readonly signal: string; readonly atMs: number } | undefined;
     const stopOn = (signal: string) => () => {
       const atMs = clock.monotonicMs();
@@ -85,7 +86,7 @@ export class Lifecycle {
     return this.#replacedExitCode;
   }
 
-  /** Aborts when {@link closeAll} begins, for background tasks that have nothing to finish. */
+  /** Aborts as soon as the daemon is to stop, for tasks that have nothing to finish. */
   get stopped(): AbortSignal {
     return this.#closing.signal;
   }

@@ -39,14 +39,15 @@ import {
 } from '../../store/index.js';
 import { DamagedStateError } from '../../store/mvcc/index.js';
 import { ScheduledSnapshots, type ScheduledSnapshotsDeps, Snapshots } from '../../store/snapshot/index.js';
-import { lmdbStateDeps } from '../adapters/lmdb-state.js';
 import { memberFeed } from '../adapters/member-feed.js';
 import { memberKeys } from '../adapters/member-keys.js';
+import { sqliteStateDeps } from '../adapters/sqlite-state.js';
 import { BcryptClient } from '../threads/bcrypt/client.js';
 import { exportInThread } from '../threads/snapshot/client.js';
 import type { DaemonContext } from './context.js';
 import { createPageLink } from './demo.js';
 import { adoptPeerUrls, settingsConflicts } from './existing-member.js';
+import { StartupInterruptedError } from './lifecycle.js';
 import { type AccessPolicy, createExposure, localClientUrl } from './listeners.js';
 import type { DaemonServer } from './server.js';
 import { loadClientTls, loadPeerTls } from './tls.js';
@@ -117,7 +118,7 @@ export async function startMemberServer(
     return await startMember(
       { ...config, ...memberOptions(flags), peerListener },
       {
-        ...lmdbStateDeps(disk, quotaBytes),
+        ...sqliteStateDeps(disk, lifecycle.stopped),
         clock,
         random,
         log,
@@ -141,7 +142,8 @@ export async function startMemberServer(
   const member: Member = await start().catch(async (error) => {
     await peers.close();
     await lock.release();
-    throw error;
+    // A signal aborts the verification of the database, which is no error.
+    throw lifecycle.stopped.aborted ? new StartupInterruptedError(await lifecycle.exitCode) : error;
   });
   peers.attach(member);
   await adoptPeerUrls(context.config, member).catch((error) =>
@@ -162,10 +164,7 @@ export async function startMemberServer(
     log,
     copyState: () => member.copyState(),
     export: (task, signal) =>
-      exportInThread(
-        { ...task, quotaBytes, origin: storeOrigin(member.identity.clusterId, member.term) },
-        signal,
-      ),
+      exportInThread({ ...task, origin: storeOrigin(member.identity.clusterId, member.term) }, signal),
   });
   const scheduled = scheduleSnapshots(flags, { member, disk, clock, log, snapshots });
   if (scheduled !== undefined) registerSnapshotMetrics(registry, scheduled);

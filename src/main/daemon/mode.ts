@@ -8,7 +8,6 @@ import {
   importMemberConfig,
   type MemberConfig,
   proxiesBackend,
-  quotaBytes,
   usesBackend,
 } from '../../config/index.js';
 import { NodeDisk } from '../../lib/fs/index.js';
@@ -45,8 +44,8 @@ export async function chooseMode(context: DaemonContext): Promise<DaemonMode> {
 async function existingMember({ flags, clock, log }: DaemonContext) {
   if (!existsSync(join(dataDirectory(flags), 'member'))) return undefined;
   const { abandonedMemberWarnings, archiveMemberIfUnused } = await import('./existing-member.js');
-  const { lmdbStateDeps } = await import('../adapters/lmdb-state.js');
-  const deps = { ...lmdbStateDeps(new NodeDisk(), quotaBytes(flags)), clock, log };
+  const { sqliteStateDeps } = await import('../adapters/sqlite-state.js');
+  const deps = { ...sqliteStateDeps(new NodeDisk()), clock, log };
   return {
     warnings: () => abandonedMemberWarnings(flags, deps),
     archiveIfUnused: () => archiveMemberIfUnused(flags, deps),

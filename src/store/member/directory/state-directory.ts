@@ -18,8 +18,8 @@ const LEFTOVER = /^((db(-[0-9a-f]{16})?|db\.tmp)(\.copy-\d+(\.snapshot)?)?|CURRE
 export interface StateDirectoryDeps {
   readonly disk: Disk;
   readonly log: Log;
-  /** Opens the state at a path; creates it if it doesn't exist. `onDamage` is called if it later turns out damaged. */
-  openBackend(path: string, onDamage?: (error: Error) => void): Promise<Backend>;
+  /** Opens the state at a path; creates it if it doesn't exist. `onFailure` is called if it later can't be used. */
+  openBackend(path: string, onFailure?: (error: Error) => void): Promise<Backend>;
   /** Writes a copy into a new directory, durably, and opens it. Throws if the copy is incomplete. */
   importBackend(path: string, chunks: AsyncIterable<Buffer>): Promise<Backend>;
   /** Removes the state at a path, if there is one. It must be closed. */
@@ -249,7 +249,7 @@ export class StateDirectory {
     try {
       staged = readMetadata(backend);
     } finally {
-      // LMDB's directory must not be renamed while it is open.
+      // A database's directory must not be renamed while it is open.
       await backend.close();
     }
     const { index } = staged;

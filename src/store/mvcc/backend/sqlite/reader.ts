@@ -1,0 +1,67 @@
+import type { ByteString } from '../../../../lib/index.js';
+import type { Row, RowRange, StateSize, TableName } from '../backend.js';
+import { connect, disconnect, rollBack } from './database.js';
+import type { Connection } from './driver.js';
+import { TableReader } from './table-reader.js';
+
+/**
+ * A read-only connection to a database, with the reads of `Backend`. Errors are SQLite's, or a `CorruptionError`.
+ *
+ * All reads of one iteration of the event loop share a transaction, because its locks cost more than a search. A longer
+ * transaction would keep the writing thread from emptying SQLite's write-ahead log.
+ */
+export class SqliteReader {
+  readonly #connection: Connection;
+  readonly #tables = new Map<TableName, TableReader>();
+  /** Set while a transaction is open. */
+  #transactionEnd: NodeJS.Immediate | undefined;
+
+  constructor(directory: string) {
+    this.#connection = connect(directory, 'ro');
+  }
+
+  get(table: TableName, key: ByteString): Buffer | undefined {
+    return this.#table(table).get(key);
+  }
+
+  range(table: TableName, range: RowRange): Row[] {
+    return this.#table(table).range(range);
+  }
+
+  size(): StateSize {
+    const number = (sql: string) => Object.values(this.#connection.prepare<object>(sql).get() ?? {})[0] ?? 0;
+    this.#beginTransaction();
+    const pageBytes = number('PRAGMA state.page_size');
+    const total = pageBytes * number('PRAGMA state.page_count');
+    const free = pageBytes * number('PRAGMA state.freelist_count');
+    return { total, inUse: total - free, history: number('SELECT CAST(bytes AS REAL) FROM state.history') };
+  }
+
+  /** Makes the next read see all that has been committed until then. */
+  refresh(): void {
+    clearImmediate(this.#transactionEnd);
+    this.#transactionEnd = undefined;
+    rollBack(this.#connection);
+  }
+
+  close(): void {
+    this.refresh();
+    disconnect(this.#connection);
+  }
+
+  #table(name: TableName): TableReader {
+    this.#beginTransaction();
+    let table = this.#tables.get(name);
+    if (table === undefined) {
+      table = new TableReader(this.#connection, name);
+      this.#tables.set(name, table);
+    }
+    return table;
+  }
+
+  #beginTransaction(): void {
+    if (this.#transactionEnd !== undefined) return;
+    this.#connection.exec('BEGIN');
+    this.#transactionEnd = setImmediate(() => this.refresh());
+  }
+}

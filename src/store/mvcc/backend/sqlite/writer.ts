@@ -1,0 +1,164 @@
+import { rmSync, statSync, writeFileSync } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
+import { isOutOfSpace } from '../../../../lib/index.js';
+import type { TableName } from '../backend.js';
+import {
+  checkSchema,
+  connect,
+  createTables,
+  DATABASE_FILE,
+  disconnect,
+  readSchema,
+  rollBack,
+} from './database.js';
+import type { Connection, Statement } from './driver.js';
+import { ResultCode, resultCode, SqliteError } from './errors.js';
+import { decodeSlice, type Slice } from './row-format.js';
+import { copyDatabase, type Steps, verifyDatabase } from './scan.js';
+
+/** SQLite's write-ahead log is moved into the database, by a checkpoint, when it has grown beyond this size. */
+const CHECKPOINT_BYTES = 4 * 1024 * 1024;
+/** How long a checkpoint waits for the member's thread to end its transaction. Then it is left to the next batch. */
+const CHECKPOINT_WAIT_MS = 100;
+/** The size of the file that tells whether the disk has space. It is more than SQLite adds to a file with one write. */
+const PROBE_BYTES = 64 * 1024;
+
+/**
+ * Everything that writes a database, syncs it or takes long. All of it blocks, so it runs in a thread of its own. Errors
+ * have a result code: `FULL` means that nothing was changed, and that the call may be repeated.
+ */
+export class SqliteWriter {
+  readonly #directory: string;
+  #openConnection: Connection | undefined;
+  readonly #statements = new Map<TableName, { readonly put: Statement; readonly remove: Statement }>();
+  #copiesInProgress = 0;
+  #isAborted = false;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Opens the database, and recovers from a crash. With `mayCreate`, a missing or empty file becomes a new database. */
+  open(mayCreate: boolean): void {
+    const connection = connect(this.#directory, 'rwc');
+    this.#openConnection = connection;
+    // An automatic checkpoint would hide its errors, such as a failed sync.
+    connection.exec(`
+      PRAGMA state.journal_mode = WAL; PRAGMA state.synchronous = FULL;
+      PRAGMA wal_autocheckpoint = 0; PRAGMA busy_timeout = ${CHECKPOINT_WAIT_MS}`);
+    if (mayCreate && readSchema(connection).length === 0) {
+      connection.exec('BEGIN');
+      createTables(connection, 'state');
+      connection.exec('COMMIT');
+    }
+    checkSchema(connection);
+    // If the last process died before a sync, or the sync failed, some batches are only in the page cache. The
+    // checkpoint writes them again and syncs them, before the member relies on them.
+    this.checkpoint();
+  }
+
+  /** Adds a slice to the open batch. After the last slice, the batch is durable. An error discards the whole batch. */
+  write({ bytes, isLast }: Slice): void {
+    const connection = this.#connection;
+    try {
+      if (!connection.isTransaction) connection.exec('BEGIN');
+      for (const { table, key, header, value } of decodeSlice(bytes)) {
+        const { put, remove } = this.#statementsOf(table);
+        if (value === undefined) remove.run(key);
+        else put.run(key, header, value);
+      }
+      if (isLast) connection.exec('COMMIT');
+    } catch (error) {
+      rollBack(connection);
+      const explained = this.#explain(error);
+      // The discarded batch still takes space in the write-ahead log, and the member's own log may need it.
+      if (resultCode(explained) === ResultCode.FULL) this.checkpoint();
+      throw explained;
+    }
+    if (isLast) this.checkpoint(CHECKPOINT_BYTES);
+  }
+
+  /** Moves the write-ahead log into the database and empties it, if it is larger than `minBytes`. */
+  checkpoint(minBytes = 0): void {
+    // A copy reads an older state, which a checkpoint must not overwrite.
+    if (this.#copiesInProgress > 0) return;
+    if (statSync(`${this.#directory}/${DATABASE_FILE}-wal`).size <= minBytes) return;
+    try {
+      this.#connection.exec('PRAGMA state.wal_checkpoint(TRUNCATE)');
+    } catch (error) {
+      // Without space, the batches stay in the write-ahead log, where they are durable too.
+      if (resultCode(this.#explain(error)) !== ResultCode.FULL) throw error;
+    }
+  }
+
+  /** See {@link verifyDatabase}. */
+  verify(): Promise<void> {
+    return this.#run(verifyDatabase(this.#directory));
+  }
+
+  /** See {@link copyDatabase}. */
+  async copy(target: string): Promise<void> {
+    this.#copiesInProgress++;
+    try {
+      await this.#run(copyDatabase(this.#directory, target));
+    } finally {
+      this.#copiesInProgress--;
+    }
+  }
+
+  /** Makes each verification and copy fail after its present step. Batches can still be written. */
+  abortScans(): void {
+    this.#isAborted = true;
+  }
+
+  /** No other call may be in progress. */
+  close(): void {
+    if (this.#openConnection !== undefined) disconnect(this.#openConnection);
+    this.#openConnection = undefined;
+  }
+
+  get #connection(): Connection {
+    if (this.#openConnection === undefined) throw new Error('the database is not open');
+    return this.#openConnection;
+  }
+
+  /** Between the steps, the thread receives its other calls. So a batch waits for one step at most. */
+  async #run(steps: Steps): Promise<void> {
+    for (const _ of steps) {
+      await setImmediate();
+      if (this.#isAborted) throw new Error('the scan of the database was aborted');
+    }
+  }
+
+  #statementsOf(table: TableName) {
+    let statements = this.#statements.get(table);
+    if (statements === undefined) {
+      statements = {
+        put: this.#connection.prepare(`
+          INSERT INTO state.${table} (key, header, value) VALUES (?, ?, ?)
+          ON CONFLICT (key) DO UPDATE SET header = excluded.header, value = excluded.value`),
+        remove: this.#connection.prepare(`DELETE FROM state.${table} WHERE key = ?`),
+      };
+      this.#statements.set(table, statements);
+    }
+    return statements;
+  }
+
+  /**
+   * Gives a write that failed for lack of space the result code `FULL`. SQLite does that only for ENOSPC in its main files.
+   * It reports an exceeded disk quota as an I/O error without the system's code, so we write a small file to learn that.
+   */
+  #explain(error: unknown): unknown {
+    const code = resultCode(error);
+    if (code !== ResultCode.IOERR_WRITE && code !== ResultCode.IOERR_SHMSIZE) return error;
+    const probe = `${this.#directory}/probe`;
+    try {
+      writeFileSync(probe, Buffer.alloc(PROBE_BYTES));
+      return error;
+    } catch (cause) {
+      return isOutOfSpace(cause) ? new SqliteError('database or disk is full', ResultCode.FULL) : error;
+    } finally {
+      rmSync(probe, { force: true });
+    }
+  }
+}
