@@ -1,9 +1,8 @@
 // The database file: how it is opened, and which tables it has.
 import { pathToFileURL } from 'node:url';
-import { HISTORY_TABLES, TABLES, type TableName } from '../backend.js';
+import { TABLES } from '../backend.js';
 import { type Connection, connectToMemory } from './driver.js';
 import { CorruptionError } from './errors.js';
-import { HEADER_BYTES } from './row-format.js';
 
 /**
  * While this file is in use, only SQLite may open it: closing any descriptor of a file releases all of the process's
@@ -57,30 +56,18 @@ export function disconnect(connection: Connection, attached: readonly string[] =
   }
 }
 
-/** What a row takes besides its key, header and value: its number and its cell, in the table and in the index. */
-const ROW_OVERHEAD_BYTES = 20;
-
 /**
  * The statements that create the tables. `prefix` is the name of an attached database and a dot; SQLite records the
  * statements without it.
  *
  * Each table of the backend is two B-trees: the rows in the order of their insertion, and the index of their keys. One
  * tree (WITHOUT ROWID) would be smaller, but a search in it reads every large value that it passes. Keys are blobs,
- * because text ends at a zero byte. Table `history` has one row, in which triggers count the bytes of the history.
+ * because text ends at a zero byte. Table `history` has one row, with the size of the history tables.
  */
 function schema(prefix: string): string[] {
-  const bytesOf = (row: 'new' | 'old') =>
-    `(2 * length(${row}.key) + length(${row}.value) + ${HEADER_BYTES + ROW_OVERHEAD_BYTES})`;
-  const trigger = (table: TableName, event: string, change: string) =>
-    `CREATE TRIGGER ${prefix}${table}_${event} AFTER ${event} ON ${table} BEGIN UPDATE history SET bytes = bytes ${change}; END`;
   return [
     `CREATE TABLE ${prefix}history (bytes INTEGER)`,
     ...TABLES.map((table) => `CREATE TABLE ${prefix}${table} (key BLOB UNIQUE, header BLOB, value BLOB)`),
-    ...HISTORY_TABLES.flatMap((table) => [
-      trigger(table, 'insert', `+ ${bytesOf('new')}`),
-      trigger(table, 'update', `+ ${bytesOf('new')} - ${bytesOf('old')}`),
-      trigger(table, 'delete', `- ${bytesOf('old')}`),
-    ]),
   ];
 }
 

@@ -14,7 +14,7 @@ export interface Connection {
 export interface Statement<Columns = never> {
   get(...parameters: readonly Parameter[]): Columns | undefined;
   all(...parameters: readonly Parameter[]): Columns[];
-  run(...parameters: readonly Parameter[]): unknown;
+  run(...parameters: readonly Parameter[]): { readonly changes: number };
 }
 
 type Parameter = Uint8Array | number | string;

@@ -7,14 +7,12 @@ import { TableReader } from './table-reader.js';
 /**
  * A read-only connection to a database, with the reads of `Backend`. Errors are SQLite's, or a `CorruptionError`.
  *
- * All reads of one iteration of the event loop share a transaction, because its locks cost more than a search. A longer
- * transaction would keep the writing thread from emptying SQLite's write-ahead log.
+ * Reads share a transaction, because its locks cost more than a search. So they see the state at the first of them,
+ * until {@link refresh}.
  */
 export class SqliteReader {
   readonly #connection: Connection;
   readonly #tables = new Map<TableName, TableReader>();
-  /** Set while a transaction is open. */
-  #transactionEnd: NodeJS.Immediate | undefined;
 
   constructor(directory: string) {
     this.#connection = connect(directory, 'ro');
@@ -37,15 +35,12 @@ export class SqliteReader {
     return { total, inUse: total - free, history: number('SELECT CAST(bytes AS REAL) FROM state.history') };
   }
 
-  /** Makes the next read see all that has been committed until then. */
+  /** Ends the transaction. The next read sees all that has been committed until then. */
   refresh(): void {
-    clearImmediate(this.#transactionEnd);
-    this.#transactionEnd = undefined;
     rollBack(this.#connection);
   }
 
   close(): void {
-    this.refresh();
     disconnect(this.#connection);
   }
 
@@ -60,8 +55,6 @@ export class SqliteReader {
   }
 
   #beginTransaction(): void {
-    if (this.#transactionEnd !== undefined) return;
-    this.#connection.exec('BEGIN');
-    this.#transactionEnd = setImmediate(() => this.refresh());
+    if (!this.#connection.isTransaction) this.#connection.exec('BEGIN');
   }
 }

@@ -11,7 +11,8 @@ import type { Connection } from './driver.js';
 import { CorruptionError } from './errors.js';
 import { TableReader } from './table-reader.js';
 
-const STEP_ROWS = 512;
+/** The rows of a larger step would outlive the young generation, and their memory would be freed only much later. */
+const STEP_ROWS = 128;
 const STEP_BYTES = 1024 * 1024;
 
 export type Steps = Generator<void, void, void>;
@@ -45,6 +46,7 @@ export function* copyDatabase(directory: string, target: string): Steps {
     connection.exec('PRAGMA copy.journal_mode = MEMORY; PRAGMA copy.synchronous = OFF; BEGIN');
     createTables(connection, 'copy');
     checkBookkeeping(connection);
+    connection.exec('UPDATE copy.history SET bytes = (SELECT bytes FROM state.history)');
     for (const table of TABLES) {
       const copyRows = connection.prepare(`
         INSERT INTO copy.${table} (key, header, value)

@@ -72,6 +72,7 @@ export class SqliteBackend implements Backend {
   #background: Promise<unknown> = Promise.resolve();
   #areScansAborted = false;
   #isWriting = false;
+  #refresh: NodeJS.Immediate | undefined;
   #lastCopy = 0;
   #closing: Promise<void> | undefined;
 
@@ -155,6 +156,7 @@ export class SqliteBackend implements Backend {
   async write(writes: Iterable<Write>): Promise<void> {
     this.#assertUsable();
     this.#isWriting = true;
+    this.#refreshSoon();
     try {
       for (const slice of encodeBatch(writes))
         await this.#writer.call('write', slice, [slice.bytes.buffer as ArrayBuffer]);
@@ -217,11 +219,23 @@ export class SqliteBackend implements Backend {
 
   #read<Result>(read: (reader: SqliteReader) => Result): Result {
     if (this.#reader === undefined) throw stateClosedError();
+    if (this.#isWriting) this.#refreshSoon();
     try {
       return read(this.#reader);
     } catch (error) {
       throw this.#fail(error);
     }
+  }
+
+  /**
+   * A batch may end with a checkpoint, which has to wait for the reader's transaction. So while a batch is written, that
+   * transaction lasts only for an iteration of the event loop. Between batches it stays open, since nothing changes.
+   */
+  #refreshSoon(): void {
+    this.#refresh ??= setImmediate(() => {
+      this.#refresh = undefined;
+      this.#reader?.refresh();
+    });
   }
 
   #assertUsable(): void {

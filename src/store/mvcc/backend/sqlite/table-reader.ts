@@ -29,7 +29,10 @@ type RowQuery = Statement<{ readonly joined: Uint8Array | null }>;
  */
 export class TableReader {
   readonly #table: TableName;
-  /** The first row from a key on, with its value only if it has exactly that key. */
+  /**
+   * The first row from a key on, with its value if it has exactly that key. Otherwise the result of {@link #lastBefore}
+   * follows instead, which saves a query for each put of a new key.
+   */
   readonly #firstFrom: RowQuery;
   /** The last row before a key, without its value. */
   readonly #lastBefore: RowQuery;
@@ -39,12 +42,13 @@ export class TableReader {
 
   constructor(connection: Connection, table: TableName) {
     this.#table = table;
-    this.#firstFrom = connection.prepare(`
-      SELECT CAST(concat(header, key, iif(key = ?1, value, NULL)) AS BLOB) AS joined
-      FROM state.${table} WHERE key >= ?1 ORDER BY key LIMIT 1`);
-    this.#lastBefore = connection.prepare(`
+    const lastBefore = `
       SELECT CAST(concat(header, key) AS BLOB) AS joined
-      FROM state.${table} WHERE key < ?1 ORDER BY key DESC LIMIT 1`);
+      FROM state.${table} WHERE key < ?1 ORDER BY key DESC LIMIT 1`;
+    this.#lastBefore = connection.prepare(lastBefore);
+    this.#firstFrom = connection.prepare(`
+      SELECT CAST(concat(header, key, iif(key = ?1, value, (${lastBefore}))) AS BLOB) AS joined
+      FROM state.${table} WHERE key >= ?1 ORDER BY key LIMIT 1`);
     // Without the plus sign, SQLite compiles the statement again for each limit.
     const range = (order: 'ASC' | 'DESC') => `
       SELECT CAST(group_concat(part, '') AS BLOB) AS joined FROM (
@@ -57,13 +61,14 @@ export class TableReader {
   get(key: ByteString): Buffer | undefined {
     if (key === '') return undefined;
     const bound = toBytes(key);
-    const next = this.#parse(this.#firstFrom.get(bound));
-    if (!next.isDone) {
-      const found = next.key();
-      if (found === key) return next.value();
-      if (found < key) throw this.#orderError();
+    const rows = this.#parse(this.#firstFrom.get(bound));
+    if (rows.isDone) {
+      this.#checkNoneBefore(bound, key);
+      return undefined;
     }
-    this.#checkNoneBefore(bound, key);
+    const next = rows.key();
+    if (next === key) return rows.value();
+    if (next < key || (!rows.isDone && rows.key() >= key)) throw this.#orderError();
     return undefined;
   }
 

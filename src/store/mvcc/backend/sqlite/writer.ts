@@ -11,10 +11,11 @@ import {
   readSchema,
   rollBack,
 } from './database.js';
-import type { Connection, Statement } from './driver.js';
+import type { Connection } from './driver.js';
 import { ResultCode, resultCode, SqliteError } from './errors.js';
 import { decodeSlice, type Slice } from './row-format.js';
 import { copyDatabase, type Steps, verifyDatabase } from './scan.js';
+import { TableWriter } from './table-writer.js';
 
 /** SQLite's write-ahead log is moved into the database, by a checkpoint, when it has grown beyond this size. */
 const CHECKPOINT_BYTES = 4 * 1024 * 1024;
@@ -30,7 +31,7 @@ const PROBE_BYTES = 64 * 1024;
 export class SqliteWriter {
   readonly #directory: string;
   #openConnection: Connection | undefined;
-  readonly #statements = new Map<TableName, { readonly put: Statement; readonly remove: Statement }>();
+  readonly #tables = new Map<TableName, TableWriter>();
   #copiesInProgress = 0;
   #isAborted = false;
 
@@ -62,11 +63,9 @@ export class SqliteWriter {
     const connection = this.#connection;
     try {
       if (!connection.isTransaction) connection.exec('BEGIN');
-      for (const { table, key, header, value } of decodeSlice(bytes)) {
-        const { put, remove } = this.#statementsOf(table);
-        if (value === undefined) remove.run(key);
-        else put.run(key, header, value);
-      }
+      let growth = 0;
+      for (const write of decodeSlice(bytes)) growth += this.#table(write.table).write(write);
+      if (growth !== 0) connection.exec(`UPDATE state.history SET bytes = bytes + ${growth}`);
       if (isLast) connection.exec('COMMIT');
     } catch (error) {
       rollBack(connection);
@@ -130,18 +129,13 @@ export class SqliteWriter {
     }
   }
 
-  #statementsOf(table: TableName) {
-    let statements = this.#statements.get(table);
-    if (statements === undefined) {
-      statements = {
-        put: this.#connection.prepare(`
-          INSERT INTO state.${table} (key, header, value) VALUES (?, ?, ?)
-          ON CONFLICT (key) DO UPDATE SET header = excluded.header, value = excluded.value`),
-        remove: this.#connection.prepare(`DELETE FROM state.${table} WHERE key = ?`),
-      };
-      this.#statements.set(table, statements);
+  #table(name: TableName): TableWriter {
+    let table = this.#tables.get(name);
+    if (table === undefined) {
+      table = new TableWriter(this.#connection, name);
+      this.#tables.set(name, table);
     }
-    return statements;
+    return table;
   }
 
   /**
