@@ -9,7 +9,7 @@ const SOCK_CLOEXEC = 0o2000000;
 /**
  * Sends one datagram to a Unix socket, which Node can't do. A path that begins with `@` is in the abstract namespace.
  * Never blocks: throws a system error, whose `code` is `EAGAIN` if the receiver's queue is full. The socket is
- * created with SOCK_CLOEXEC, so no child can inherit it, and the lock in child-start.ts isn't needed.
+ * created with SOCK_CLOEXEC, so no child can inherit it.
  */
 export function sendDatagram(path: string, text: string): void {
   // struct sockaddr_un, without the unused part of its path, which would belong to an abstract name.

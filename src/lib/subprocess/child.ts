@@ -3,7 +3,6 @@ import { constants } from 'node:os';
 import type { Options } from 'execa';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, withTimeout } from '../io/clock.js';
-import { withChildStartLock } from '../linux/child-start.js';
 import { inheritedEnvironment } from './environment.js';
 import { killAfter, type ProcessSet, processGroup } from './process-group.js';
 import { processTree } from './process-tree.js';
@@ -113,7 +112,7 @@ function start(spawn: Spawn, command: CommandSpec, options: Options): Started {
     hasExited: () => true,
   });
   try {
-    const { child, failure } = withChildStartLock(() => spawn(argv, { stdio: 'inherit', ...options }));
+    const { child, failure } = spawn(argv, { stdio: 'inherit', ...options });
     if (child.pid === undefined) return notStarted(failure());
     return {
       pid: child.pid,

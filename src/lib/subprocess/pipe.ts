@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import { closeSync, constants, fchownSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { withChildStartLock } from '../linux/child-start.js';
 import { errnoName, libc } from '../linux/libc.js';
 import { searchPath } from './environment.js';
 
@@ -51,10 +50,7 @@ export class OutputPipe {
     }
   }
 
-  /**
-   * Passes the write end to `start`, which starts the command, and then closes this process's copy of it. Call it under
-   * `withChildStartLock`.
-   */
+  /** Passes the write end to `start`, which starts the command, and then closes this process's copy of it. */
   connect<T>(start: (writeEnd: number) => T): T {
     try {
       return start(this.#writeEnd);
@@ -100,14 +96,12 @@ export class OutputPipe {
    */
   #startSink(): boolean {
     try {
-      const sink = withChildStartLock(() =>
-        spawn('cat', {
-          stdio: [this.#readEnd, 'ignore', 'ignore'],
-          detached: true,
-          cwd: '/',
-          env: { PATH: searchPath(process.env.PATH) },
-        }),
-      );
+      const sink = spawn('cat', {
+        stdio: [this.#readEnd, 'ignore', 'ignore'],
+        detached: true,
+        cwd: '/',
+        env: { PATH: searchPath(process.env.PATH) },
+      });
       sink.on('error', () => {}).unref();
       return sink.pid !== undefined;
     } catch {

@@ -1,7 +1,6 @@
 import { Readable, type Writable } from 'node:stream';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
-import { withChildStartLock } from '../linux/child-start.js';
 import { invocationOf } from './context.js';
 import type { Exit } from './exit.js';
 import { OutputPipe } from './pipe.js';
@@ -63,14 +62,12 @@ async function run(
         stdout: stdout as 1,
         stderr: stderr as 1,
       });
-    const { child, failure } = withChildStartLock(() =>
-      pipe.connect((stderr) => {
-        stdoutPipe = options.onStdout && new OutputPipe(options.onStdout);
-        return stdoutPipe === undefined
-          ? start(stderr, stderr)
-          : stdoutPipe.connect((stdout) => start(stdout, stderr));
-      }),
-    );
+    const { child, failure } = pipe.connect((stderr) => {
+      stdoutPipe = options.onStdout && new OutputPipe(options.onStdout);
+      return stdoutPipe === undefined
+        ? start(stderr, stderr)
+        : stdoutPipe.connect((stdout) => start(stdout, stderr));
+    });
     if (child.pid === undefined) throw await failure();
     const exit = new Promise<ChildExit>((resolve) => {
       child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));

@@ -10,7 +10,7 @@ export interface Spawned {
   readonly failure: () => Promise<unknown>;
 }
 
-/** Starts a process with exactly the variables of `options.env`. Call it under `withChildStartLock`. Throws for invalid arguments. */
+/** Starts a process with exactly the variables of `options.env`. Throws for invalid arguments. */
 export type Spawn = (argv: readonly string[], options: Options) => Spawned;
 
 /** execa's timeouts and its cleanup signal only the child, so the callers do that for the process group instead. */

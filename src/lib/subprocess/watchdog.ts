@@ -1,5 +1,4 @@
 import { constants } from 'node:os';
-import { withChildStartLock } from '../linux/child-start.js';
 import type { Spawn } from './spawn.js';
 
 /** Nothing is written to its input, which the kernel closes when this process ends. */
@@ -18,9 +17,7 @@ export function signalAtExit(spawn: Spawn, target: number, signal: NodeJS.Signal
     String(constants.signals[signal]),
     String(target),
   ];
-  const { child } = withChildStartLock(() =>
-    spawn(argv, { detached: true, env: {}, stdio: ['pipe', 'ignore', 'ignore'] }),
-  );
+  const { child } = spawn(argv, { detached: true, env: {}, stdio: ['pipe', 'ignore', 'ignore'] });
   return () => {
     if (child.pid !== undefined) child.kill('SIGKILL');
   };

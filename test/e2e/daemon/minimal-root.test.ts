@@ -148,7 +148,7 @@ describe.skipIf(!hasContainers)('with a read-only root', () => {
   );
 });
 
-// The executable needs /proc for its addons.
+// The executable needs /proc for its addon.
 describe.skipIf(!hasContainers)('the npm package without /proc', () => {
   // As after `#!/usr/bin/env node`, which leaves Node.js without the path of its own file.
   const path = `PATH=${dirname(NPM_NODE)}:$PATH`;
@@ -163,9 +163,10 @@ describe.skipIf(!hasContainers)('the npm package without /proc', () => {
     expect(result, result.stderr).toMatchObject({ code: 0, stdout: 'none\n' });
   });
 
-  test('a member says that /proc must be mounted', async () => {
-    const { process: child } = await Daemon.spawn({ program, args: ['--no-render'] });
-    expect(await child.exited).toEqual({ code: 1, signal: null });
-    expect(child.stderr).toMatch(/(^|\n)confetd: \/proc must be mounted[^\n]*\n$/);
+  test('a member stores a key', async () => {
+    const daemon = await Daemon.start({ program, args: ['--no-render'] });
+    expect(await daemon.confetctl('put', '/a', '1')).toMatchObject({ code: 0 });
+    expect(await daemon.confetctl('get', '/a')).toMatchObject({ code: 0, stdout: '/a\n1\n' });
+    await daemon.kill();
   });
 });

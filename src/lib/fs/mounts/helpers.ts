@@ -3,7 +3,6 @@ import { Mutex } from '../../concurrency.js';
 import { ConfetdError, messageOf, systemError } from '../../errors.js';
 import type { Clock, Timer } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
-import { withChildStartLock } from '../../linux/child-start.js';
 import { helperCommand } from '../../package.js';
 import { printableLine } from '../../text/printable.js';
 import type { HelperMessage, Request, Response } from './protocol.js';
@@ -30,16 +29,14 @@ export type StartHelper = (
 /** The helper doesn't keep this process alive, and doesn't share its output, which a stuck helper would keep open. */
 export const forkHelper: StartHelper = (onMessage, onEnd) => {
   const [execPath, script] = helperCommand('mount-helper');
-  const child = withChildStartLock(() =>
-    fork(script, {
-      execPath,
-      execArgv: [],
-      serialization: 'advanced',
-      stdio: 'ignore',
-      // Ctrl-C in a terminal must not end it in the middle of a swap.
-      detached: true,
-    }),
-  );
+  const child = fork(script, {
+    execPath,
+    execArgv: [],
+    serialization: 'advanced',
+    stdio: 'ignore',
+    // Ctrl-C in a terminal must not end it in the middle of a swap.
+    detached: true,
+  });
   child.on('message', onMessage);
   child.on('error', (error) => onEnd(messageOf(error)));
   child.on('exit', (code, signal) => onEnd(signal ?? `exit code ${code}`));

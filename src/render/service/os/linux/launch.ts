@@ -2,7 +2,6 @@ import type { FileHandle } from 'node:fs/promises';
 import { openMemoryFile } from '../../../../lib/fs/index.js';
 import { messageOf } from '../../../../lib/index.js';
 import { type Clock, withTimeout } from '../../../../lib/io/index.js';
-import { withChildStartLock } from '../../../../lib/linux/index.js';
 import { invocationOf, killProcessGroup, loadSpawn } from '../../../../lib/subprocess/index.js';
 import type { Launch } from '../operating-system.js';
 
@@ -26,14 +25,12 @@ export function launcher(clock: Clock): Launch {
     const output = await openMemoryFile('confetd-start-output');
     const status = await openMemoryFile('confetd-start-status');
     const spawn = await loadSpawn();
-    const { child, failure } = withChildStartLock(() =>
-      spawn(['/bin/sh', '-c', SCRIPT, 'confetd-start', ...argv], {
-        detached: true,
-        env,
-        // Any descriptor works, but the types know only those up to 9.
-        stdio: ['ignore', output.fd as 1, 'ignore', status.fd as 3],
-      }),
-    );
+    const { child, failure } = spawn(['/bin/sh', '-c', SCRIPT, 'confetd-start', ...argv], {
+      detached: true,
+      env,
+      // Any descriptor works, but the types know only those up to 9.
+      stdio: ['ignore', output.fd as 1, 'ignore', status.fd as 3],
+    });
     const drained = new Promise<void>((resolve) => child.once('exit', () => resolve()));
     child.unref();
     return {
