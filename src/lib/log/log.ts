@@ -25,24 +25,8 @@ export async function pinoLog(
   return pino<never>(options, stream);
 }
 
-/**
- * Logs what libraries print with `console.error`, so that every line has the log's format. The exception is a full disk,
- * which the store reports itself: lmdb prints it, after its C code has left a line of standard error unfinished.
- */
-export function logConsoleErrors(
-  log: Log,
-  to: Pick<Console, 'error'> = console,
-  stderr: { write(text: string): unknown } = process.stderr,
-): void {
-  to.error = (...values: unknown[]) => {
-    if (values.some(isFullDisk)) stderr.write('\n');
-    else log.error({}, values.map((value) => (typeof value === 'string' ? value : inspect(value))).join(' '));
-  };
-}
-
-/** lmdb's errors have the number of the system's error as their code. */
-const ENOSPC = 28;
-
-function isFullDisk(value: unknown): boolean {
-  return value instanceof Error && 'code' in value && value.code === ENOSPC;
+/** Logs what libraries print with `console.error`, so that every line has the log's format. */
+export function logConsoleErrors(log: Log, to: Pick<Console, 'error'> = console): void {
+  to.error = (...values: unknown[]) =>
+    log.error({}, values.map((value) => (typeof value === 'string' ? value : inspect(value))).join(' '));
 }
