@@ -11,8 +11,6 @@ updates:
       shipped:
         dependency-type: production
         update-types: [minor, patch]
-        # An update needs the experiments of docs/decisions/0002.
-        exclude-patterns: [lmdb]
       development:
         dependency-type: development
         update-types: [minor, patch]
@@ -20,8 +18,11 @@ updates:
       # The types are those of the oldest supported Node.js.
       - dependency-name: '@types/node'
         update-types: ['version-update:semver-major']
+      # Version 2 needs Node.js 22: see docs/decisions/0002.
+      - dependency-name: '@photostructure/sqlite'
+        update-types: ['version-update:semver-major']
 
-  # The Node.js in the executable, and with it OpenSSL. `npm audit` doesn't know their advisories.
+  # The Node.js in the executable, and with it OpenSSL and SQLite. `npm audit` doesn't know their advisories.
   - package-ecosystem: npm
     directory: /packaging/runtime
     schedule:

@@ -62,8 +62,7 @@ test('it loads no package from the disk, even if one is beside it or in NODE_PAT
   const file = join(cwd, 'confetd');
   copyFileSync(executable, file);
   const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
-  // lmdb tries to load msgpackr-extract, which the executable doesn't contain.
-  for (const name of [...Object.keys(dependencies), 'msgpackr-extract'])
+  for (const name of Object.keys(dependencies))
     writeFiles(cwd, {
       [`node_modules/${name}/index.js`]: `require('fs').writeFileSync('${cwd}/loaded', '')`,
     });

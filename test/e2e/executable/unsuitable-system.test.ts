@@ -1,5 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
+import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.js';
+import { run } from '../../support/child.js';
+import { scratch } from '../../support/daemon.js';
+import { peers } from '../../support/peers.js';
 import { Container, canRunContainers } from './container.js';
 import { DAEMON, documented, ONE_SHOT, RESOURCE } from './unsuitable-system.js';
 
@@ -28,5 +31,20 @@ describe.skipIf(!canRunContainers())(
         stderr: expect.stringContaining(documented('error while loading shared libraries: libatomic.so.1')),
       });
     });
+  },
+);
+
+test.skipIf(!peers('strace'))(
+  'in a sandbox that forbids memfd_create, the executable says what it needs',
+  { timeout: BUILD_TIMEOUT_MS },
+  async () => {
+    const sandbox = ['-f', '-o', '/dev/null', '-e', 'inject=memfd_create:error=EPERM'];
+    const daemon = [await testedExecutable(), '--data-dir', 'data'];
+    const { code, stderr } = await run('strace', [...sandbox, ...daemon], { cwd: scratch() });
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringContaining(documented('it needs permission to run code')),
+    ]);
+    expect(stderr).not.toMatch(/bug|disk/);
   },
 );

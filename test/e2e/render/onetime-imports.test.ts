@@ -48,7 +48,7 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
 
 /** Modules that are slow to load and that this template doesn't need. */
 const UNNEEDED =
-  /^(proto\/generated|render\/template\/engines\/handlebars|render\/service\/(drivers\/haproxy|os\/linux|proof)|store|server|fleet|cli\/confetctl)\/|\/node_modules\/(@grpc|chokidar|diff|execa|handlebars|lmdb|pino|prom-client|re2js|saxes|string-width|toml-eslint-parser|yaml)\//;
+  /^(proto\/generated|render\/template\/engines\/handlebars|render\/service\/(drivers\/haproxy|os\/linux|proof)|store|server|fleet|cli\/confetctl)\/|\/node_modules\/(@grpc|@photostructure|chokidar|diff|execa|handlebars|pino|prom-client|re2js|saxes|string-width|toml-eslint-parser|yaml)\//;
 
 test.each([
   ['the environment', ['--backend', 'env']],
@@ -57,7 +57,9 @@ test.each([
   const loaded = await loadedBy(...source);
   expect(loaded.filter((path) => UNNEEDED.test(path))).toEqual([]);
   expect(loaded).toContain('NativeModule crypto');
-  expect(loaded.filter((name) => /^NativeModule (child_process|dgram|dns|http|tls)$/.test(name))).toEqual([]);
+  expect(
+    loaded.filter((name) => /^NativeModule (child_process|dgram|dns|http|sqlite|tls)$/.test(name)),
+  ).toEqual([]);
 });
 
 test.skipIf(!readFileSync('/proc/self/maps', 'latin1').includes('/libc.so.6\n'))(
