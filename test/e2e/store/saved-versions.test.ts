@@ -1,12 +1,16 @@
 // Every later version must open the directories of a released one: see test/support/fixtures/versions/README.md.
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, scratch } from '../../support/daemon.js';
+import { Daemon, directoryWith, runConfetctl, scratch } from '../../support/daemon.js';
+import { reasonText } from '../../support/reasons.js';
 
 const ARCHIVES = 'test/support/fixtures/versions';
+/** Ends the name of the archive of a host that is blocked after a restore. */
+const BLOCKED = '-blocked.tar.br';
+const RESTORED = reasonText({ code: 'SourceChanged', kind: 'restored' });
 
 /** A file's record belongs to an absolute path. This one is the same wherever the archive is unpacked. */
 const DEST = '/proc/self/cwd/app.conf';
@@ -71,22 +75,52 @@ async function save(archive: string): Promise<void> {
   const store = await start(cwd, '--no-render');
   await ctl(store, 'put /events/missed 1');
   await store.stop();
+  pack(cwd, archive);
+}
 
+/** Saves a host whose store was restored, and whose operator hasn't accepted the older keys yet. */
+async function saveBlocked(archive: string): Promise<void> {
+  const cwd = directoryWith(FILES);
+  const snapshot = join(scratch(), 'snapshot.db');
+  const daemon = await start(cwd, ...RENDER);
+  for (const command of ['put --wait /app/port 80', `snapshot save ${snapshot}`, 'put --wait /app/port 8080'])
+    expect(await daemon.confetctl(...command.split(' '))).toMatchObject({ code: 0 });
+  await daemon.stop();
+
+  rmSync(join(cwd, 'data/member'), { recursive: true });
+  const restore = ['snapshot', 'restore', snapshot, '--name', 'saved', '--data-dir', join(cwd, 'data')];
+  expect(await runConfetctl(restore)).toMatchObject({ code: 0 });
+  const restored = await start(cwd, ...RENDER);
+  await restored.process.printed(RESTORED);
+  await restored.stop();
+  pack(cwd, archive);
+}
+
+function pack(cwd: string, archive: string): void {
   const options = ['--owner=0', '--group=0', '--numeric-owner', '--exclude=*.log'];
   const tar = execFileSync('tar', ['-c', ...options, '.'], { cwd, maxBuffer: 2 ** 28 });
   writeFileSync(archive, brotliCompressSync(tar, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } }));
 }
 
+/** Returns a new directory with the content of an archive. */
+function unpack(name: string): string {
+  const cwd = scratch();
+  execFileSync('tar', ['-x'], { cwd, input: brotliDecompressSync(readFileSync(join(ARCHIVES, name))) });
+  return cwd;
+}
+
 if (process.env.TEST_SAVE_VERSION === '1') {
   const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
   test(`saves the directories of ${version}`, () => save(join(ARCHIVES, `${version}.tar.br`)));
+  test(`saves a blocked host of ${version}`, () => saveBlocked(join(ARCHIVES, `${version}${BLOCKED}`)));
 }
 
-test.each(readdirSync(ARCHIVES).filter((name) => name.endsWith('.tar.br')))(
+const archives = readdirSync(ARCHIVES).filter((name) => name.endsWith('.tar.br'));
+
+test.each(archives.filter((name) => !name.endsWith(BLOCKED)))(
   'the data directory and the state directory in %s keep their content',
   async (name) => {
-    const cwd = scratch();
-    execFileSync('tar', ['-x'], { cwd, input: brotliDecompressSync(readFileSync(join(ARCHIVES, name))) });
+    const cwd = unpack(name);
     const daemon = await start(cwd, ...RENDER);
 
     expect(await ctl(daemon, 'get /app/port')).toBe('/app/port\n8080\n');
@@ -113,5 +147,22 @@ test.each(readdirSync(ARCHIVES).filter((name) => name.endsWith('.tar.br')))(
       resources: [{ dest: DEST, state: 'up_to_date', reloads: 0, reload: { ok: true } }],
     });
     expect(daemon.process.output).not.toContain("can't be read");
+  },
+);
+
+test.each(archives.filter((name) => name.endsWith(BLOCKED)))(
+  'the host in %s stays blocked until its keys are accepted',
+  async (name) => {
+    const cwd = unpack(name);
+    const file = (): string => readFileSync(join(cwd, 'app.conf'), 'utf8');
+    const daemon = await start(cwd, ...RENDER);
+
+    const { code, stdout, stderr } = await daemon.confetctl('wait', '--local');
+    expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('confetctl accept --all')]);
+    expect(file()).toBe('port 8080\n');
+
+    await daemon.confetctl('accept', '--all');
+    expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
+    expect(file()).toBe('port 80\n');
   },
 );

@@ -1,8 +1,11 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
 
-/** Increased whenever the versions before and after can't read each other's data directory. */
-const FORMAT = 3;
+/**
+ * Increased whenever the versions before and after can't read each other's data directory. Up to format 3, the database
+ * was one of LMDB.
+ */
+const FORMAT = 4;
 /** Contains the format and a newline. It isn't part of the database, because opening that already writes to it. */
 const FORMAT_FILE = 'FORMAT';
 

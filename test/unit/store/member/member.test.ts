@@ -121,8 +121,8 @@ describe('fatal errors', () => {
   });
 
   test.each([
-    ['4\n', 'was written by a newer confetd (format 4'],
-    ['2\n', 'was written by an older confetd'],
+    ['5\n', 'was written by a newer confetd (format 5'],
+    ['3\n', 'was written by an older confetd'],
     ['', 'FORMAT is damaged'],
   ])('a directory of format %j', async (format, message) => {
     const { clock, host, member } = await started();
