@@ -26,13 +26,13 @@ interface Database {
 
 /**
  * The databases of one machine. Each is kept in memory behind a small file on the simulated disk, `<path>/data`, so
- * that renames, removals, power losses, I/O errors and a full disk affect it as they would affect LMDB. A batch is
+ * that renames, removals, power losses, I/O errors and a full disk affect it as they would affect SQLite. A batch is
  * committed when the file's single sector is written, which is atomic.
  */
 export class SimBackends {
   readonly #databases = new Map<string, Database>();
 
-  /** Like LMDB, creates a missing database and rejects a file that isn't one. */
+  /** Like SQLite, creates a missing database and rejects a file that isn't one. */
   async open(disk: Disk, path: string): Promise<SimBackend> {
     const name = `${path}/data`;
     if (!(await disk.exists(name))) {
@@ -48,7 +48,7 @@ export class SimBackends {
       throw new ConfetdError('data_dir', `${name} isn't a state of this machine`);
     }
     if (batches > database.batches) {
-      // With `safeRestore`, LMDB opens only a state that is durable. The last process may have died before its sync.
+      // The real backend makes a state durable when it opens it. The last process may have died before its sync.
       await file.sync();
       await database.memory.write(database.pending);
     }
@@ -57,7 +57,7 @@ export class SimBackends {
     return new SimBackend(file, database, record.slice(0, ID_DIGITS));
   }
 
-  /** Writes a copy into a new directory, like `LmdbBackend.import`. */
+  /** Writes a copy into a new directory, like `SqliteBackend.import`. */
   async import(disk: Disk, path: string, chunks: AsyncIterable<Buffer>): Promise<SimBackend> {
     await disk.makeDirectory(path);
     return this.#create(disk, path, await MemoryBackend.import(chunks));

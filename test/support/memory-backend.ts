@@ -131,7 +131,7 @@ export class MemoryBackend implements Backend {
   }
 }
 
-/** LMDB rejects empty keys, so this backend does too. */
+/** The backend on disk can't store an empty key, so this one rejects it. */
 function checkRowKey(table: TableName, key: string): void {
   assert(key.length > 0, `an empty key in table ${table}`);
 }

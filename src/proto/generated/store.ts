@@ -11,7 +11,7 @@ export const protobufPackage = "storepb";
 
 export const protobufFileName = "store.proto";
 
-/** Records of the state on disk (LMDB). Field numbers are never reused; readers skip fields they don't know. */
+/** Records of the state on disk. Field numbers are never reused; readers skip fields they don't know. */
 
 /** One change of a revision, in the order of its sub-revision. Values are stored with the key's versions. */
 export interface StoredEvent {

@@ -1,8 +1,8 @@
 import { type ByteString, ConfetdError, FROM_KEY_END, prefixEnd } from '../../lib/index.js';
 
 /**
- * Limit for a key's length plus its number of zero bytes, so that every table key that contains it fits LMDB's 1,978
- * bytes.
+ * Limit for a key's length plus its number of zero bytes, which keeps the database's index of keys shallow. Every table
+ * key that contains such a key is shorter than 2,000 bytes.
  */
 export const MAX_ENCODED_KEY_BYTES = 1_900;
 

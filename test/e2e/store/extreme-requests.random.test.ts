@@ -12,8 +12,8 @@ const ROUNDS = NIGHTLY ? 20 : 3;
 const random = new Prng(SEED);
 const pick = <T>(choices: readonly T[]): T => choices[random.below(choices.length)] as T;
 
-/** Lengths around confetd's key size limit, in which zero bytes count twice, and around LMDB's. */
-const LENGTHS = [0, 1, 633, 949, 950, 951, 1_883, 1_899, 1_900, 1_901, 1_978, 3_000, 5_000, 100_000];
+/** Lengths around confetd's key size limit, in which zero bytes count twice, and far beyond it. */
+const LENGTHS = [0, 1, 633, 949, 950, 951, 1_883, 1_899, 1_900, 1_901, 3_000, 5_000, 100_000];
 const RESERVED = ['hosts/a', 'files/a', 'alive/a', 'requests/a/1', 'rollouts/a', 'slots/a/a'];
 const VALUES = ['null', '[]', '{"state":"asked"}', '{"state":"done"}', '{"toString":1}', '__proto__'];
 const NUMBERS = [8n, 31n, 32n, 48n, 53n, 63n].flatMap((bits) =>
