@@ -9,8 +9,8 @@
 export { createTokens, readRootPassword } from './auth-flags.js';
 export { BACKENDS } from './confd-flags.js';
 export { type Config, confdirOptions, renderOptions } from './config.js';
-export { dataDirectory, quotaBytes } from './data-directory.js';
-export { DAEMON_FLAGS, type DaemonFlags, DEFAULT_QUOTA_BYTES } from './flags.js';
+export { dataDirectory } from './data-directory.js';
+export { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 export { HEADINGS } from './headings.js';
 export { backendNames, proxiesBackend, servesKeys, usesBackend, withMemberAsEtcd } from './layers.js';
 export { importConfig, importMemberConfig, importSettings } from './lazy.js';

@@ -1,8 +1,9 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.js';
 import { run } from '../../support/child.js';
 import { scratch } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
 import { Container, canRunContainers } from './container.js';
 import { DAEMON, documented, ONE_SHOT, RESOURCE } from './unsuitable-system.js';
 
@@ -34,13 +35,17 @@ describe.skipIf(!canRunContainers())(
   },
 );
 
-test.skipIf(!peers('strace'))(
+/** A library for LD_PRELOAD, with which memfd_create(2) fails. */
+const NO_MEMFD = 'int memfd_create(const char *name, unsigned flags) { return -1; }';
+
+test.skipIf(spawnSync('cc', ['--version']).status !== 0)(
   'in a sandbox that forbids memfd_create, the executable says what it needs',
   { timeout: BUILD_TIMEOUT_MS },
   async () => {
-    const sandbox = ['-f', '-o', '/dev/null', '-e', 'inject=memfd_create:error=EPERM'];
-    const daemon = [await testedExecutable(), '--data-dir', 'data'];
-    const { code, stderr } = await run('strace', [...sandbox, ...daemon], { cwd: scratch() });
+    const cwd = scratch();
+    const env = { LD_PRELOAD: join(cwd, 'sandbox.so') };
+    execFileSync('cc', ['-shared', '-fPIC', '-o', env.LD_PRELOAD, '-x', 'c', '-'], { input: NO_MEMFD });
+    const { code, stderr } = await run(await testedExecutable(), ['--data-dir', 'data'], { cwd, env });
     expect([code, stderr]).toEqual([
       1,
       expect.stringContaining(documented('it needs permission to run code')),
