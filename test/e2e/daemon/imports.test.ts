@@ -18,11 +18,11 @@ import { NPM_CONFETD } from '../../support/programs.js';
 /** Runs in each thread, and appends the files and the modules of Node.js that it loads to a file of that thread. */
 const RECORDER = `const Module = require('node:module');
 const { appendFileSync } = require('node:fs');
-const list = process.env.LOADED + (require('node:worker_threads').isMainThread ? '.main' : '.renderer');
+const thread = () => /(\\w+)-thread[.]cjs$/.exec(process.argv[1])?.[1] ?? 'main';
 const { require: original } = Module.prototype;
 Module.prototype.require = function (name) {
   const path = Module.isBuiltin(name) ? name.replace(/^(node:)?/, 'node:') : Module._resolveFilename(name, this);
-  appendFileSync(list, path + '\\n');
+  appendFileSync(process.env.LOADED + '.' + thread(), path + '\\n');
   return original.call(this, name);
 };`;
 
@@ -44,7 +44,7 @@ async function startRecorded(args: readonly string[]) {
   await eventually(async () => expect((await confetctl(put)).exitCode).toBe(0));
   await waitForFile(join(cwd, 'a.out'), (text) => text === 'changed\n');
   /** The matching modules that a thread has loaded: paths in src/, paths of packages, and `node:NAME`. */
-  const loaded = (thread: 'main' | 'renderer', pattern: RegExp): string[] =>
+  const loaded = (thread: 'main' | 'renderer' | 'state', pattern: RegExp): string[] =>
     [...new Set(readFileSync(`${env.LOADED}.${thread}`, 'utf8').split('\n'))]
       .flatMap((path) => (path.includes('/dist/main/') ? bundledModules(path) : [path]))
       .filter((path) => pattern.test(path));
@@ -73,6 +73,8 @@ test('a member loads neither the client nor the proxy', async () => {
   expect(loaded('renderer', /^render\/reconcile\//)).not.toEqual([]);
   expect(loaded('main', /^(client\/client|server\/proxy\/)|\/node_modules\/@grpc\//)).toEqual([]);
   expect(loaded('main', UNNEEDED_BY_MAIN)).toEqual([]);
+  expect(loaded('state', /^store\/mvcc\/backend\/sqlite\//)).not.toEqual([]);
+  expect(loaded('state', /^(store\/(raft|member)|server|render)\//)).toEqual([]);
   expect(loaded('renderer', UNNEEDED_BY_RENDERER)).toEqual([]);
 });
 

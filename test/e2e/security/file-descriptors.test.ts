@@ -59,15 +59,21 @@ afterAll(async () => {
   spawnSync('kill', [String(pid)]);
 });
 
+/** The descriptors in the output of `ls -l /proc/self/fd`, without the standard streams and the directory that ls reads. */
+function otherDescriptors(listing: string): string[] {
+  const open = [...listing.matchAll(/ (\d+) -> (.*)/g)].map(([, number, file]) => `${number} ${file}`);
+  return open.filter((entry) => !/^[012] |^\d+ \/proc\/\d+\/fd$/.test(entry));
+}
+
 test.each(['check_cmd', 'reload_cmd', 'start_cmd', 'hook', 'supervised'])(
   '%s inherits only its standard streams',
   async (name) => {
     const text = await waitForFile(join(DIRECTORY, name), (listing) => listing !== '', {
       what: () => daemon.process.output,
     });
-    const open = [...text.matchAll(/ (\d+) -> (.*)/g)].map(([, number, file]) => `${number} ${file}`);
-    // The fourth descriptor is the directory that ls itself is reading.
-    expect(open.filter((entry) => !/^[012] |^\d+ \/proc\/\d+\/fd$/.test(entry))).toEqual([]);
-    expect(open.length).toBe(4);
+    expect(text).toMatch(/ 2 -> /);
+    // Whatever has started the tests may have left descriptors open, which every process then inherits.
+    const ofAnyChild = spawnSync('ls', ['-l', '/proc/self/fd'], { encoding: 'utf8' }).stdout;
+    expect(otherDescriptors(text)).toEqual(otherDescriptors(ofAnyChild));
   },
 );
