@@ -17,9 +17,12 @@ import { NIGHTLY, SEED } from '../../support/nightly.js';
 const ADVICE = /the database in .* is damaged .*`confetctl snapshot (restore|save)`/;
 const PAGE_BYTES = 4_096;
 
-const databaseOf = ({ dataDir }: Daemon) => join(dataDir, 'member/snap/db/data.mdb');
+const databaseOf = ({ dataDir }: Daemon) => join(dataDir, 'member/snap/db/state.db');
 
-/** Changes a bit in every copy of a text, in place, so that a running daemon sees it too. */
+/**
+ * Changes a bit in every copy of a text, in place. A running daemon sees that after its next batch, which makes SQLite
+ * discard the pages that it has cached for reads.
+ */
 function damageText(daemon: Daemon, text: string): void {
   const bytes = readFileSync(databaseOf(daemon));
   expect(bytes.includes(text)).toBe(true);
@@ -74,7 +77,7 @@ test('a read that meets damage fails as unavailable, so that its client turns to
   expect(outcome).toEqual({ code: GRPC_STATUS.unavailable, details: expect.stringMatching(ADVICE) });
 });
 
-test('if a damaged page of a large database ends the process in any way, the next start gives advice', async () => {
+test('a damaged page of a large database that a start reads at once ends each start with advice', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });
   const rpc = new Rpc(daemon.endpoint);
   for (let at = 0; at < 5; at++) await rpc.outcome(KVService.put, put(`/large/${at}`, 'v'.repeat(1_000_000)));
@@ -85,13 +88,14 @@ test('if a damaged page of a large database ends the process in any way, the nex
   // A row that every start reads at once. Everything after the header of its page is replaced.
   for (let at = bytes.indexOf('identity'); at !== -1; at = bytes.indexOf('identity')) {
     const page = at - (at % PAGE_BYTES);
-    for (let byte = 24; byte < PAGE_BYTES; byte++) bytes[page + byte] = random.below(256);
+    for (let byte = 8; byte < PAGE_BYTES; byte++) bytes[page + byte] = random.below(256);
   }
   writeFileSync(databaseOf(daemon), bytes);
 
-  await expect(daemon.restart()).rejects.toThrow('confetd ended');
-  await expect(daemon.restart()).rejects.toThrow(ADVICE);
-  expect(await daemon.process.exited).toMatchObject({ code: 78 });
+  for (let start = 0; start < 2; start++) {
+    await expect(daemon.restart()).rejects.toThrow(ADVICE);
+    expect(await daemon.process.exited).toMatchObject({ code: 78 });
+  }
 });
 
 test('files are blocked while the CORRUPT alarm is raised, also after a restart', async () => {
@@ -120,7 +124,7 @@ test('files are blocked while the CORRUPT alarm is raised, also after a restart'
   await expect.poll(readiness).toBe('ok\n');
 });
 
-test(`after a bit of LMDB's own structures has changed, the answers are right or the error is clear (seed ${SEED})`, {
+test(`after a bit of SQLite's own structures has changed, the answers are right or the error is clear (seed ${SEED})`, {
   timeout: NIGHTLY ? 900_000 : 120_000,
 }, async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });
@@ -149,10 +153,10 @@ test(`after a bit of LMDB's own structures has changed, the answers are right or
     rmSync(daemon.dataDir, { recursive: true });
     cpSync(intact, daemon.dataDir, { recursive: true });
     const bytes = readFileSync(databaseOf(daemon));
-    // A page begins with its header and the pointers to its rows. The first two pages describe the whole file.
+    // A page begins with its header and the pointers to its rows. The first page describes the whole file.
     const at =
       round % 4 === 0
-        ? random.below(2) * PAGE_BYTES + random.below(160)
+        ? random.below(160)
         : random.below(bytes.length / PAGE_BYTES) * PAGE_BYTES + random.below(48);
     bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << random.below(8)), at);
     writeFileSync(databaseOf(daemon), bytes);

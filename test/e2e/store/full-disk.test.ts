@@ -49,8 +49,8 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     while (number < 600 && (await write(number))) number++;
     expect(number, 'the disk was never full').toBeLessThan(600);
     expect(daemon.process.output).toMatch(new RegExp(`${DISK_FULL} for the state`));
-    // The log has only complete lines, and no stack traces from lmdb.
-    expect(daemon.process.output).toMatch(/^(?:(?:\{.*\}|Write error: .*)?\n)+$/);
+    // The log has only complete lines, and no stack traces.
+    expect(daemon.process.output).toMatch(/^(?:(?:\{.*\})?\n)+$/);
     const [kv] = (await rpc.range('k0', { serializable: true })).kvs;
     expect(kv?.value.length).toBe(200_000);
 

@@ -1,23 +1,22 @@
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { BACKENDS, createTempDir, removeTempDir } from '../backends.js';
+import { ALL, createDatabase, keyOf, rowsOf } from './databases.js';
 
-test('a closing or closed database rejects reads, and causes no error afterwards', async () => {
-  const tempDir = await createTempDir();
-  const backend = await BACKENDS.find(({ name }) => name === 'LMDB')?.open(tempDir);
-  if (backend === undefined) throw new Error('no LMDB');
-  await backend.write([{ table: 'latest', key: 'a', value: Buffer.from('1') }]);
+test('a closing or closed database rejects all calls, and causes no error afterwards', async () => {
+  const backend = await (await createDatabase(rowsOf(1, 1))).open();
   const reads = [
-    () => backend.get('latest', 'a'),
-    () => backend.range('latest', { start: '', end: undefined, limit: 1 }),
+    () => backend.get('latest', keyOf(0)),
+    () => backend.range('latest', ALL),
     () => backend.size(),
   ];
   const unavailable = expect.objectContaining({ code: 'unavailable' });
+  for (const read of reads) read();
   const closed = backend.close();
   for (const read of reads) expect(read).toThrow(unavailable);
   await closed;
   for (const read of reads) expect(read).toThrow(unavailable);
-  // lmdb ends its read transactions in a timer. An exception there fails the test run.
-  await setTimeout(50);
-  await removeTempDir(tempDir);
+  await expect(backend.write(rowsOf(1, 1))).rejects.toEqual(unavailable);
+  await expect(backend.copy()).rejects.toEqual(unavailable);
+  // The transaction of the first reads was due to end in a callback. An exception there fails the test run.
+  await setImmediate();
 });

@@ -60,6 +60,64 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     }
   });
 
+  it('returns every byte of keys and values that are not text, among empty and large values', async () => {
+    // Zeros, invalid UTF-8, a surrogate, byte order marks, and what SQL could take for a number or a separator.
+    const texts = [
+      '\0',
+      '\0a\0',
+      '\x80',
+      '\xc3',
+      '\xc0\x80',
+      '\xed\xa0\x80',
+      '\xef\xbb\xbf',
+      '\xff\xfe',
+      '1',
+      '01',
+      ',',
+      "'",
+    ];
+    const sizes = [0, 1, 3, 255, 256, 0, 4_096, 65_535, 65_536, 0, 0, 1_100_000, 2];
+    const rows = texts
+      .flatMap((first) => texts.map((second) => `${first}/${second}`))
+      .sort()
+      .map((key, at) => ({ key, value: Buffer.alloc(sizes[at % sizes.length] ?? 0, key, 'latin1') }));
+    await backend.write(rows.map(({ key, value }) => put(key, value)));
+    expect(backend.range('latest', all)).toEqual(rows);
+    expect(backend.range('latest', { ...all, reverse: true })).toEqual(rows.toReversed());
+    expect(keys({ ...all, keysOnly: true })).toEqual(rows.map(({ key }) => key));
+    for (const [at, { key, value }] of rows.entries()) {
+      expect(backend.get('latest', key)).toEqual(value);
+      expect(backend.range('latest', { ...all, start: key, limit: 2 })).toEqual(rows.slice(at, at + 2));
+    }
+  });
+
+  it('returns long ranges completely, in both directions and with any limit', async () => {
+    const rows = Array.from({ length: 5_000 }, (_, at) => ({
+      key: String(at).padStart(4, '0'),
+      value: Buffer.alloc(at % 7 === 0 ? 0 : at % 1_500, at),
+    }));
+    await backend.write(rows.map(({ key, value }) => put(key, value)));
+    for (const limit of [1, 255, 256, 257, 499, 500, 501, 1_000, 1_024, 4_999, 5_000, 5_001]) {
+      expect(backend.range('latest', { ...all, limit })).toEqual(rows.slice(0, limit));
+      expect(backend.range('latest', { ...all, limit, reverse: true })).toEqual(
+        rows.toReversed().slice(0, limit),
+      );
+    }
+    expect(backend.range('latest', { ...all, start: '0100', end: '4100' })).toEqual(rows.slice(100, 4_100));
+  });
+
+  it('shows each batch as soon as it has resolved, although reads never pause', async () => {
+    for (let batch = 0; batch < 200; batch++) {
+      let isWritten = false;
+      const written = backend.write([put('a', `${batch}`)]).then(() => {
+        isWritten = true;
+        return backend.get('latest', 'a')?.toString();
+      });
+      for (; !isWritten; await setImmediate()) backend.get('latest', 'a');
+      expect(await written).toBe(`${batch}`);
+    }
+  });
+
   it('consumes a long batch over several event loop iterations, and makes it visible atomically', async () => {
     await backend.write([put('old', '1'), put('other', '1')]);
     const count = 20_000;
@@ -121,21 +179,17 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expect(keys({ start: 'k', end: '\u00ff'.repeat(1_950), limit: 2 })).toEqual(['k', long]);
   });
 
-  it.each([1_970, 1_979, 3_000, 100_000])(
-    'reads with a key or bound of %i bytes, which no row has',
-    async (bytes) => {
-      const [stored, long] = ['k'.repeat(1_910), 'k'.repeat(bytes)];
-      await backend.write([put('a'), put(stored), put('z')]);
-      expect(backend.get('latest', long)).toBeUndefined();
-      expect(backend.get('latest', '')).toBeUndefined();
-      // Several times, because lmdb collects bounds in a buffer until it is full.
-      for (const reverse of [false, true, false, true, false, true]) {
-        expect(keys({ ...all, reverse, start: long })).toEqual(['z']);
-        expect(keys({ ...all, reverse, end: long }).sort()).toEqual(['a', stored]);
-        expect(keys({ ...all, reverse, start: `${long}a`, end: `${long}b` })).toEqual([]);
-      }
-    },
-  );
+  it.each([1_970, 100_000])('reads with a key or bound of %i bytes, which no row has', async (bytes) => {
+    const [stored, long] = ['k'.repeat(1_910), 'k'.repeat(bytes)];
+    await backend.write([put('a'), put(stored), put('z')]);
+    expect(backend.get('latest', long)).toBeUndefined();
+    expect(backend.get('latest', '')).toBeUndefined();
+    for (const reverse of [false, true]) {
+      expect(keys({ ...all, reverse, start: long })).toEqual(['z']);
+      expect(keys({ ...all, reverse, end: long }).sort()).toEqual(['a', stored]);
+      expect(keys({ ...all, reverse, start: `${long}a`, end: `${long}b` })).toEqual([]);
+    }
+  });
 
   it('returns the same ranges as a sorted list', async () => {
     const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\u00ff'), minLength: 1, maxLength: 4 });
@@ -223,6 +277,28 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     await expect(kind.restore(tempDir, damaged)).rejects.toSatisfy(
       (error) => error instanceof ConfetdError && error.code === 'data_loss',
     );
+  });
+
+  it('counts the history, also across a restart and in a copy', async () => {
+    const past = (value: Buffer | undefined): Write[] =>
+      Array.from({ length: 500 }, (_, at) => ({ table: 'past', key: `key${at}`, value }));
+    const expectHistory = (from: Backend, bytes: number) => {
+      expect(from.size().history).toBeGreaterThanOrEqual(bytes);
+      expect(from.size().history).toBeLessThan(1.5 * bytes + 20_000);
+    };
+    await backend.write([put('current', Buffer.alloc(1_000_000)), ...past(Buffer.alloc(3_000))]);
+    await backend.write(past(Buffer.alloc(0)));
+    await backend.write(past(Buffer.alloc(1_000)));
+    expectHistory(backend, 500_000);
+    backend = await kind.reopen(tempDir, backend);
+    expectHistory(backend, 500_000);
+    const copy = await backend.copy();
+    const restored = await kind.restore(tempDir, copy);
+    await copy.close();
+    expectHistory(restored, 500_000);
+    await restored.close();
+    await backend.write(past(undefined));
+    expectHistory(backend, 0);
   });
 
   it('reports its size', async () => {

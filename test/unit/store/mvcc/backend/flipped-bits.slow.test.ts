@@ -1,216 +1,258 @@
-import { closeSync, existsSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
+import { expect, test, vi } from 'vitest';
 import {
   type Backend,
   DamagedStateError,
-  type RowRange,
   type Write,
 } from '../../../../../src/store/mvcc/backend/backend.js';
-import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
-import { verifyDatabase } from '../../../../../src/store/mvcc/backend/lmdb-verifier.js';
+import { isCorruption } from '../../../../../src/store/mvcc/backend/sqlite/errors.js';
+import { SqliteReader } from '../../../../../src/store/mvcc/backend/sqlite/reader.js';
+import { HEADER_BYTES } from '../../../../../src/store/mvcc/backend/sqlite/row-format.js';
 import { Prng } from '../../../../../src/store/raft/prng.js';
-import { createTempDir, removeTempDir } from '../backends.js';
+import { NIGHTLY, repeats, SEED } from '../../../../support/nightly.js';
+import { ALL, BALLAST, createDatabase, inThisThread, keyOf, PAGE_BYTES, rowsOf } from './databases.js';
 
-const ALL: RowRange = { start: '', end: undefined, limit: 100_000 };
-const CHECKSUM_BYTES = 8;
-/** Enough for a database that isn't verified before it is used. */
-const BALLAST: Write = { table: 'users', key: 'ballast', value: Buffer.alloc(5_000_000) };
+const ADVICE = /is damaged.*`confetctl member remove`.*`confetctl snapshot restore`/;
 
-const keyOf = (row: number) => `/key/${String(row).padStart(4, '0')}`;
-const rowsOf = (count: number, valueBytes: number): Write[] =>
-  Array.from({ length: count }, (_, row) => ({
-    table: 'latest',
-    key: keyOf(2 * row),
-    value: Buffer.alloc(valueBytes, `value ${row};`),
-  }));
+type Database = Awaited<ReturnType<typeof createDatabase>>;
+type Read = (from: Pick<Backend, 'get' | 'range'>) => unknown;
+type Bit = readonly [at: number, bit: number];
 
-async function createDatabase(writes: readonly Write[]) {
-  const tempDir = await createTempDir();
-  onTestFinished(() => removeTempDir(tempDir));
-  const directory = join(tempDir.directory, 'db');
-  const path = join(directory, 'data.mdb');
-  const open = async (onDamage?: (error: Error) => void) => {
-    const backend = await LmdbBackend.open({
-      directory,
-      quotaBytes: 2 ** 30,
-      disk: new NodeDisk(),
-      onDamage,
-    });
-    onTestFinished(() => backend.close());
-    return backend;
-  };
-  const backend = await open();
-  await backend.write(writes);
-  await backend.close();
-  const bytes = readFileSync(path);
-  /** Also changes what an open database reads. A second call with the same arguments undoes it. */
-  const flip = (at: number, bit = 0) => {
-    bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << bit), at);
-    const fd = openSync(path, 'r+');
-    writeSync(fd, bytes, at, 1, at);
-    closeSync(fd);
-  };
-  return { open, flip, bytes, path, marker: join(directory, 'unverified') };
-}
+const sequence = (length: number) => Array.from({ length }, (_, at) => at);
 
 /** Every kind of read around the rows up to `count`, including those for keys that don't exist. */
-function readsUpTo(count: number, step = 1): ((backend: Backend) => unknown)[] {
-  const keys = Array.from({ length: (2 * count) / step }, (_, at) => keyOf(at * step));
-  return keys.flatMap((key) => [
-    (backend: Backend) => backend.get('latest', key),
-    ...[false, true].flatMap((reverse) => [
-      (backend: Backend) => backend.range('latest', { start: key, end: undefined, limit: 2, reverse }),
-      (backend: Backend) =>
-        backend.range('latest', { start: '', end: key, limit: 2, reverse, keysOnly: true }),
-      (backend: Backend) => backend.range('latest', { start: key, end: `${key}~`, limit: 9, reverse }),
-    ]),
-  ]);
+function readsUpTo(count: number, suffix = ''): Read[] {
+  return sequence(2 * count)
+    .map((row) => keyOf(row) + suffix)
+    .flatMap((key): Read[] => [
+      (from) => from.get('latest', key),
+      ...[false, true].flatMap((reverse): Read[] => [
+        (from) => from.range('latest', { start: key, end: undefined, limit: 2, reverse }),
+        (from) => from.range('latest', { start: '', end: key, limit: 2, reverse, keysOnly: true }),
+        (from) => from.range('latest', { start: key, end: `${key}~`, limit: 9, reverse }),
+      ]),
+    ]);
 }
 
-/** Flips each bit in turn under an open database. Returns the number of flips that some read has noticed. */
-function flipEach(
-  backend: Backend,
-  flip: (at: number, bit: number) => void,
-  bits: readonly (readonly [at: number, bit: number])[],
-  reads: readonly ((backend: Backend) => unknown)[],
-): number {
-  const expected = reads.map((read) => JSON.stringify(read(backend)));
+/** Flips each bit in turn, and reads without a verification. Returns the bits that some read has noticed. */
+function flipEach({ directory, flip }: Database, bits: readonly Bit[], reads: readonly Read[]): Bit[] {
+  /** Undefined stands for a read that has found damage. A new reader has no cached pages. */
+  const answers = () => {
+    const reader = new SqliteReader(directory);
+    try {
+      return reads.map((read) => {
+        try {
+          return JSON.stringify([read(reader)]);
+        } catch (error) {
+          if (!isCorruption(error)) throw error;
+          return undefined;
+        }
+      });
+    } finally {
+      reader.close();
+    }
+  };
+  const expected = answers();
+  expect(expected).not.toContain(undefined);
   return bits.filter(([at, bit]) => {
     flip(at, bit);
-    let isNoticed = false;
-    for (const [index, read] of reads.entries()) {
-      let answer: string;
-      try {
-        answer = JSON.stringify(read(backend));
-      } catch (error) {
-        if (!(error instanceof DamagedStateError)) throw error;
-        isNoticed = true;
-        continue;
-      }
-      if (answer !== expected[index]) expect.fail(`bit ${bit} of byte ${at} changes answer ${index}`);
-    }
+    const actual = answers();
     flip(at, bit);
-    return isNoticed;
-  }).length;
+    const wrong = actual.findIndex((answer, index) => answer !== undefined && answer !== expected[index]);
+    if (wrong !== -1) expect.fail(`bit ${bit} of byte ${at} changes ${expected[wrong]} to ${actual[wrong]}`);
+    return actual.includes(undefined);
+  });
 }
 
+/** The positions of all copies of the keys: in the table, and in the leaves and inner pages of its index. */
+const keyPositions = (bytes: Buffer) =>
+  [...bytes.toString('latin1').matchAll(/\/key\/\d{4}/g)].map(({ index }) => index);
+
 test('whichever byte of a row changes, each read is right or fails', async () => {
-  const rows = rowsOf(7, 10);
-  const { open, flip, bytes } = await createDatabase(rows);
-  const random = new Prng(1);
-  const bits = rows.flatMap(({ key }) =>
-    Array.from(
-      { length: key.length + 10 + CHECKSUM_BYTES },
-      (_, at) => [bytes.indexOf(key) + at, random.below(8)] as const,
-    ),
+  const database = await createDatabase(rowsOf(5, 10));
+  const random = new Prng(SEED);
+  const keyBytes = keyOf(0).length;
+  // In the table, a row is its key, its header and its value. Reads take the key from the index, which follows.
+  const positions = keyPositions(database.bytes);
+  expect(positions).toHaveLength(10);
+  const bits = [
+    ...positions.slice(0, 5).flatMap((at) => sequence(HEADER_BYTES + 10).map((byte) => at + keyBytes + byte)),
+    ...positions.slice(5).flatMap((at) => sequence(keyBytes).map((byte) => at + byte)),
+  ].map((at): Bit => [at, random.below(8)]);
+  expect(flipEach(database, bits, readsUpTo(6))).toEqual(bits);
+});
+
+test('a changed type, length or row number in the index leads to no wrong answer', async () => {
+  const database = await createDatabase(rowsOf(5, 10));
+  // An entry is its length, the length of its header, the types of its two columns, its key and its row number.
+  const bits = keyPositions(database.bytes)
+    .slice(5)
+    .flatMap((at) => [at - 4, at - 3, at - 2, at - 1, at + keyOf(0).length])
+    .flatMap((at) => sequence(8).map((bit): Bit => [at, bit]));
+  expect(flipEach(database, bits, readsUpTo(6)).length).toBeGreaterThan(bits.length / 2);
+});
+
+test('a changed key in an inner page of the index leads to no wrong answer', async () => {
+  // Only four such keys fit into a page.
+  const suffix = '.'.repeat(900);
+  const rows = rowsOf(12, 1).map((row) => ({ ...row, key: row.key + suffix }));
+  const database = await createDatabase(rows);
+  const INNER_INDEX_PAGE = 2;
+  const positions = keyPositions(database.bytes);
+  expect(positions.map((at) => database.bytes[at - (at % PAGE_BYTES)])).toContain(INNER_INDEX_PAGE);
+  const bits = positions.flatMap((at): Bit[] => [
+    [at + 8, 2],
+    [at + 7, 0],
+  ]);
+  expect(flipEach(database, bits, readsUpTo(12, suffix)).length).toBeGreaterThanOrEqual(2 * rows.length);
+});
+
+/**
+ * Flips each bit in turn in a closed database, which is small enough to be verified when it is opened. The database must
+ * then be refused as damaged, or else be right. Damage to free space may show only after a write. Returns the number of
+ * refusals.
+ */
+async function openWithEach(bits: (bytes: Buffer) => readonly Bit[]): Promise<number> {
+  // Inner pages in both trees, values with pages of their own, and free pages.
+  const rows = rowsOf(400, 30).map((row, at) =>
+    at % 50 === 0 ? { ...row, value: Buffer.alloc(9_000, at) } : row,
   );
-  expect(flipEach(await open(), flip, bits, readsUpTo(8))).toBe(bits.length);
+  const removals = rows.slice(90, 160).map((row) => ({ ...row, value: undefined }));
+  const added = rowsOf(30, 1_500).map((row): Write => ({ ...row, table: 'past' }));
+  const { open, directory, path, bytes } = await createDatabase(rows, removals);
+  const expected = rows.toSpliced(90, 70).map(({ key, value }) => ({ key, value }));
+  let refusals = 0;
+  for (const [at, bit] of bits(bytes)) {
+    const damaged = Buffer.from(bytes);
+    damaged.writeUInt8(damaged.readUInt8(at) ^ (1 << bit), at);
+    for (const name of readdirSync(directory)) rmSync(join(directory, name));
+    writeFileSync(path, damaged);
+    const place = `bit ${bit} of byte ${at % PAGE_BYTES} in page ${1 + Math.floor(at / PAGE_BYTES)}`;
+    const expectAdvice = (error: Error) => void expect.soft(error.message, place).toMatch(ADVICE);
+    const backend = await open({ startThread: inThisThread }).catch(expectAdvice);
+    if (backend === undefined) {
+      refusals++;
+      continue;
+    }
+    expect(backend.range('latest', { ...ALL, reverse: true }).reverse(), place).toEqual(expected);
+    await backend
+      .write(added)
+      .then(() => [backend.range('latest', ALL), backend.range('past', ALL).length])
+      .then((found) => expect(found, place).toEqual([expected, added.length]), expectAdvice);
+    await backend.close();
+  }
+  return refusals;
+}
+
+test('whichever byte of the file’s header changes, the database is right, or is refused as damaged', async () => {
+  const bitsOfByte = NIGHTLY ? sequence(8) : [0, 2];
+  const refusals = await openWithEach(() =>
+    sequence(100).flatMap((at) => bitsOfByte.map((bit): Bit => [at, bit])),
+  );
+  expect(refusals).toBeGreaterThan(40);
 });
 
-test('a changed key in a branch page leads to no wrong answer', async () => {
-  const rows = rowsOf(12, 1_000);
-  const { open, flip, bytes } = await createDatabase(rows);
-  // The last digits of every copy of a key: the first key of a leaf is also in its parent.
-  const ends = [...bytes.toString('latin1').matchAll(/\/key\/\d{4}/g)].map(({ index }) => index + 8);
-  expect(ends.length).toBeGreaterThan(rows.length);
-  const bits = ends.flatMap((at) => [[at, 2] as const, [at - 1, 0] as const]);
-  expect(flipEach(await open(), flip, bits, readsUpTo(12))).toBeGreaterThan(2 * rows.length);
+test(`damage to a page’s header or pointers passes the verification only if it is harmless (seed ${SEED})`, {
+  timeout: 600_000,
+}, async () => {
+  const random = new Prng(SEED);
+  const refusals = await openWithEach((bytes) => {
+    // Most tables are empty. Their pages have zeros after the header.
+    const pages = sequence(bytes.length / PAGE_BYTES).filter(
+      (page) => bytes.readUInt32BE(page * PAGE_BYTES + 8) !== 0,
+    );
+    return sequence(repeats(1_200)).map((): Bit => {
+      const page = pages[random.below(pages.length)] ?? 0;
+      return [page * PAGE_BYTES + random.below(random.chance(0.7) ? 12 : 60), random.below(8)];
+    });
+  });
+  expect(refusals).toBeGreaterThan(repeats(200));
 });
 
-test('after damage was read, nothing is written or copied, and the database is not opened again', async () => {
-  const { open, flip, bytes, marker } = await createDatabase([...rowsOf(3, 300), BALLAST]);
-  const onDamage = vi.fn();
-  const backend = await open(onDamage);
-  await expect.poll(() => existsSync(marker)).toBe(false);
+test.each([
+  ['table', 0],
+  ['index', 1],
+])('a row that a page of the %s no longer counts is found by the verification', async (_, copy) => {
+  const { open, flip, bytes } = await createDatabase(rowsOf(3, 10));
+  const at = keyPositions(bytes)[3 * copy] ?? 0;
+  // The low byte of the number of cells.
+  flip(at - (at % PAGE_BYTES) + 4);
+  await expect(open()).rejects.toThrow(ADVICE);
+});
+
+test('after damage was read, nothing is written or copied, and a start verifies first', async () => {
+  const { open, flip, bytes } = await createDatabase([...rowsOf(3, 300), BALLAST]);
   flip(bytes.indexOf('value 1;'));
-  const advice = /is damaged.*`confetctl member remove`.*`confetctl snapshot restore`/;
-  expect(() => backend.get('latest', keyOf(2))).toThrow(advice);
-  await expect(backend.write(rowsOf(1, 1))).rejects.toThrow(advice);
-  await expect(backend.copy()).rejects.toThrow(advice);
-  expect(onDamage).toHaveBeenCalledOnce();
+  // Without `onFailure`, only reads can find the damage.
+  const backend = await open();
+  expect(() => backend.get('latest', keyOf(2))).toThrow(ADVICE);
+  await expect(backend.write(rowsOf(1, 1))).rejects.toThrow(ADVICE);
+  await expect(backend.copy()).rejects.toThrow(ADVICE);
   await backend.close();
-  await expect(open()).rejects.toThrow(advice);
+  for (let start = 0; start < 2; start++) await expect(open()).rejects.toThrow(ADVICE);
+
+  // Once the database has been found intact, starts no longer wait for the verification.
+  flip(bytes.indexOf('walue 1;'));
+  await (await open()).close();
+  flip(bytes.indexOf('value 1;'));
+  await (await open()).close();
+});
+
+test('damage that a batch meets is reported once, and a start verifies first', async () => {
+  const { open, flip, bytes } = await createDatabase(rowsOf(3, 20));
+  const onFailure = vi.fn();
+  const backend = await open({ onFailure });
+  const at = bytes.indexOf('value 1;');
+  // The type of the page.
+  flip(at - (at % PAGE_BYTES), 4);
+  await expect(backend.write(rowsOf(3, 30))).rejects.toThrow(ADVICE);
+  expect(() => backend.get('latest', keyOf(2))).toThrow(ADVICE);
+  expect(onFailure).toHaveBeenCalledExactlyOnceWith(expect.any(DamagedStateError));
+  await backend.close();
+  await expect(open()).rejects.toThrow(ADVICE);
 });
 
 test('damage that nobody has read is not copied', async () => {
-  const { open, flip, bytes } = await createDatabase(rowsOf(3, 20));
-  const onDamage = vi.fn();
-  const backend = await open(onDamage);
+  const { root, open, flip, bytes } = await createDatabase(rowsOf(3, 20));
+  const onFailure = vi.fn();
+  const backend = await open({ onFailure });
   flip(bytes.indexOf('value 1;'));
   await expect(backend.copy()).rejects.toBeInstanceOf(DamagedStateError);
-  expect(onDamage).toHaveBeenCalledOnce();
+  expect(onFailure).toHaveBeenCalledOnce();
+  expect(readdirSync(root)).toEqual(['db']);
 });
 
-test('a large database is verified in the background, and before it is used if that was cut short by a crash', async () => {
-  const { open, flip, marker } = await createDatabase([...rowsOf(3, 20), BALLAST]);
-  const stopped = await open(() => {});
-  expect(existsSync(marker)).toBe(true);
-  await stopped.close();
-  expect(existsSync(marker)).toBe(false);
-  // What a process leaves behind if it is killed or aborted. That doesn't keep an intact database from being opened.
-  writeFileSync(marker, '');
-  await (await open()).close();
-
+test('a large database is verified in the background, and before it is used once damage was found', async () => {
+  const { open, flip } = await createDatabase([...rowsOf(3, 20), BALLAST]);
   flip(2_500_000);
-  const onDamage = vi.fn();
-  const backend = await open(onDamage);
+  const onFailure = vi.fn();
+  const backend = await open({ onFailure });
   expect(backend.range('latest', ALL)).toHaveLength(3);
-  await expect.poll(() => onDamage).toHaveBeenCalledWith(expect.any(DamagedStateError));
+  await expect.poll(() => onFailure).toHaveBeenCalledWith(expect.any(DamagedStateError));
   await backend.close();
   await expect(open()).rejects.toBeInstanceOf(DamagedStateError);
 });
 
-test('a database that changes while it is verified is found intact, with every key that it has kept', async () => {
-  const { open, path } = await createDatabase(rowsOf(300, 200));
-  const backend = await open();
-  const file = await new NodeDisk().open(path, 'read');
-  onTestFinished(() => file.close());
-  const random = new Prng(2);
+test('writes during the verification in the background are not taken for damage, and hide none', async () => {
+  const rows = 3_000;
+  // The last table, so that all others are verified before this damage is found.
+  const last: Write = { table: 'meta', key: 'last', value: Buffer.from('the last value') };
+  const { open, flip, bytes } = await createDatabase([...rowsOf(rows, 7_000), last]);
+  flip(bytes.indexOf('the last value'));
+  const onFailure = vi.fn();
+  const backend = await open({ onFailure, startThread: inThisThread });
+  const random = new Prng(3);
   const change = (): Write => ({
     table: 'latest',
-    key: keyOf(2 * random.below(300) + 1),
-    value:
-      random.below(2) === 0 ? undefined : Buffer.alloc(random.below(random.below(5) === 0 ? 20_000 : 200)),
+    key: keyOf(random.below(2 * rows)),
+    value: random.below(3) === 0 ? undefined : Buffer.alloc(random.below(10_000)),
   });
-  const seen = new Set<number>();
-  const kept = new Set<number>();
-  await verifyDatabase({ file, onKey: (_, checksum) => kept.add(checksum) });
-  // Writes only between transactions, so that no page needs to be pinned.
-  let transactions = 0;
-  let written: Promise<void> = Promise.resolve();
-  await verifyDatabase({
-    file: { read: (position, length) => written.then(() => file.read(position, length)) },
-    pin: () => {
-      transactions++;
-      written = backend.write(Array.from({ length: 50 }, change));
-      return { done: () => {} };
-    },
-    transactionPages: 5,
-    onKey: (_, checksum) => seen.add(checksum),
-  });
-  expect(transactions).toBeGreaterThan(5);
-  expect([...kept].filter((checksum) => !seen.has(checksum))).toEqual([]);
-});
-
-test('writes during the verification in the background are not taken for damage, and hide no key', async () => {
-  const rows = 3_000;
-  const { open, marker } = await createDatabase(rowsOf(rows, 7_000));
-  const onDamage = vi.fn();
-  const backend = await open(onDamage);
-  const random = new Prng(3);
-  // Rows with even numbers exist from the beginning.
-  const existing = new Set(Array.from({ length: rows }, (_, row) => keyOf(2 * row)));
-  const change = (): Write => {
-    const key = keyOf(random.below(2 * rows));
-    const value = random.below(3) === 0 ? undefined : Buffer.alloc(random.below(10_000));
-    if (value === undefined) existing.delete(key);
-    else existing.add(key);
-    return { table: 'latest', key, value };
+  let batches = 0;
+  const writeForever = async () => {
+    for (; ; batches++) await backend.write(Array.from({ length: 100 }, change));
   };
-  do await backend.write(Array.from({ length: 100 }, change));
-  while (existsSync(marker));
-  expect(onDamage).not.toHaveBeenCalled();
-  expect([...existing].filter((key) => backend.get('latest', key) === undefined)).toEqual([]);
+  await expect(writeForever()).rejects.toThrow('a value in table meta does not match its checksum');
+  expect(batches).toBeGreaterThan(5);
+  expect(onFailure).toHaveBeenCalledOnce();
 });

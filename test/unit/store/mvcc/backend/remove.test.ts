@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import type { Disk, DiskFile } from '../../../../../src/lib/io/disk.js';
-import { removeDatabase } from '../../../../../src/store/mvcc/backend/lmdb-directory.js';
+import { removeDatabase } from '../../../../../src/store/mvcc/backend/remove-database.js';
 import { createTempDir, removeTempDir, type TempDir } from '../backends.js';
 
 const MiB = 1024 * 1024;
@@ -41,7 +41,7 @@ describe('removing a database', () => {
 
   async function createDatabase(bytes: number): Promise<void> {
     await disk.makeDirectory(directory);
-    const file = await disk.open(`${directory}/data.mdb`, 'create');
+    const file = await disk.open(`${directory}/state.db`, 'create');
     await file.truncate(bytes);
     await file.close();
     disk.truncations.length = 0;
@@ -50,7 +50,7 @@ describe('removing a database', () => {
   it('truncates the file in steps, so that no concurrent sync waits for all of it', async () => {
     await createDatabase(35 * MiB);
     let pauses = 0;
-    await removeDatabase(disk, directory, 'data.mdb', async () => {
+    await removeDatabase(disk, directory, 'state.db', async () => {
       pauses++;
     });
     expect(disk.truncations).toEqual([27, 19, 11, 3]);
@@ -60,15 +60,15 @@ describe('removing a database', () => {
 
   it.each([0, 8 * MiB])('removes a file of %i bytes without truncating it', async (bytes) => {
     await createDatabase(bytes);
-    await removeDatabase(disk, directory, 'data.mdb');
+    await removeDatabase(disk, directory, 'state.db');
     expect(disk.truncations).toEqual([]);
     expect(await disk.exists(directory)).toBe(false);
   });
 
   it('succeeds if the directory or the file is missing', async () => {
-    await removeDatabase(disk, directory, 'data.mdb');
+    await removeDatabase(disk, directory, 'state.db');
     await disk.makeDirectory(directory);
-    await removeDatabase(disk, directory, 'data.mdb');
+    await removeDatabase(disk, directory, 'state.db');
     expect(await disk.exists(directory)).toBe(false);
   });
 });

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readdir, readlink, readFile as readText, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -9,33 +9,25 @@ import {
   StateDirectory,
   type StateDirectoryDeps,
 } from '../../../../../src/store/member/directory/state-directory.js';
-import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
+import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.js';
 import { currentPair } from '../../../../support/current-pair.js';
+import { openFiles } from '../../../../support/open-files.js';
+import { sqliteOptions } from '../../mvcc/backends.js';
 import { entry, openStore, put, query, Recorder } from '../../mvcc/harness.js';
 
-/** The files below a directory that this process has mapped or open. */
-async function openFiles(directory: string): Promise<string[]> {
-  const maps = (await readText('/proc/self/maps', 'utf8')).split('\n');
-  const handles = await Promise.all(
-    (await readdir('/proc/self/fd')).map((fd) => readlink(`/proc/self/fd/${fd}`).catch(() => '')),
-  );
-  return [...maps, ...handles].filter((line) => line.includes(`${directory}/`));
-}
-
-describe('state directory with LMDB', () => {
+describe('state directory with SQLite', () => {
   it('replaces the state during reads and watches, and releases the previous one', async () => {
     const root = await mkdtemp(join(tmpdir(), 'confetd-state-'));
     const snap = join(root, 'snap');
     await mkdir(snap);
     const disk = new NodeDisk();
-    const open = (path: string) => LmdbBackend.open({ directory: path, quotaBytes: 2 ** 30, disk });
+    const open = (path: string) => SqliteBackend.open(sqliteOptions(path));
     const ports: StateDirectoryDeps = {
       disk,
       log: silentLog,
       openBackend: open,
-      importBackend: (path, chunks) =>
-        LmdbBackend.import(chunks, { directory: path, quotaBytes: 2 ** 30, disk }),
-      removeBackend: (path) => LmdbBackend.remove(path, disk),
+      importBackend: (path, chunks) => SqliteBackend.import(chunks, sqliteOptions(path)),
+      removeBackend: (path) => SqliteBackend.remove(path, disk),
     };
     const name = (at: number): string => `k${String(at).padStart(5, '0')}`;
     // Both have the same history; the sender has more of it.
@@ -93,12 +85,12 @@ describe('state directory with LMDB', () => {
       'CURRENT',
       `db-${staged.index.toString(16).padStart(16, '0')}`,
     ]);
-    expect(await openFiles(join(snap, 'db'))).toEqual([]);
-    expect(await openFiles(snap)).not.toEqual([]);
+    expect(openFiles(join(snap, 'db'))).toEqual([]);
+    expect(openFiles(snap)).not.toEqual([]);
 
     put(store, 'after');
     await store.close();
-    expect(await openFiles(snap)).toEqual([]);
+    expect(openFiles(snap)).toEqual([]);
     const again = await StateDirectory.open(snap, ports);
     const reopened = openStore(await again.recover(staged.index));
     expect(currentPair(reopened, 'after')).toBeDefined();
