@@ -52,21 +52,27 @@ static void trace(const char *operation, const char *path, long offset, const vo
   close(fd);
 }
 
+static off64_t size_of(int fd) {
+  struct stat status;
+  return fstat(fd, &status) == 0 ? status.st_size : 0;
+}
+
 static int fail(int code) {
   errno = code;
   return -1;
 }
 
-static int write_error(const char *path) {
-  return has_fault("quota", path) ? EDQUOT : has_fault("failed-write", path) ? EIO : 0;
+// Only a write that makes a file longer needs space.
+static int write_error(int fd, const char *path, off64_t end) {
+  if (end > size_of(fd) && has_fault("quota", path)) return EDQUOT;
+  return has_fault("failed-write", path) ? EIO : 0;
 }
 
 static int sync_file(long call, int fd) {
   char path[PATH_MAX];
   if (!find_path(fd, path)) return syscall(call, fd);
   // SQLite syncs the header of an empty log by itself. That sync succeeds, so that a fault meets the commit after it.
-  struct stat status;
-  if (fstat(fd, &status) == 0 && status.st_size > 32) {
+  if (size_of(fd) > 32) {
     while (has_fault("hanging-sync", path)) usleep(10000);
     if (has_fault("failed-sync", path)) {
       trace("failed-sync", path, 0, NULL, 0);
@@ -83,7 +89,7 @@ int fdatasync(int fd) { return sync_file(SYS_fdatasync, fd); }
 ssize_t pwrite64(int fd, const void *data, size_t length, off64_t offset) {
   char path[PATH_MAX];
   if (find_path(fd, path)) {
-    int code = write_error(path);
+    int code = write_error(fd, path, offset + length);
     if (code != 0) return fail(code);
     trace("write", path, offset, data, length);
   }
@@ -94,7 +100,7 @@ ssize_t pwrite(int fd, const void *data, size_t length, off_t offset) { return p
 
 ssize_t write(int fd, const void *data, size_t length) {
   char path[PATH_MAX];
-  int code = find_path(fd, path) ? write_error(path) : 0;
+  int code = find_path(fd, path) ? write_error(fd, path, lseek(fd, 0, SEEK_CUR) + length) : 0;
   return code != 0 ? fail(code) : syscall(SYS_write, fd, data, length);
 }
 

@@ -7,7 +7,7 @@ const SOURCE = join(import.meta.dirname, 'faulty-disk.c');
 /** Whether a C compiler is installed, which {@link FaultyDisk} needs. */
 export const hasCompiler = spawnSync('cc', ['-fsyntax-only', SOURCE]).status === 0;
 
-/** With `quota`, writes fail with EDQUOT. The other failures are EIO. */
+/** With `quota`, writes that make a file longer fail with EDQUOT. The other failures are EIO. */
 export type DiskFault = 'quota' | 'failed-write' | 'failed-sync' | 'hanging-sync';
 
 /** What a process has done to a file. `offset` is the position of a write, or the length after a truncation. */

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { GRPC_STATUS } from '../../../src/lib/errors.js';
@@ -19,16 +19,20 @@ const PAGE_BYTES = 4_096;
 
 const databaseOf = ({ dataDir }: Daemon) => join(dataDir, 'member/snap/db/state.db');
 
-/**
- * Changes a bit in every copy of a text, in place. A running daemon sees that after its next batch, which makes SQLite
- * discard the pages that it has cached for reads.
- */
-function damageText(daemon: Daemon, text: string): void {
+/** Changes a bit in every copy of a text, in place, so that a running daemon sees it too. */
+async function damageText(daemon: Daemon, text: string): Promise<void> {
   const bytes = readFileSync(databaseOf(daemon));
   expect(bytes.includes(text)).toBe(true);
   for (let at = bytes.indexOf(text); at !== -1; at = bytes.indexOf(text))
     bytes.writeUInt8(bytes.readUInt8(at) ^ 2, at);
   writeFileSync(databaseOf(daemon), bytes, { flag: 'r+' });
+  // A batch makes SQLite discard the pages that it has cached for reads. Once the second has begun, the first is visible.
+  const logBytes = () => statSync(`${databaseOf(daemon)}-wal`).size;
+  for (const name of ['first', 'second']) {
+    const before = logBytes();
+    expect(await daemon.confetctl('role', 'add', name)).toMatchObject({ code: 0 });
+    await expect.poll(logBytes).toBeGreaterThan(before);
+  }
 }
 
 /** Starts a daemon that has rendered a file from a key, which is in its database and not only in its log. */
@@ -40,7 +44,13 @@ async function startRendering(): Promise<{ daemon: Daemon; file: string }> {
     'templates/servers.hbs': '{{#each (gets "/servers/*")}}{{value}}{{/each}}',
   });
   const daemon = await Daemon.start({ args: ['--confdir', confdir] });
+  // Long keys on both sides, so that the daemon's own keys don't share a page with this one, and rewrite it.
+  const pad = async (prefix: string) => {
+    for (let at = 0; at < 8; at++) await daemon.confetctl('put', `${prefix}${at}`.padEnd(900, '.'), '-');
+  };
+  await pad('/r');
   await daemon.confetctl('put', '/servers/a', '10.0.0.11:80');
+  await pad('/t');
   await waitForFile(file, (text) => text === '10.0.0.11:80');
   await daemon.stop();
   await daemon.restart();
@@ -54,7 +64,7 @@ test.each([
 ])('damage that %s meets stops the member with advice, and its files are kept', async (_, text, command) => {
   const { daemon, file } = await startRendering();
   await eventually(async () => expect((await fetch(`${daemon.url}/readyz/render`)).status).toBe(200));
-  damageText(daemon, text);
+  await damageText(daemon, text);
   const result = await daemon.confetctl(
     ...command.map((arg) => arg.replace('SNAPSHOT', join(daemon.cwd, 'saved.db'))),
   );
@@ -70,7 +80,7 @@ test.each([
 test('a read that meets damage fails as unavailable, so that its client turns to another member', async () => {
   const { daemon } = await startRendering();
   await eventually(async () => expect((await fetch(`${daemon.url}/readyz/render`)).status).toBe(200));
-  damageText(daemon, '10.0.0.11:80');
+  await damageText(daemon, '10.0.0.11:80');
   const rpc = new Rpc(daemon.endpoint);
   const outcome = await rpc.outcome(KVService.range, range('/servers/a'));
   rpc.close();

@@ -9,8 +9,8 @@ import { DISK_FULL } from '../../support/messages.js';
 /** A commit writes and syncs the first file, and a checkpoint the second. */
 const COMMIT = '*/state.db-wal';
 const CHECKPOINT = '*/state.db';
-/** Some dozens of such values cause a checkpoint. */
-const VALUE_BYTES = 100_000;
+/** A few such values cause a checkpoint, and 64 fill a segment of the member's own log. */
+const VALUE_BYTES = 1_000_000;
 
 async function startOnFaultyDisk() {
   const disk = new FaultyDisk(scratch());
@@ -90,18 +90,18 @@ describe.skipIf(!hasCompiler)('a member', () => {
   });
 
   test.each([
-    ['its state', '*/snap/*', `${DISK_FULL} for the state`],
-    ['all of its files', '*', DISK_FULL],
+    ['the state', '*/snap/*'],
+    ['the next WAL segment', '*/wal/*'],
   ])(
-    'serves reads while a disk quota stops the writes to %s, and recovers by itself',
-    async (_, files, warning) => {
+    'serves reads while a disk quota leaves no space for %s, and recovers by itself',
+    async (subject, files) => {
       const { disk, daemon, write, writeUntil, expectAllWrites } = await startOnFaultyDisk();
       disk.begin('quota', files);
-      await writeUntil(() => daemon.process.output.includes(warning));
+      await writeUntil(() => daemon.process.output.includes(`${DISK_FULL} for ${subject}`));
       await expectAllWrites();
 
       disk.end('quota');
-      await daemon.process.printed(/there is space for .* again/);
+      await daemon.process.printed(`there is space for ${subject} again`);
       await eventually(async () => expect(await write()).toBe(true));
       await expectAllWrites();
       expect(await daemon.stop()).toMatchObject({ code: 0 });
@@ -114,9 +114,7 @@ describe.skipIf(!hasCompiler)('a member', () => {
     const { disk, daemon, expectAllWrites } = await startOnFaultyDisk();
     await daemon.kill();
     disk.begin('quota', '*/snap/*');
-    await expect(daemon.restart()).rejects.toThrow(
-      /can't open the database in .*(EDQUOT|quota exceeded).*free space/,
-    );
+    await expect(daemon.restart()).rejects.toThrow(/can't open the database in .*No space left.*disk quota/);
     disk.end('quota');
     await daemon.restart();
     await expectAllWrites();

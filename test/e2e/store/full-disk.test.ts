@@ -78,6 +78,8 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     fill();
     const failing = await Daemon.spawn({ dataDir: join(mounted, 'data'), args: ['--no-render'] });
     await failing.process.exited;
-    expect(failing.process.output).toContain(`No space left on device: ${join(mounted, 'data')}`);
+    expect(failing.process.output).toContain(
+      `No space left on device, or in the disk quota: ${join(mounted, 'data')}`,
+    );
   });
 });

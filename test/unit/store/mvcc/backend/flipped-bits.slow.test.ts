@@ -14,6 +14,7 @@ import { NIGHTLY, repeats, SEED } from '../../../../support/nightly.js';
 import { ALL, BALLAST, createDatabase, inThisThread, keyOf, PAGE_BYTES, rowsOf } from './databases.js';
 
 const ADVICE = /is damaged.*`confetctl member remove`.*`confetctl snapshot restore`/;
+const FILE_HEADER_BYTES = 100;
 
 type Database = Awaited<ReturnType<typeof createDatabase>>;
 type Read = (from: Pick<Backend, 'get' | 'range'>) => unknown;
@@ -130,7 +131,12 @@ async function openWithEach(bits: (bytes: Buffer) => readonly Bit[]): Promise<nu
     writeFileSync(path, damaged);
     const place = `bit ${bit} of byte ${at % PAGE_BYTES} in page ${1 + Math.floor(at / PAGE_BYTES)}`;
     const expectAdvice = (error: Error) => void expect.soft(error.message, place).toMatch(ADVICE);
-    const backend = await open({ startThread: inThisThread }).catch(expectAdvice);
+    // SQLite takes some changes to the file's header for another format, or for a file that may only be read.
+    const expectRefusal = (error: Error) =>
+      void expect.soft(error.message, place).toMatch(/^can't open|is damaged/);
+    const backend = await open({ startThread: inThisThread }).catch(
+      at < FILE_HEADER_BYTES ? expectRefusal : expectAdvice,
+    );
     if (backend === undefined) {
       refusals++;
       continue;
@@ -145,10 +151,10 @@ async function openWithEach(bits: (bytes: Buffer) => readonly Bit[]): Promise<nu
   return refusals;
 }
 
-test('whichever byte of the file’s header changes, the database is right, or is refused as damaged', async () => {
+test('whichever byte of the file’s header changes, the database is right, or is refused', async () => {
   const bitsOfByte = NIGHTLY ? sequence(8) : [0, 2];
   const refusals = await openWithEach(() =>
-    sequence(100).flatMap((at) => bitsOfByte.map((bit): Bit => [at, bit])),
+    sequence(FILE_HEADER_BYTES).flatMap((at) => bitsOfByte.map((bit): Bit => [at, bit])),
   );
   expect(refusals).toBeGreaterThan(40);
 });
@@ -234,7 +240,7 @@ test('a large database is verified in the background, and before it is used once
   await expect(open()).rejects.toBeInstanceOf(DamagedStateError);
 });
 
-test('writes during the verification in the background are not taken for damage, and hide none', async () => {
+test('writes during the verification in the background are not taken for damage, and don’t keep it from ending', async () => {
   const rows = 3_000;
   // The last table, so that all others are verified before this damage is found.
   const last: Write = { table: 'meta', key: 'last', value: Buffer.from('the last value') };
@@ -249,10 +255,15 @@ test('writes during the verification in the background are not taken for damage,
     value: random.below(3) === 0 ? undefined : Buffer.alloc(random.below(10_000)),
   });
   let batches = 0;
-  const writeForever = async () => {
-    for (; ; batches++) await backend.write(Array.from({ length: 100 }, change));
+  // Each batch lets the verification take a step, and adds rows at the end of the table and of its index.
+  const writeMany = async () => {
+    for (; batches < 200; batches++)
+      await backend.write([
+        ...Array.from({ length: 100 }, change),
+        { table: 'latest', key: keyOf(2 * rows + batches), value: Buffer.alloc(1) },
+      ]);
   };
-  await expect(writeForever()).rejects.toThrow('a value in table meta does not match its checksum');
+  await expect(writeMany()).rejects.toThrow('a value in table meta does not match its checksum');
   expect(batches).toBeGreaterThan(5);
   expect(onFailure).toHaveBeenCalledOnce();
 });

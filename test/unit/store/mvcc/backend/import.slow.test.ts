@@ -13,10 +13,11 @@ const contents = (backend: Backend) => TABLES.map((table) => backend.range(table
 
 /** The bytes of a copy. `isAccepted` imports bytes, which must be refused as damaged, or have all rows of the copy. */
 async function createCopy() {
+  const random = new Prng(1);
   const rows = Array.from({ length: 600 }, (_, at) => ({
     table: at % 3 === 0 ? ('past' as const) : ('latest' as const),
     key: `key${at}`.repeat(1 + (at % 9)),
-    value: Buffer.alloc(at % 200 === 1 ? 20_000 : at % 300, `${at};`),
+    value: Buffer.from(Array.from({ length: at % 200 === 1 ? 20_000 : at % 300 }, () => random.below(256))),
   }));
   const removals = rows.filter((_, at) => at % 5 === 0).map((row) => ({ ...row, value: undefined }));
   const { root, open } = await createDatabase(rows, removals);
