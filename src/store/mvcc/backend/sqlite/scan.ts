@@ -74,6 +74,8 @@ function checkBookkeeping(connection: Connection): void {
  * Damage to a page's header can hide rows without breaking any checksum. But a table is two B-trees, which both have every
  * key. So each tree is read in full, and each of its entries is searched in the other: what is hidden in one tree is found
  * through the other, and every search for an existing key has then been seen to succeed.
+ *
+ * Each pass ends at the entry that was the last when the pass began. Otherwise steady writes would keep it from ending.
  */
 function* verifyTable(
   connection: Connection,
@@ -82,7 +84,8 @@ function* verifyTable(
 ): Steps {
   // From the index to the rows, as every read does.
   const reader = new TableReader(connection, table);
-  for (let start = ''; ; yield) {
+  const [highest] = reader.range({ start: '', end: undefined, limit: 1, reverse: true, keysOnly: true });
+  for (let start = ''; highest !== undefined && start <= highest.key; yield) {
     const rows = reader.range({ start, end: undefined, limit: STEP_ROWS }, STEP_BYTES);
     const [first, last] = [rows[0], rows.at(-1)];
     if (first === undefined || last === undefined) break;
@@ -95,7 +98,13 @@ function* verifyTable(
     SELECT CAST(max(number) AS REAL) AS lastNumber,
       count(*) FILTER (WHERE number IS NOT (SELECT rowid FROM state.${table} WHERE key = step.key)) AS unindexed
     FROM (SELECT rowid AS number, key FROM state.${table} WHERE rowid > ? ORDER BY rowid LIMIT ${STEP_ROWS}) AS step`);
-  for (let after = 0; ; yield) {
+  const { highestNumber = 0 } =
+    connection
+      .prepare<{ highestNumber: number }>(
+        `SELECT CAST(ifnull(max(rowid), 0) AS REAL) AS highestNumber FROM state.${table}`,
+      )
+      .get() ?? {};
+  for (let after = 0; after < highestNumber; yield) {
     const { lastNumber = null, unindexed = 0 } = lookUp.get(after) ?? {};
     if (lastNumber === null) break;
     if (unindexed > 0 || lastNumber <= after)
