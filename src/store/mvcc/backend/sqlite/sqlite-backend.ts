@@ -185,7 +185,7 @@ export class SqliteBackend implements Backend {
       await this.#scan('copy', target);
       return await openCopy(disk, target);
     } catch (cause) {
-      const error = isCorruption(cause) ? this.#fail(cause) : copyError(target, cause);
+      const error = isCorruption(cause) ? this.#fail(cause) : copyError(target, this.#failure ?? cause);
       await SqliteBackend.remove(target, disk);
       throw error;
     }
