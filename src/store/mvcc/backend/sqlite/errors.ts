@@ -40,6 +40,9 @@ export function isCorruption(error: unknown): boolean {
   return primary === ResultCode.CORRUPT || primary === ResultCode.NOTADB;
 }
 
+/** What the result code `FULL` means. */
+export const OUT_OF_SPACE = 'No space left on device, or in the disk quota';
+
 /** Explains why a database that was in use can't be used any more, and what to do. */
 export function failureError(directory: string, cause: unknown): ConfetdError {
   if (isCorruption(cause)) return damagedError(directory, cause, 'Check the disk');
@@ -60,11 +63,12 @@ export function openError(directory: string, cause: unknown): ConfetdError {
       'Check the disk, unless the directory was copied while confetd was running: only `confetctl snapshot save` backs up a running member',
     );
   }
+  const reason = resultCode(cause) === ResultCode.FULL ? OUT_OF_SPACE : messageOf(cause);
   return new ConfetdError(
     'data_dir',
     systemCode(cause) === 'EEXIST'
       ? `${directory} is a file, so this is an etcd data directory: stop etcd and create a member from the file with \`confetctl snapshot restore ${directory} --skip-hash-check --data-dir NEW-DIRECTORY\``
-      : `can't open the database in ${directory}: ${messageOf(cause)}; check its owner, mode and free space`,
+      : `can't open the database in ${directory}: ${reason}; check its owner, mode and free space`,
     { cause },
   );
 }

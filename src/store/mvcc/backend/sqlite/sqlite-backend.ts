@@ -32,7 +32,7 @@ import {
 } from '../backend.js';
 import { removeDatabase } from '../remove-database.js';
 import { DATABASE_FILE } from './database.js';
-import { failureError, isCorruption, openError, ResultCode, resultCode } from './errors.js';
+import { failureError, isCorruption, OUT_OF_SPACE, openError, ResultCode, resultCode } from './errors.js';
 import { SqliteReader } from './reader.js';
 import { encodeBatch } from './row-format.js';
 import { WriterThread } from './writer-thread.js';
@@ -163,10 +163,7 @@ export class SqliteBackend implements Backend {
       this.#reader?.refresh();
     } catch (cause) {
       if (resultCode(cause) === ResultCode.FULL)
-        throw new BackendFullError(
-          `No space left on device, or in the disk quota: ${this.#options.directory}`,
-          { cause },
-        );
+        throw new BackendFullError(`${OUT_OF_SPACE}: ${this.#options.directory}`, { cause });
       if (isCorruption(cause)) throw this.#fail(cause);
       this.#failure ??= cause;
       throw this.#failure;

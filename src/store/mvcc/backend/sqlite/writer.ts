@@ -41,6 +41,14 @@ export class SqliteWriter {
 
   /** Opens the database, and recovers from a crash. With `mayCreate`, a missing or empty file becomes a new database. */
   open(mayCreate: boolean): void {
+    try {
+      this.#open(mayCreate);
+    } catch (error) {
+      throw this.#explain(error);
+    }
+  }
+
+  #open(mayCreate: boolean): void {
     const connection = connect(this.#directory, 'rwc');
     this.#openConnection = connection;
     // An automatic checkpoint would hide its errors, such as a failed sync.
@@ -53,6 +61,8 @@ export class SqliteWriter {
       connection.exec('COMMIT');
     }
     checkSchema(connection);
+    // SQLite silently opens a file for reading if it may not write it. This statement then fails, and changes nothing.
+    connection.exec('DELETE FROM state.history WHERE false');
     // If the last process died before a sync, or the sync failed, some batches are only in the page cache. The
     // checkpoint writes them again and syncs them, before the member relies on them.
     this.checkpoint();
