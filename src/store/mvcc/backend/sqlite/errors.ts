@@ -6,6 +6,8 @@ export const ResultCode = {
   CORRUPT: 11,
   FULL: 13,
   NOTADB: 26,
+  /** The file ends within a page. */
+  IOERR_SHORT_READ: 522,
   IOERR_WRITE: 778,
   /** The index of the write-ahead log can't grow. */
   IOERR_SHMSIZE: 4_874,
@@ -36,8 +38,11 @@ export function resultCode(error: unknown): number | undefined {
 }
 
 export function isCorruption(error: unknown): boolean {
-  const primary = (resultCode(error) ?? 0) & 0xff;
-  return primary === ResultCode.CORRUPT || primary === ResultCode.NOTADB;
+  const code = resultCode(error) ?? 0;
+  const primary = code & 0xff;
+  return (
+    primary === ResultCode.CORRUPT || primary === ResultCode.NOTADB || code === ResultCode.IOERR_SHORT_READ
+  );
 }
 
 /** What the result code `FULL` means. */
