@@ -108,6 +108,27 @@ test('a damaged page of a large database that a start reads at once ends each st
   }
 });
 
+test.each([
+  ['a changed bit', (log: Buffer) => log.fill(log.readUInt8(100) ^ 1, 100, 101)],
+  ['a truncation', (log: Buffer) => log.subarray(0, log.length / 2)],
+])('after a kill, %s in SQLite’s write-ahead log loses no write', async (_, damage) => {
+  const daemon = await Daemon.start({ args: ['--no-render'] });
+  await daemon.stop();
+  await daemon.restart();
+  const log = `${databaseOf(daemon)}-wal`;
+  for (const value of ['first value', 'second value']) {
+    await daemon.confetctl('put', value, value);
+    await expect.poll(() => readFileSync(log).includes(value)).toBe(true);
+  }
+  await daemon.kill();
+  // SQLite silently drops the batches from the damage on. The member's own log still has their entries.
+  writeFileSync(log, damage(readFileSync(log)));
+  await daemon.restart();
+  expect(await daemon.confetctl('get', '--prefix', '', '--print-value-only')).toMatchObject({
+    stdout: 'first value\nsecond value\n',
+  });
+});
+
 test('files are blocked while the CORRUPT alarm is raised, also after a restart', async () => {
   const { daemon, file } = await startRendering();
   const readiness = async () => (await fetch(`${daemon.url}/readyz/render`)).text();

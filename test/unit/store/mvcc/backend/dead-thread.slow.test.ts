@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { startStateThread } from '../../../../../src/main/threads/start.js';
 import { toFatalError } from '../../../../../src/store/member/halt.js';
 import type { Write } from '../../../../../src/store/mvcc/backend/backend.js';
@@ -61,6 +61,25 @@ test('a writing thread that dies before it has copied fails the copy', async () 
   await endThread();
   await refused;
   await expectCleanFailure();
+});
+
+test('closing doesn’t wait for a write that hangs', async () => {
+  const { open } = await createDatabase();
+  let isHanging = false;
+  const startThread = (directory: string) => {
+    const thread = startStateThread(directory);
+    onTestFinished(async () => void (await thread.terminate()));
+    const post = thread.postMessage.bind(thread);
+    thread.postMessage = (...args) => (isHanging ? undefined : post(...args));
+    return thread;
+  };
+  const backend = await open({ startThread });
+  isHanging = true;
+  const settled = vi.fn();
+  backend.write(rowsOf(1, 1)).then(settled, settled);
+  expect(backend.range('latest', ALL)).toEqual([]);
+  await backend.close();
+  expect(settled).not.toHaveBeenCalled();
 });
 
 test.each([
