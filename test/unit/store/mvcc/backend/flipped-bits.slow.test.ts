@@ -130,13 +130,11 @@ async function openWithEach(bits: (bytes: Buffer) => readonly Bit[]): Promise<nu
     for (const name of readdirSync(directory)) rmSync(join(directory, name));
     writeFileSync(path, damaged);
     const place = `bit ${bit} of byte ${at % PAGE_BYTES} in page ${1 + Math.floor(at / PAGE_BYTES)}`;
-    const expectAdvice = (error: Error) => void expect.soft(error.message, place).toMatch(ADVICE);
     // SQLite takes some changes to the file's header for another format, or for a file that may only be read.
-    const expectRefusal = (error: Error) =>
-      void expect.soft(error.message, place).toMatch(/^can't open|is damaged/);
-    const backend = await open({ startThread: inThisThread }).catch(
-      at < FILE_HEADER_BYTES ? expectRefusal : expectAdvice,
-    );
+    const refusal = at < FILE_HEADER_BYTES ? /^can't open|is damaged/ : ADVICE;
+    const backend = await open({ startThread: inThisThread }).catch((error) => {
+      expect(error.message, place).toMatch(refusal);
+    });
     if (backend === undefined) {
       refusals++;
       continue;
@@ -145,7 +143,10 @@ async function openWithEach(bits: (bytes: Buffer) => readonly Bit[]): Promise<nu
     await backend
       .write(added)
       .then(() => [backend.range('latest', ALL), backend.range('past', ALL).length])
-      .then((found) => expect(found, place).toEqual([expected, added.length]), expectAdvice);
+      .then(
+        (found) => expect(found, place).toEqual([expected, added.length]),
+        (error) => expect(error.message, place).toMatch(ADVICE),
+      );
     await backend.close();
   }
   return refusals;
