@@ -38,7 +38,7 @@ export function connect(directory: string, mode: Mode): Connection {
 export function attach(connection: Connection, name: string, directory: string, mode: Mode): void {
   connection
     .prepare(`ATTACH ? AS ${name}`)
-    .run(`${pathToFileURL(`${directory}/${DATABASE_FILE}`)}?mode=${mode}`);
+    .run(`${pathToFileURL(`${directory}/${DATABASE_FILE}`).href}?mode=${mode}`);
 }
 
 /** Discards the open transaction, if there is one. After some errors, SQLite has done that already. */

@@ -229,7 +229,8 @@ export class SqliteBackend implements Backend {
    * transaction lasts only for an iteration of the event loop. Between batches it stays open, since nothing changes.
    */
   #refreshSoon(): void {
-    this.#refresh ??= setImmediate(() => {
+    if (this.#refresh !== undefined) return;
+    this.#refresh = setImmediate(() => {
       this.#refresh = undefined;
       this.#reader?.refresh();
     });
@@ -312,8 +313,14 @@ async function* receive(
 async function openCopy(disk: Disk, directory: string): Promise<BackendCopy> {
   const path = `${directory}/${DATABASE_FILE}`;
   const file = await disk.open(path, 'read');
+  let bytes: number;
+  try {
+    bytes = await file.size();
+  } finally {
+    await file.close();
+  }
   return {
-    bytes: await file.size().finally(() => file.close()),
+    bytes,
     directory,
     chunks: () => disk.stream(path),
     close: async (pause) => {

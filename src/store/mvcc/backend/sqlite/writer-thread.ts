@@ -45,7 +45,7 @@ export class WriterThread {
     const die = (reason: string) => {
       if (this.#death !== undefined) return;
       this.#death = new Error(`the thread that writes it has ended (${reason})`);
-      for (const { reject } of this.#pending.values()) reject(this.#death);
+      for (const call of this.#pending.values()) call.reject(this.#death);
       this.#pending.clear();
       onDeath(this.#death);
     };
