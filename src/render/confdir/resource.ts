@@ -83,6 +83,7 @@ export function readResource(
   const isBlind = checkCmd !== undefined && action === undefined && !namesSrc(checkCmd);
   if (isBlind) fields.warning('check_cmd', BLIND_CHECK);
   const role = readRole(fields, declaration?.recipe, group !== undefined);
+  const minEntries = fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER);
   const resource = {
     name,
     position: fields.position,
@@ -101,8 +102,8 @@ export function readResource(
     ...(isBlind && { blindCheckCmd: checkCmd }),
     service: undefined,
     // With `prune`, an empty store would remove the files of all items. `ForEach.mayBeEmptied` is the exception.
-    minEntries:
-      fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER) ?? (forEach?.prune === true ? 1 : 0),
+    minEntries: minEntries ?? (forEach?.prune === true ? 1 : 0),
+    ...(minEntries === 0 && { mayBeEmpty: true }),
     keepExpired: readKeepExpired(fields, { prefix, subtrees }, env),
     createDestDirs: fields.boolean('create_dest_dirs') ?? false,
     onDrift: fields.choice('on_drift', ['repair', 'report']) ?? 'repair',

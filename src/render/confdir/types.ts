@@ -111,6 +111,8 @@ export interface Resource extends ReloadSettings {
    * this is the minimum number of items below which no file of a removed item is deleted.
    */
   readonly minEntries: number;
+  /** `min_entries = 0` is written out: having no keys is normal, so it is neither doubted nor warned of. Items inherit this. */
+  readonly mayBeEmpty?: boolean;
   /** The directories, with the prefix, at or below which the file keeps leased keys that expire together. */
   readonly keepExpired: readonly string[];
   readonly createDestDirs: boolean;
