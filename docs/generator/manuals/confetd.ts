@@ -21,7 +21,7 @@ const TEMPLATE_WITHOUT_CONFD = section(
     '`confetd render --template IN:OUT` renders the template IN to the file OUT, without a resource. If you give several templates and one fails, nothing is printed or written, and no command is run.',
   ),
   paragraph(
-    'What causes the warning `TemplateMistake` in a resource, such as printing an unset `.Env.PORT`, is an error here. Only a word such as `off` that a Go condition takes for true remains a warning.',
+    'What causes the warning `TemplateMistake` in a resource, such as printing an unset `.Env.PORT`, is an error here. Only a word such as `off` in a condition remains a warning.',
   ),
   paragraph(
     'The template sees all keys, and finds its partials and includes next to IN, or in the working directory if IN is `-`. If no template reads a key, confetd contacts no backend. If you name no backend, it reads this host’s store, and fails at once if that isn’t running.',

@@ -46,7 +46,7 @@ export interface Resource extends ReloadSettings {
   readonly includeDirectory?: string;
   /** Set if the template isn't in CONFDIR/templates, beside which the helpers otherwise are. */
   readonly helpersDirectory?: string | undefined;
-  /** Set for `--template`, which confd lacks: a `TemplateMistake` is an error, unless it is a false word in a Go condition. */
+  /** Set for `--template`, which confd lacks: a `TemplateMistake` is an error, unless it is about a false word such as `off`. */
   readonly rejectsMistakes?: boolean;
   /** Replace `{{` and `}}` in a Go template and the files that it includes. */
   readonly delimiters?: readonly [left: string, right: string] | undefined;

@@ -69,7 +69,7 @@ export async function findRejections(
   const rejections: Rejection[] = [];
   for await (const { resource, template, renderer, ...file } of filesToTry(name, parts)) {
     if (resource === undefined || resource.absent || template === undefined) continue;
-    for (const lookups of renderer.tryKeys({ resource, template, keys, mayBeEmpty: () => true }))
+    for (const lookups of renderer.tryKeys({ resource, template, keys }))
       for (const problem of lookups.validate(name, value)) {
         if (problem === undefined) return [];
         rejections.push({ ...file, dest: resource.dest, template: resource.src, problem });

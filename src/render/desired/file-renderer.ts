@@ -36,7 +36,7 @@ export interface Rendered extends Omit<RenderResult, 'text'> {
 }
 
 /** The input of one render. Its keys must not change meanwhile, because a render with lookups is asynchronous. */
-export interface RenderInput extends Required<Pick<RenderContext, 'mayBeEmpty'>> {
+export interface RenderInput {
   readonly resource: Resource;
   readonly template: Template;
   readonly keys: Mirror;
@@ -240,7 +240,7 @@ export class FileRenderer {
   }
 
   #contextOf(
-    { resource, mayBeEmpty }: RenderInput,
+    { resource }: RenderInput,
     keys: MirrorView,
     nowMs: number,
     inputs = this.#inputs,
@@ -249,7 +249,6 @@ export class FileRenderer {
     const { src, dest, item, renderTimeoutMs, maxOutputBytes } = resource;
     return {
       keys,
-      mayBeEmpty,
       env: inputs.watch(environmentOf(resource, env)),
       src,
       dest,

@@ -12,8 +12,6 @@ export interface Policy {
   readonly joinsRollouts: boolean;
   /** Whether an existing file stays while the store has none of its keys, unless its record shows that it never had any. */
   readonly distrustsEmptyStore: boolean;
-  /** Whether a loop without an else part fails for a directory without keys, unless the file's record has that list. */
-  readonly rejectsUnknownLists: boolean;
   /** Whether files are only evaluated: nothing is locked or created, and a paused file is rendered like any other. */
   readonly isDryRun: boolean;
   /** Whether the log is the result of the run, as in confd: it shows how each file differs, and every problem is an error. */

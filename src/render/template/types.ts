@@ -124,8 +124,6 @@ export interface RenderContext {
   readonly dest: string;
   /** The item of a `for_each`, available as `@item` and `@name`. */
   readonly item?: { readonly key: string; readonly name: string };
-  /** Whether a Handlebars loop without an else part only warns if this directory has no keys. By default, it fails. */
-  readonly mayBeEmpty?: (directory: string) => boolean;
   /** Whether warnings must not quote any part of the output. */
   readonly isSensitive?: boolean;
   /** Time for `datetime` in Unix milliseconds. It stays the same until a dependency changes. */
@@ -157,7 +155,7 @@ export interface RenderResult {
   readonly mistakes?: readonly string[];
   /** Where a Go template has its mistakes. `file` is only a base name. */
   readonly mistakePositions?: readonly ErrorPosition[];
-  /** Whether all mistakes are words such as `off` that a Go condition has taken for true, which may be what was meant. */
+  /** Whether all mistakes are about words such as `off` in conditions, where the result may be what was meant. */
   readonly hasOnlyFalseWords?: boolean;
 }
 

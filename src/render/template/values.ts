@@ -150,6 +150,13 @@ export function isTruthy(value: Value): boolean {
   return Boolean(value);
 }
 
+/** Whether functions such as `default` take a value for empty. In Go, as in Sprig, that includes 0 and false. */
+export function isEmpty(value: Value, language: 'handlebars' | 'go'): boolean {
+  const isNumberOrBoolean =
+    typeof value === 'number' || value instanceof Float64 || typeof value === 'boolean';
+  return !isTruthy(value) && (language === 'go' || !isNumberOrBoolean);
+}
+
 /** Maximum length of a string in an error message, because the string may be long or a secret. */
 const MAX_SHOWN_LENGTH = 40;
 

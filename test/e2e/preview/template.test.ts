@@ -123,11 +123,12 @@ test('a directory is rendered without its partials, with the umask, and then the
   expect(await sh('render env --template missing.tmpl -- echo ran')).toMatchObject({ code: 1, stdout: '' });
 });
 
-test('a mistake in a template starts no program, but a false word in a Go condition only warns', async () => {
+test('a mistake in a template starts no program, but a false word in a condition only warns', async () => {
   const { cwd, sh, out } = workspace();
   const conditions = '{{if "off"}}x{{end}}'.repeat(6);
   writeFiles(cwd, {
     'words.tmpl': conditions,
+    'words.hbs': 'x{{#if DEBUG}}debug = {{DEBUG}}{{/if}}',
     'order.tmpl': '{{default .Env.OTHER "none"}}',
     'unset.tmpl': `${conditions}{{.Env.NONE}}`,
     'block.hbs': '{{#each (list 1)}}{{default 1 app.port}}{{/each}}',
@@ -148,7 +149,13 @@ test('a mistake in a template starts no program, but a false word in a Go condit
     stdout: 'xxxxxx',
     stderr: expect.stringContaining('counts as true'),
   });
-  expect((await sh('render env --strict --template words.tmpl')).code).toBe(1);
+  expect(await sh('DEBUG=false render env --template words.hbs:out -- cat out')).toMatchObject({
+    code: 0,
+    stdout: 'x',
+    stderr: expect.stringContaining('counts as false'),
+  });
+  for (const template of ['words.tmpl', 'words.hbs'])
+    expect((await sh(`DEBUG=false render env --strict --template ${template}`)).code).toBe(1);
 });
 
 test('a directory can be rendered into itself repeatedly', async () => {

@@ -2,7 +2,7 @@
 
 import type { FunctionContext } from '../function.js';
 import { isTrueOperand } from '../switches.js';
-import { isTruthy, type Value } from '../values.js';
+import { isEmpty, isTruthy, type Value } from '../values.js';
 import { matchesPartOf } from './regex.js';
 
 /** An argument as the template has it. `literal` is undefined if the argument varies. */
@@ -12,7 +12,10 @@ export interface WrittenArgument {
 }
 
 /** If the arguments are in a wrong order, returns the position of the misplaced one, and the position where it belongs. */
-type Rule = (literals: readonly Value[], isGo: boolean) => readonly [from: number, to: number] | false;
+type Rule = (
+  literals: readonly Value[],
+  language: FunctionContext['language'],
+) => readonly [from: number, to: number] | false;
 
 const varies = (literal: Value): boolean => literal === undefined;
 const isText = (literal: Value): literal is string => typeof literal === 'string';
@@ -32,16 +35,18 @@ const patternFirst: Rule = ([pattern, text]) =>
 const RULES: ReadonlyMap<string, Rule> = new Map(
   Object.entries<Rule>({
     // In Go, the order of dockerize is reported with an empty fallback too: an unset variable would print `<no value>`.
-    default: ([fallback, value], isGo) =>
-      varies(fallback) && (isTruthy(value) || (isGo && !varies(value) && value !== false)) && [0, 1],
+    default: ([fallback, value], language) =>
+      varies(fallback) &&
+      (language === 'go' ? !varies(value) && value !== false : !isEmpty(value, language)) && [0, 1],
     ifAbsent: ([fallback, value]) => varies(fallback) && !varies(value) && [0, 1],
     required: ([message, value]) => varies(message) && isTruthy(value) && [0, 1],
     ternary: ([, , condition]) => isText(condition) && [0, 2],
-    coalesce: (all) => isTruthy(all[0]) && all.some(varies) && [0, all.length - 1],
-    or: (all, isGo) => {
+    coalesce: (all, language) => !isEmpty(all[0], language) && all.some(varies) && [0, all.length - 1],
+    or: (all, language) => {
       const [first] = all;
       // confd's templates may force a condition with `or true`, or `or 1`.
-      const isChosen = isGo ? isTruthy(first) && first !== true && first !== 1 : isTrueOperand(first);
+      const isChosen =
+        language === 'go' ? isTruthy(first) && first !== true && first !== 1 : isTrueOperand(first);
       return isChosen && all.some(varies) && [0, all.length - 1];
     },
     split: textFirst,
@@ -74,7 +79,7 @@ export function wrongOrder(
 ): string | undefined {
   const move = RULES.get(name)?.(
     args.map(({ literal }) => literal),
-    language === 'go',
+    language,
   );
   if (!move) return undefined;
   const texts = args.map(({ text }) => text);

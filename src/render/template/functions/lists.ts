@@ -2,7 +2,7 @@ import { sortAsBytes } from '../../../lib/text/index.js';
 import { marshalJson, sizeCounter } from '../encoding/json.js';
 import { define, type FunctionContext } from '../function.js';
 import { withoutFinalBreak } from '../line-breaks.js';
-import { isAbsent, isTruthy, type Value } from '../values.js';
+import { isAbsent, isEmpty, type Value } from '../values.js';
 import { toText } from './print.js';
 
 /**
@@ -54,7 +54,9 @@ export const listFunctions = [
    * `compact LIST`: Omits empty items.
    * @example compact (split "a,,b" ",")
    */
-  define('compact', ['list'], 'list', (_, list) => list.filter(isTruthy)),
+  define('compact', ['list'], 'list', ({ language }, list) =>
+    list.filter((item) => !isEmpty(item, language)),
+  ),
   /**
    * `concat LIST OTHER`: Concatenates lists.
    * @example concat (list 1) (list 2)

@@ -2,7 +2,7 @@ import { compareBytes } from '../../../lib/text/index.js';
 import { argument, define, type FunctionContext, FunctionError } from '../function.js';
 import { phrase } from '../phrase.js';
 import { isTrueOperand } from '../switches.js';
-import { describeValue, Float64, isAbsent, isTruthy, type Value } from '../values.js';
+import { describeValue, Float64, isAbsent, isEmpty, type Value } from '../values.js';
 import { isDecimal } from './numbers.js';
 import { toText } from './print.js';
 
@@ -16,16 +16,21 @@ export const NUMBERS_AS_TEXT =
  */
 export const logicFunctions = [
   /**
-   * `default FALLBACK VALUE`: The value, or the fallback if the value is empty. The texts `off` and `0` are kept. The
-   * number 0 is empty, so use `ifAbsent` for numbers such as a weight from JSON.
-   * @example default 1 0
+   * `default FALLBACK VALUE`: The value, or the fallback if the value is empty. See `empty`.
+   * @example default 1 ""
    */
-  define('default', ['any', 'any'], 'any', (_, fallback, value) => (isTruthy(value) ? value : fallback), {
-    acceptsAbsent: true,
-  }),
+  define(
+    'default',
+    ['any', 'any'],
+    'any',
+    ({ language }, fallback, value) => (isEmpty(value, language) ? fallback : value),
+    {
+      acceptsAbsent: true,
+    },
+  ),
   /**
-   * `ifAbsent FALLBACK VALUE`: The value, or the fallback if the value is absent. For a key that `getv` reads, use
-   * the default of `getv` instead.
+   * `ifAbsent FALLBACK VALUE`: The value, or the fallback if the value is absent. Unlike `default`, keeps empty text,
+   * and in Go the number 0.
    * @example ifAbsent 1 0
    */
   define('ifAbsent', ['any', 'any'], 'any', (_, fallback, value) => value ?? fallback, {
@@ -35,12 +40,21 @@ export const logicFunctions = [
    * `coalesce VALUE`: The first nonempty value.
    * @example coalesce "" "x"
    */
-  define('coalesce', ['any...'], 'any', (_, ...values) => values.find(isTruthy), { acceptsAbsent: true }),
+  define(
+    'coalesce',
+    ['any...'],
+    'any',
+    ({ language }, ...values) => values.find((value) => !isEmpty(value, language)),
+    { acceptsAbsent: true },
+  ),
   /**
-   * `empty VALUE`: Whether the value is empty.
+   * `empty VALUE`: Whether the value is absent, or an empty text, list or map. In Go, the number 0 and the boolean
+   * `false` are empty too.
    * @example empty ""
    */
-  define('empty', ['any'], 'boolean', (_, value) => !isTruthy(value), { acceptsAbsent: true }),
+  define('empty', ['any'], 'boolean', ({ language }, value) => isEmpty(value, language), {
+    acceptsAbsent: true,
+  }),
   /**
    * `ternary YES NO CONDITION`: `YES` if the condition is true, and otherwise `NO`. Both are always evaluated. In
    * Handlebars, the condition can also be a text such as `on` or `off`.

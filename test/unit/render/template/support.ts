@@ -3,7 +3,7 @@ import { Mirror } from '../../../../src/render/backends/mirror.js';
 import { MirrorView } from '../../../../src/render/desired/keys/view.js';
 import { HandlebarsEngine } from '../../../../src/render/template/engines/handlebars/engine.js';
 import type { LookupCache } from '../../../../src/render/template/lookups.js';
-import type { RenderContext, Template } from '../../../../src/render/template/types.js';
+import type { RenderContext, RenderResult, Template } from '../../../../src/render/template/types.js';
 
 /** Creates a mirror with these keys at revision 7. */
 export function createMirror(keys: Readonly<Record<string, string>>, origin = 'test'): Mirror {
@@ -98,8 +98,12 @@ export async function compile(source: string, setup: RenderSetup = {}): Promise<
   return new HandlebarsEngine(disk).compile('t.hbs', 'templates');
 }
 
+export async function renderResult(source: string, setup: RenderSetup = {}): Promise<RenderResult> {
+  return (await compile(source, setup)).render(renderContext(setup));
+}
+
 export async function render(source: string, setup: RenderSetup = {}): Promise<string> {
-  return (await compile(source, setup)).render(renderContext(setup)).text;
+  return (await renderResult(source, setup)).text;
 }
 
 /** Returns the message of the `template` error with which compiling or rendering fails. */

@@ -1,9 +1,7 @@
 // Every key is text, so `false`, `off`, `no` and `0` have to be false. But in `{{#if weight}}weight {{weight}}{{/if}}`,
-// the author has only asked whether the value is set, and taking 0 for false would lose a setting. That is an error.
+// the author has only asked whether the value is set, and taking 0 for false loses a setting. That gets a warning.
 
-import { FunctionError } from '../../function.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
-import { phrase } from '../../phrase.js';
 import { isFalseWord, isTrueOperand } from '../../switches.js';
 import { Float64 } from '../../values.js';
 import { type Data, singleValue, toValue } from './data.js';
@@ -33,7 +31,7 @@ export class Condition {
     this.#includeZero = includeZero;
   }
 
-  /** `args` are the values of the operands. Throws if a false word skips the only part that prints it. */
+  /** `args` are the values of the operands. Warns if a false word skips the only part that prints it. */
   holds(run: HandlebarsRun, args: readonly Data[]): boolean {
     const { whenTrue, whenFalse } = this.#branches;
     const values = args.map((arg, index) => {
@@ -50,7 +48,8 @@ export class Condition {
       isFalseWord(value) &&
       (this.operands[index]?.sources ?? []).some((id) => skipped.has('print', id) && !taken.has('print', id));
     const ifTheyWereTrue = values.map((value, index) => isLost(value, index) || value);
-    if (this.#test(run, ifTheyWereTrue) !== result) rejectFalseWord(run, values.find(isLost));
+    const lost = this.operands[values.findIndex(isLost)];
+    if (lost !== undefined && this.#test(run, ifTheyWereTrue) !== result) run.reportFalseWord(lost.text);
     return result;
   }
 
@@ -72,31 +71,23 @@ function operandsOf(expression: Expression): readonly Expression[] {
   return expression.operator?.args.flatMap(operandsOf) ?? [expression];
 }
 
-/** For a call whose result is printed: fails if it drops a false word, as `or weight 1` would. */
+/** For a call whose result is printed: warns if it drops a false word, as `or weight 1` would. */
 export function checkPrintedChoice(
   run: HandlebarsRun,
   name: 'or' | 'ternary',
   args: readonly Expression[],
   values: readonly Data[],
 ): void {
+  const check = (index: number): void => {
+    if (isFalseWord(withoutFinalBreak(values[index]))) run.reportFalseWord(args[index]?.text ?? name);
+  };
   if (name === 'ternary') {
     const [whenTrue, whenFalse, condition] = args.map(({ sources }) => sources);
-    if (condition?.some((id) => whenTrue?.includes(id) && !whenFalse?.includes(id)))
-      rejectFalseWord(run, values[2]);
+    if (condition?.some((id) => whenTrue?.includes(id) && !whenFalse?.includes(id))) check(2);
     return;
   }
-  for (const value of values.slice(0, -1)) {
-    rejectFalseWord(run, value);
+  for (const [index, value] of values.slice(0, -1).entries()) {
+    check(index);
     if (isTrueOperand(toValue(value, () => run.tick()))) return;
   }
-}
-
-function rejectFalseWord(run: HandlebarsRun, data: Data): void {
-  const value = withoutFinalBreak(data);
-  if (typeof value !== 'string' || !isFalseWord(value)) return;
-  // This lets the error name the key that has this value.
-  run.beforeCall([value]);
-  throw new FunctionError(
-    phrase`the text "${value}" counts as false, so it would be left out: to print it whenever it is set, write {{#unless (empty \u2026)}} or (default \u2026); to leave it out, test (ne \u2026 "${value}")`,
-  );
 }

@@ -126,7 +126,10 @@ function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directo
   const reason = isLoop ? phrase`: there is no key below ${key}` : phrase`: key does not exist: ${key}`;
   const error = () =>
     absentError(run, start, { ...path, need }, reason, variableToSet(keys, absent.path, isLiteral));
-  if (isLoop && run.allowEmptyLoop(path, absent.path, error)) return [];
+  if (isLoop) {
+    run.reportEmptyLoop(path, error);
+    return [];
+  }
   keys.onMissing?.();
   throw error();
 }
@@ -141,7 +144,7 @@ function absentError(
   const advice = variableAdvice(missingVariable);
   const meant = suggestion(run.scope, start, path);
   const joint = advice.text === '' ? ':' : ', or';
-  const forValue = meant === '' ? `${joint} give it a default, as in (ifAbsent "…" ${path.text})` : '';
+  const forValue = meant === '' ? `${joint} give it a default, as in (default "…" ${path.text})` : '';
   const remedy = path.need === 'list' ? `${joint} add an {{else}} part if the list may be empty` : forValue;
   const names = aboutNames(meant || existingFields(start, path), start, path);
   return new FunctionError(phrase`${plain(path.text)} is absent${reason}${names}${advice}${plain(remedy)}`, {

@@ -55,7 +55,7 @@ export const UNPRINTABLE = {
 function whyUnprintable(data: Exclude<Data, WithArguments>, source: string): Phrase {
   if (data instanceof Directory)
     return phrase`the directory ${quotedKey(data.keys, `${data.path}/`)}: print a key in it, loop over it with {{#each \u2026}}, or print (toJson \u2026)`;
-  if (isAbsent(data)) return phrase`absent: give it a default, as in (ifAbsent "\u2026" ${plain(source)})`;
+  if (isAbsent(data)) return phrase`absent: give it a default, as in (default "\u2026" ${plain(source)})`;
   if (data instanceof KeyValue) return plain(UNPRINTABLE.pair);
   if (isList(data)) return plain(UNPRINTABLE.list);
   return isMap(data) ? plain(UNPRINTABLE.map) : phrase`${describeValue(data)}: print a field of it`;

@@ -68,9 +68,10 @@ export class HandlebarsRun extends RenderRun {
   readonly #root: Scope;
   readonly #main: Program;
   readonly #misplacedNames: MisplacedNames;
-  readonly #mayBeEmpty: RenderContext['mayBeEmpty'];
   /** The warnings about loops over directories without keys, one for each place in the template. */
   readonly #emptyLoops = new Map<Name, string>();
+  /** The warnings about values such as `off` that were left out, one for each place in the template. */
+  readonly #falseWords = new Map<SourceLocation, string>();
   readonly #partials: Record<string, Program> = Object.create(null);
   readonly #options: RuntimeOptions;
 
@@ -79,7 +80,6 @@ export class HandlebarsRun extends RenderRun {
     const root = new Directory(context.keys, '');
     this.#root = new Scope(root);
     this.#misplacedNames = new MisplacedNames(root);
-    this.#mayBeEmpty = context.mayBeEmpty;
     this.scope = this.#root;
     this.#location = start;
     this.#main = main;
@@ -127,20 +127,25 @@ export class HandlebarsRun extends RenderRun {
       () => this.#main(this.#root, this.#options),
       (error) => this.withPosition(error),
     );
-    const mistakes = [...this.#emptyLoops.values(), ...this.#misplacedNames.mistakes()].slice(
-      0,
-      MAX_MISTAKES,
-    );
-    return mistakes.length === 0 ? result : { ...result, mistakes };
+    const graver = [...this.#emptyLoops.values(), ...this.#misplacedNames.mistakes()];
+    const mistakes = [...graver, ...this.#falseWords.values()].slice(0, MAX_MISTAKES);
+    return mistakes.length === 0 ? result : { ...result, mistakes, hasOnlyFalseWords: graver.length === 0 };
   }
 
-  /** If a loop without an else part may take a directory without keys for empty, warns with `error` and returns true. */
-  allowEmptyLoop(name: Name, directory: string, error: () => FunctionError): boolean {
-    if (this.#mayBeEmpty?.(directory) !== true) return false;
-    if (this.#emptyLoops.has(name)) return true;
+  /** Must be called when the expression `text` isn't printed because its value is a word such as `off`. */
+  reportFalseWord(text: string): void {
+    if (this.#falseWords.has(this.#location)) return;
+    this.#falseWords.set(
+      this.#location,
+      `${describeLocation(this.#location)}: ${text} is a text such as "false", "off" or "0", which counts as false, so it is left out: to print it whenever it is set, write {{#unless (empty \u2026)}} or (default \u2026); to leave it out, compare it with ne`,
+    );
+  }
+
+  /** Must be called when a loop without an else part gets a directory without keys. `error` has the warning's text. */
+  reportEmptyLoop(name: Name, error: () => FunctionError): void {
+    if (this.#emptyLoops.has(name)) return;
     const { text, summary } = phraseOf(error());
     this.#emptyLoops.set(name, `${describeLocation(this.#location)}: ${this.isSensitive ? summary : text}`);
-    return true;
   }
 
   /** See {@link MisplacedNames}. */

@@ -54,29 +54,14 @@ describe('a loop without an else part over a directory without keys', () => {
     expect([rig.out('lb'), rig.status('lb').status?.reason?.code]).toEqual(['web=1 api=2', 'KeysMissing']);
   });
 
-  it.each([
-    ['/state', 'web=1 api=', ''],
-    [undefined, 'web=1 api=2', expect.stringContaining(ADVICE)],
-  ])(
-    'fails a one-shot without a record of the list; state directory: %s',
-    async (stateDirectory, text, error) => {
-      const { rig, write } = setUp();
-      const once = async () => {
-        const settings = { templates: '/c/templates', stateDirectory, signal };
-        return (await renderOnce([LB], rig.source, rig.deps, settings)).files[0]?.error;
-      };
-      await once();
-      rig.source.put({ '/lb/api/a': null });
-      expect([await once(), await once(), rig.out('lb')]).toEqual([error, error, text]);
-      write(`${TEMPLATE}{{#each wbe}}{{/each}}`);
-      expect(await once()).toContain(ADVICE);
-    },
-  );
+  it.each(['/state', undefined])('is empty in a one-shot; state directory: %s', async (stateDirectory) => {
+    const { rig } = setUp({ '/lb/web/a': '1' });
+    const settings = { templates: '/c/templates', stateDirectory, signal };
+    const { files } = await renderOnce([LB], rig.source, rig.deps, settings);
+    expect([files[0]?.error, rig.out('lb')]).toEqual(['', 'web=1 api=']);
+  });
 
-  it.each([
-    [true, 'warned'],
-    [false, 'failed'],
-  ])('is previewed as by a daemon only if one previews: %s', async (isForClient, finding) => {
+  it.each([true, false])('is a warning in a preview; by a daemon: %s', async (isForClient) => {
     const rig = await setUp().rig.start(LB);
     const { files } = await checkProposedKeys(
       {
@@ -90,6 +75,6 @@ describe('a loop without an else part over a directory without keys', () => {
       [LB],
       [{ key: '/lb/api/a', value: undefined }],
     );
-    expect(files.map(findingOfProposal)).toEqual([finding]);
+    expect(files.map(findingOfProposal)).toEqual(['warned']);
   });
 });

@@ -95,7 +95,6 @@ describe('arguments in the wrong order', () => {
     ['trimPrefix X X', ''],
     ['trimPrefix "v1" "v"', '1'],
     ['trimPrefix (print "shops") X', 's'],
-    ['default X false', 'shop'],
   ])('%s is legitimate', async (call, text) => {
     const template = `{{${call.replaceAll('X', X)}}}`;
     expect(await render({ text: template, keys })).toBe(text);
@@ -192,6 +191,7 @@ describe('a Go template', () => {
     ['{{define "a"}}{{if .optional}}!{{end}}{{end}}{{template "a"}}', ''],
     ['{{lt "1" "2"}}', 'true'],
     ['{{"/a" | trimPrefix "/a/b"}} {{or true .Env.PW}}', '/b true'],
+    ['{{default (getv "/app/name") false}}', 'shop'],
     ['{{.Env.PW | hasPrefix "s" | ternary "a" "b"}} {{.Env.PW | required "set PW"}}', 'a secret'],
   ])('has no warning: %s', async (source, text) => {
     expect(await go(source)).toEqual({ text, warnings: [] });

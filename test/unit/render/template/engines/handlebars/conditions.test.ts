@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { LOST_VALUE } from '../../../../../support/messages.js';
-import { compileError, render, renderError } from '../../support.js';
+import { compileError, render, renderResult } from '../../support.js';
 
 describe.each(['false', 'Off', 'NO', '0'])('the value %s', (word) => {
   const setup = {
@@ -26,7 +26,7 @@ describe.each(['false', 'Off', 'NO', '0'])('the value %s', (word) => {
     '{{#if (parseBool x)}}{{x}}{{else}}F{{/if}}',
     '{{#if x}}{{#if (eq x "all")}}T{{/if}}{{else}}F{{/if}}',
   ])('is false in %s', async (source) => {
-    expect(await render(source, setup)).toBe('F');
+    expect(await renderResult(source, setup)).toEqual({ text: 'F', warnings: [] });
   });
 
   test.each([
@@ -38,7 +38,7 @@ describe.each(['false', 'Off', 'NO', '0'])('the value %s', (word) => {
     '{{#if x}}T{{x}}{{else}}{{x}}{{/if}}',
     '{{#if (or x on)}}{{x}}{{/if}}',
   ])('is kept by %s', async (source) => {
-    expect(await render(source, setup)).toBe(word);
+    expect(await renderResult(source, setup)).toEqual({ text: word, warnings: [] });
   });
 
   test.each([
@@ -55,8 +55,21 @@ describe.each(['false', 'Off', 'NO', '0'])('the value %s', (word) => {
     '{{#*inline "p"}}{{@root.x}}{{/inline}}{{#if x}}{{> p db}}{{/if}}',
     '{{or x 1}}',
     '{{ternary x 1 x}}',
-  ])('would be lost in %s', async (source) => {
-    expect(await renderError(source, setup)).toContain(LOST_VALUE);
+  ])('is left out with a warning in %s', async (source) => {
+    expect(await renderResult(source, setup)).toEqual({
+      text: expect.stringMatching(/^1?$/),
+      warnings: [],
+      mistakes: [expect.stringContaining(LOST_VALUE)],
+      hasOnlyFalseWords: true,
+    });
+  });
+
+  test('is reported once for each place, by its name, and after graver mistakes', async () => {
+    const source = '{{#each (seq 1 9)}}{{#if @root.x}}{{@root.x}}{{/if}}{{/each}}{{#each wbe}}{{/each}}';
+    expect(await renderResult(source, setup)).toMatchObject({
+      mistakes: [expect.stringContaining('wbe is absent'), expect.stringMatching(/^t\.hbs:1:\d+: @root\.x /)],
+      hasOnlyFalseWords: false,
+    });
   });
 
   test.each(['{{#if x includeZero=true}}T{{else}}F{{/if}}', '{{#with x}}T{{else}}F{{/with}}'])(
@@ -66,6 +79,37 @@ describe.each(['false', 'Off', 'NO', '0'])('the value %s', (word) => {
     },
   );
 });
+
+describe.each(['0', '0.0', 'false', '"0"', '"false"'])('the JSON value %s', (json) => {
+  const printed = String(JSON.parse(json));
+
+  test.each([
+    '{{default 100 x}}',
+    '{{coalesce none x 100}}',
+    '{{#unless (empty x)}}{{x}}{{/unless}}',
+    '{{#each (compact (list "" x))}}{{this}}{{/each}}',
+  ])("isn't empty in %s", async (source) => {
+    const keys = { '/server': `{"x":${json}}` };
+    expect(await render(`{{#with (json server)}}${source}{{/with}}`, { keys })).toBe(printed);
+  });
+});
+
+test.each(['null', '""', '[]', '{}'])('the JSON value %s is empty', async (json) => {
+  const source = '{{#with (json server)}}{{default 1 x}} {{coalesce x 2}} {{empty x}}{{/with}}';
+  expect(await render(source, { keys: { '/server': `{"x":${json}}` } })).toBe('1 2 true');
+});
+
+test.each(['0', 'false'])(
+  '%s is false in a condition, and as a fallback it must be in its place',
+  async (value) => {
+    const keys = { '/x': value };
+    expect(await render('{{#if (fromJson x)}}T{{else}}F{{/if}} {{not (fromJson x)}}', { keys })).toBe(
+      'F true',
+    );
+    expect(await compileError(`{{default x ${value}}}`)).toContain(`write (default ${value} x)`);
+    expect(await compileError(`{{coalesce ${value} x}}`)).toContain(`write (coalesce x ${value})`);
+  },
+);
 
 test.each([
   ['{{#if a == "b"}}{{/if}}', '(eq a b)'],

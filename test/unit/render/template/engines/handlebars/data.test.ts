@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { selectorOf } from '../../../../../../src/render/desired/keys/selector.js';
-import { LOST_VALUE, NEVER_MATCHES } from '../../../../../support/messages.js';
+import { NEVER_MATCHES } from '../../../../../support/messages.js';
 import {
   compile,
   compileError,
@@ -87,19 +87,18 @@ describe('a loop over a directory without keys', () => {
   };
   const setup = { files, keys: { '/web/a/port': '1', '/web/b/port': '2', '/folder': '', '/name': 'wbe' } };
   const run = async (source: string, isSensitive = false) =>
-    (await compile(source, setup)).render({ ...renderContext(setup), mayBeEmpty: () => true, isSensitive });
+    (await compile(source, setup)).render({ ...renderContext(setup), isSensitive });
 
   test.each([
     ['{{#each wbe}}x{{/each}}', 'wbe is absent: there is no key below "/wbe" (did you mean web?)'],
-    ['{{#each services.api}}x{{/each}}', '"/services/api"'],
+    ['{{#each services.api}}x{{/each}}', '"/services/api": add an {{else}} part if the list may be empty'],
     ['{{#each web}}{{#each servers}}x{{/each}}{{/each}}', '"/web/a/servers"'],
     ['{{#each (lookup this name)}}x{{/each}}', '"/wbe"'],
     ['{{#each folder}}x{{/each}}', '"/folder"'],
     ['{{> bare servers=api}}', '"/api"'],
     ['{{> outer api}}', '"/api"'],
-  ])('%s is empty and warns once if that is allowed, and fails otherwise', async (source, message) => {
+  ])('%s is empty and warns once', async (source, message) => {
     expect(await run(source)).toMatchObject({ text: '', mistakes: [expect.stringContaining(message)] });
-    expect(await renderError(source, setup)).toContain(message);
   });
 
   test.each([
@@ -129,11 +128,8 @@ describe('no wrong file', () => {
     ['{{apq.name}}', '(did you mean app?)'],
     ['{{app.zzz}}', '(there are db, debug, name, port): give it a default'],
     ['{{zzzzz.url}}', 'key does not exist: "/zzzzz/url": give it a default'],
-    ['{{#each services.zzz}}{{/each}}', 'add an {{else}} part if the list may be empty'],
     ['{{#each services.web}}{{app.name}}{{/each}}', 'for that of the top level write @root.app.name'],
     ['{{app}}', 'app is the directory "/app/"'],
-    ['{{#if app.debug}}{{app.debug}}{{/if}}', LOST_VALUE],
-    ['{{#app.debug}}{{.}}{{/app.debug}}', '(while processing "/app/debug")'],
     ['{{#if app.db.host}}{{/if}}', 'text has no field host: parse it first'],
     [
       '{{#each hosts}}{{hostname}}{{/each}}',

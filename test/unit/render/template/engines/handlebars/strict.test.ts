@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { COMPARED_WITH_NUMBER } from '../../../../../support/messages.js';
-import { compileError, render, renderError } from '../../support.js';
+import { compileError, render, renderError, renderResult } from '../../support.js';
 
 const keys = {
   '/services/web/a': '127.0.0.1:8001',
@@ -231,7 +231,9 @@ describe('print', () => {
 
     test('hides neither a lost false word nor the key of an error', async () => {
       for (const source of ['{{#if zero}}weight {{zero}}{{/if}}', '{{or zero 1}}', '{{{or zero 1}}}'])
-        expect(await renderError(source, { keys })).toMatch(/counts as false.*processing "\/zero"/);
+        expect((await renderResult(source, { keys })).mistakes).toEqual([
+          expect.stringMatching(/zero .*counts as false/),
+        ]);
       expect(await renderError('{{int off}}', { keys })).toContain('processing "/off"');
     });
 
