@@ -248,7 +248,7 @@ export interface Hook {
   readonly subtrees: readonly string[];
   /** If an entry of `keys` is a pattern: all entries as patterns, with the prefix. */
   readonly patterns?: readonly string[] | undefined;
-  /** A deletion that leaves fewer keys blocks the hook. With 0, keys that vanish together don't block it either. */
+  /** A deletion that leaves fewer keys blocks the hook. With 0, nothing does, not even keys that seem lost. */
   readonly minEntries?: number | undefined;
   /** What happens at a put of the value that a key already has; `skip` by default. */
   readonly onUnchanged?: 'skip' | 'run' | undefined;

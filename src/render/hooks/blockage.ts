@@ -7,7 +7,7 @@ import type { Gap } from './input.js';
 export type LossCause = Omit<Loss, 'keys'>;
 
 /**
- * One period in which a hook is blocked, because its keys seem lost. A blockage knows the keys that have yet to return,
+ * One period in which a hook is blocked, because its keys seem lost. A blockage knows the keys that are missing,
  * and sums up the changes since its beginning. The sum isn't saved: the gap with which the hook resumes covers it.
  */
 export class Blockage {
@@ -26,7 +26,7 @@ export class Blockage {
       for (const key of keys) this.#addMissing(key, cause);
   }
 
-  /** The keys that have yet to return, by cause, oldest first. The array stays the same until one of them changes. */
+  /** The missing keys, by cause, oldest first. The array stays the same until one of them changes. */
   get losses(): readonly Loss[] {
     this.#losses ??= [...this.#missing.values()].map(({ cause, keys }) => ({ ...cause, keys: [...keys] }));
     return this.#losses;
@@ -53,13 +53,20 @@ export class Blockage {
     if (sum.change !== 'unchanged' && !hasComeAndGone) this.#changes.set(key, sum);
   }
 
-  /** Stops waiting for the keys of the causes that have ended. */
+  /** Ends losses. Their deletions stay among the changes. */
   endLosses(hasEnded: (cause: LossCause) => boolean): void {
     for (const [id, { cause }] of this.#missing) {
       if (!hasEnded(cause)) continue;
       this.#missing.delete(id);
       this.#losses = undefined;
     }
+  }
+
+  /** Ends losses, and removes their deletions from the changes. */
+  discardLosses(hasEnded: (cause: LossCause) => boolean): void {
+    for (const { cause, keys } of this.#missing.values())
+      if (hasEnded(cause)) for (const key of keys) this.#changes.delete(key);
+    this.endLosses(hasEnded);
   }
 
   /** Stops waiting for single keys. */
@@ -69,7 +76,7 @@ export class Blockage {
   }
 
   #addMissing(key: string, cause: LossCause): void {
-    const id = `${cause.kind}\0${cause.origin}\0${cause.path}`;
+    const id = `${cause.kind}\0${cause.origin}`;
     this.#missing.set(id, { cause, keys: (this.#missing.get(id)?.keys ?? new Set<string>()).add(key) });
     this.#losses = undefined;
   }

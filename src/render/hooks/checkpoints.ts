@@ -25,13 +25,12 @@ export interface PartialRevision {
 const LossSchema = v.object({
   /** The guard. `vanished`: the source may have lost the keys. `tooFew`: `min_entries`. */
   kind: v.picklist(['vanished', 'tooFew']),
-  /** The entry of `keys`, and the origin of its layer. */
-  path: v.string(),
+  /** The origin of the layer that had the keys. */
   origin: v.string(),
   keys: v.pipe(v.array(v.string()), v.readonly()),
 });
 
-/** Keys that seem lost, and whose return a hook waits for. */
+/** Keys whose deletion a guard keeps from a hook. */
 export type Loss = v.InferOutput<typeof LossSchema>;
 
 const PositionSchema = v.object({

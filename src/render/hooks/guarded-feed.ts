@@ -11,7 +11,7 @@ import {
   type SourcePosition,
 } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
-import { hasHistory, populatedIn } from '../guards/index.js';
+import { countKeys, entryIn, hasHistory, populatedIn } from '../guards/index.js';
 import { explain } from '../model/index.js';
 import { Blockage, type LossCause } from './blockage.js';
 import type { Checkpoint } from './checkpoints.js';
@@ -19,12 +19,14 @@ import { eventsToRun, type HookEvent } from './event.js';
 import { differences, HookFeed } from './feed.js';
 import { type HookBatch, hasWork } from './input.js';
 import { isHookKey } from './keys.js';
-import { type EmptiedEntry, emptiedEntries, type LossInput, lostEvents } from './losses.js';
 import { reasonOfBlock, situationOf } from './reasons.js';
 import type { HookBlock } from './report.js';
 
 /** `min_entries` waits for no more deleted keys than this: keys could come and go below the minimum without end. */
 const MAX_MISSING_FOR_MINIMUM = 100_000;
+
+/** The events that confetd doubts, and why. */
+type Causes = ReadonlyMap<HookEvent, LossCause>;
 
 export interface GuardedFeedOptions {
   /** Returns the hook's current settings, in which `keys` never changes. */
@@ -43,10 +45,11 @@ export interface GuardedFeedOptions {
 }
 
 /**
- * A {@link HookFeed} that leaves out puts that change nothing, and blocks the hook while its keys seem lost. A blocked
- * hook gets no events, and its checkpoint doesn't move. When the keys are back, or an operator accepts their loss, the
- * hook resumes with a gap. The block is part of the checkpoint, so it survives a restart. With `on_start`, the feed
- * also passes on the keys that exist, as soon as it has caught up with the store and isn't blocked.
+ * A {@link HookFeed} that leaves out puts that change nothing, and blocks the hook while its keys seem lost: a layer has
+ * none of them left and confetd hasn't seen their deletion, or there are fewer than `min_entries`. A blocked hook gets no
+ * events, and its checkpoint doesn't move. When there are keys again, or an operator accepts the loss, the hook resumes
+ * with a gap. The block is part of the checkpoint, so it survives a restart. With `on_start`, the feed also passes on
+ * the keys that exist, as soon as it has caught up with the store and isn't blocked.
  */
 export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconnected'> {
   readonly #options: GuardedFeedOptions;
@@ -54,8 +57,11 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   readonly #keys = new Mirror();
   /** Set while the hook is blocked. */
   #blockage: Blockage | undefined;
-  /** Entries that have lost their keys without events: while confetd was stopped, or with their store. */
-  #emptied: readonly EmptiedEntry[] = [];
+  /**
+   * Entries of `keys`, as {@link entryIn} names them, whose layer has lost all keys without events: while confetd was
+   * stopped, or with its store.
+   */
+  #emptied: readonly (LossCause & { readonly id: string })[] = [];
   #checkpoint: Checkpoint | undefined;
   #block: HookBlock | undefined;
   #hasGivenKeys = false;
@@ -113,19 +119,22 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const isBehind = snapshot.revision < batch.revision;
     const hasGap = isBehind || batch.gap !== undefined || (this.#blockage?.gap ?? 'blocked') !== 'blocked';
     // A store is trusted if there is no gap, because its history has then shown each deletion.
-    const input = this.#lossInput(
+    const doubted = this.#doubtedLayers(
       ({ origin, isIntact }) => isIntact ?? (hasHistory(origin) && (isOwnMember || (isFirst && !hasGap))),
     );
     if (isFirst || isBehind || batch.gap?.cause === 'replaced')
-      this.#emptied = emptiedEntries(input, saved?.populated ?? []);
-    // A source that has restarted empty may already have got a few keys again.
-    const lost = lostEvents(input, before, batch.events, (gone, remaining) => gone > remaining);
+      this.#emptied = doubted.flatMap((layer) =>
+        this.#options
+          .hook()
+          .subtrees.map((subtree) => ({ ...vanished(layer), id: entryIn(layer, this.#keys, subtree) }))
+          .filter(({ id }) => saved?.populated.includes(id)),
+      );
     // A lagging member may still have keys that were deleted later, so its snapshot shows no return.
     if (isFirst && !isBehind) this.#restoreBlockage(snapshot);
     // The previous process may have seen a change of any revision while the hook was blocked.
     if (isFirst && this.#blockage !== undefined)
       this.#options.onChanges({ ...batch, gap: { cause: this.#blockage.gap, revision: batch.revision } });
-    this.#deliver(batch, lost);
+    this.#deliver(batch, this.#causes(doubted, before, batch.events));
     if (saved?.isAccepted === true) this.accept();
   }
 
@@ -143,12 +152,10 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     if (batch === undefined) return;
     // A source that can only be listed reports a flush like deletions, so only known causes are trusted.
     const unexplained = batch.events.filter(({ key }) => changes.deletions?.get(key) === undefined);
-    const mayBeEmptied = this.#options.hook().minEntries === 0;
-    const input = this.#lossInput(({ origin }) => !mayRemove || hasHistory(origin) || mayBeEmptied);
-    this.#deliver(
-      batch,
-      lostEvents(input, before, unexplained, (gone, left) => gone > 1 && left === 0),
-    );
+    const doubted = unexplained.length > 1 ? this.#doubtedLayers(({ origin }) => hasHistory(origin)) : [];
+    const lost = this.#causes(doubted, before, unexplained);
+    // A single key that vanishes counts as deleted.
+    this.#deliver(batch, lost.size > 1 ? lost : undefined);
   }
 
   /** Resumes the hook although keys are missing. Returns false if it isn't blocked. */
@@ -171,13 +178,34 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     return this.#checkpoint !== undefined && this.#blockage !== undefined;
   }
 
-  #lossInput(isTrusted: (layer: LayerKeys) => boolean): LossInput {
-    const { subtrees } = this.#options.hook();
-    return {
-      subtrees,
-      keys: this.#keys,
-      isTrusted: (layer) => layer.origin === ENVIRONMENT || isTrusted(layer),
-    };
+  /** The layers that have no key left for the hook, and may have lost their data. */
+  #doubtedLayers(isTrusted: (layer: LayerKeys) => boolean): readonly LayerKeys[] {
+    const { subtrees, minEntries } = this.#options.hook();
+    if (minEntries === 0) return [];
+    return this.#keys.layers.filter(
+      (layer) => layer.origin !== ENVIRONMENT && !isTrusted(layer) && countKeys(layer, subtrees, 1) === 0,
+    );
+  }
+
+  /** Finds the events whose keys were in one of the `doubted` layers. Such an event is a put if it uncovers a default. */
+  #causes(doubted: readonly LayerKeys[], before: Mirror, events: readonly HookEvent[]): Causes {
+    return new Map(
+      doubted.flatMap((layer) => {
+        const former = before.layers[this.#keys.layers.indexOf(layer)];
+        const gone = events.filter(({ key }) => former?.get(cleanKey(key)) !== undefined);
+        return gone.map((event) => [event, vanished(layer)] as const);
+      }),
+    );
+  }
+
+  /** The keys among which a loss has to end. A default in a lower layer isn't the return of a key. */
+  #layerOf({ kind, origin }: LossCause): LayerKeys {
+    return this.#keys.layers.find((layer) => kind === 'vanished' && layer.origin === origin) ?? this.#keys;
+  }
+
+  #hasKeyAgain(cause: LossCause): boolean {
+    const hook = this.#options.hook();
+    return countKeys(this.#layerOf(cause), hook.subtrees, 1, (key) => !isHookKey(hook, key)) > 0;
   }
 
   /** Updates a saved blockage from the first snapshot: keys may have returned, and the sum of changes wasn't saved. */
@@ -185,12 +213,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const blockage = this.#blockage;
     if (blockage === undefined) return;
     const { hook, source } = this.#options;
-    // A default in a lower layer isn't the return of a key.
-    const layerOf = ({ kind, origin }: LossCause): LayerKeys =>
-      this.#keys.layers.find((layer) => kind === 'vanished' && layer.origin === origin) ?? this.#keys;
-    const isBack = (key: string, cause: LossCause): boolean =>
-      layerOf(cause).get(cleanKey(key)) !== undefined;
-    blockage.forgetKeys(isBack);
+    blockage.forgetKeys((key, cause) => this.#layerOf(cause).get(cleanKey(key)) !== undefined);
     if (source.canResume !== true || blockage.since.origin !== snapshot.origin) return;
     const missing = new Set(blockage.losses.flatMap(({ keys }) => keys));
     for (const put of differences(snapshot, undefined, blockage.since.revision))
@@ -198,15 +221,16 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   }
 
   /** Passes on a batch unless the hook is blocked. The batch may itself begin or end the block. */
-  #deliver(arrived: HookBatch, lost?: ReadonlyMap<HookEvent, LossCause>): void {
+  #deliver(arrived: HookBatch, lost?: Causes): void {
     const { hook, onChanges, onBatch } = this.#options;
-    const { subtrees } = hook();
-    const populated = populatedIn(this.#keys, subtrees);
-    this.#emptied = this.#emptied.filter(({ id }) => !populated.includes(id));
+    const { subtrees, minEntries } = hook();
+    this.#emptied = this.#emptied.filter(
+      (cause) => minEntries !== 0 && countKeys(this.#layerOf(cause), subtrees, 1) === 0,
+    );
     const blockage = this.#updateBlockage(arrived, lost);
     const isLost = blockage !== undefined && blockage.missingCount + this.#emptied.length > 0;
     this.#blockage = isLost ? blockage : undefined;
-    this.#checkpoint = this.#currentCheckpoint(populated);
+    this.#checkpoint = this.#currentCheckpoint(populatedIn(this.#keys, subtrees));
 
     const { revision, events } = arrived;
     const batch =
@@ -228,13 +252,11 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   }
 
   /** Adds a batch to the blockage, or begins one if the batch loses keys. Returns undefined if there is no blockage. */
-  #updateBlockage(
-    { events, gap }: HookBatch,
-    lost: ReadonlyMap<HookEvent, LossCause> | undefined,
-  ): Blockage | undefined {
-    const hasEnough = this.#countKeys() >= (this.#options.hook().minEntries ?? 0);
+  #updateBlockage({ revision, events, gap }: HookBatch, lost: Causes | undefined): Blockage | undefined {
+    const { minEntries } = this.#options.hook();
+    const hasEnough = this.#countKeys() >= (minEntries ?? 0);
     const needsKeys = !hasEnough && (this.#blockage?.missingCount ?? 0) < MAX_MISSING_FOR_MINIMUM;
-    const tooFew: LossCause = { kind: 'tooFew', path: '', origin: this.#keys.origin };
+    const tooFew: LossCause = { kind: 'tooFew', origin: this.#keys.origin };
     const causes = events.map(
       (event) => lost?.get(event) ?? (needsKeys && event.type === 'delete' ? tooFew : undefined),
     );
@@ -245,7 +267,11 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const blockage = (gap?.cause === 'replaced' ? undefined : this.#blockage) ?? new Blockage(since);
     blockage.gap = gap?.cause ?? blockage.gap;
     for (const [index, event] of events.entries()) blockage.add(event, causes[index]);
-    blockage.endLosses((cause) => hasEnough && cause.kind === 'tooFew');
+    if (!hasEnough) return blockage;
+    blockage.endLosses(({ kind }) => kind === 'tooFew' || minEntries === 0);
+    // A command can't be undone, so a new key releases the hook without the doubted deletions. The keys of a lagging
+    // member aren't new.
+    if (this.#keys.revision >= revision) blockage.discardLosses((cause) => this.#hasKeyAgain(cause));
     return blockage;
   }
 
@@ -277,18 +303,22 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     this.#block = block;
     if (block !== undefined && block.kind !== before?.kind)
       log.warn(
-        { hook: hook().name, guard: block.kind, keys: block.paths.join(', ') },
+        { hook: hook().name, guard: block.kind },
         `a hook is blocked: ${explain(reasonOfBlock(block, hook()), situationOf(hook().name))}`,
       );
     onChange();
   }
 
   #currentBlock(): HookBlock | undefined {
-    const causes = [...this.#emptied, ...(this.#blockage?.losses ?? [])];
-    const [first] = causes;
-    if (first === undefined) return undefined;
-    const { kind, origin } = first;
-    const paths = [...new Set(causes.filter((cause) => cause.kind === kind).map(({ path }) => path || '/'))];
-    return { kind, origin, paths, missing: this.#blockage?.missingCount ?? 0, count: this.#countKeys() };
+    const cause = this.#emptied[0] ?? this.#blockage?.losses[0];
+    if (cause === undefined) return undefined;
+    const count = this.#countKeys();
+    const isTooFew = count < (this.#options.hook().minEntries ?? 0) && this.#hasKeyAgain(cause);
+    const missing = this.#blockage?.missingCount ?? 0;
+    return { kind: isTooFew ? 'tooFew' : cause.kind, origin: cause.origin, missing, count };
   }
+}
+
+function vanished({ origin }: LayerKeys): LossCause {
+  return { kind: 'vanished', origin };
 }

@@ -1,7 +1,7 @@
 // Describes what has happened to a hook as entries of the table of reasons, so that the log and the status agree.
 
 import { printableLine, wellFormed } from '../../lib/text/index.js';
-import { backendOf } from '../guards/index.js';
+import { backendOf, entryName } from '../guards/index.js';
 import type { HookChanges, HookLoop, Reason, Situation } from '../model/index.js';
 import type { HookInput } from './input.js';
 import type { HookBlock, HookReport, HookRun } from './report.js';
@@ -15,12 +15,12 @@ export function situationOf(name: string): Situation {
 }
 
 export function reasonOfBlock(
-  { kind, paths, origin, missing, count }: HookBlock,
+  { kind, origin, missing, count }: HookBlock,
   { minEntries = 0, subtrees, patterns }: HookReport['hook'],
 ): Reason {
   return kind === 'tooFew'
     ? { code: 'TooFewKeys', count, minimum: minEntries, keys: patterns ?? subtrees, missing }
-    : { code: 'KeysMissing', kind, keys: paths, backend: backendOf(origin), missing };
+    : { code: 'KeysMissing', kind, keys: subtrees.map(entryName), backend: backendOf(origin), missing };
 }
 
 /** `backlog` is the number of all undelivered changes, including these. */

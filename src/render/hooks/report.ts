@@ -90,9 +90,8 @@ export interface HookReport {
 }
 
 /** What keeps changes from a hook. */
-export interface HookBlock extends Omit<LossCause, 'path'> {
-  readonly paths: readonly string[];
-  /** The number of keys that have yet to return. */
+export interface HookBlock extends LossCause {
+  /** The number of keys that are gone, as far as it is known. */
   readonly missing: number;
   /** The number of the hook's keys, up to `min_entries`. */
   readonly count: number;

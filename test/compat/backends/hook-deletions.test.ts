@@ -54,15 +54,18 @@ test.skipIf(peer('redis-server') === undefined)(
     await redis.kill();
     await redis.restart();
     await hook.isBlocked();
-    for (const name of 'cde') await redis.put(`/app/${name}`, 'v');
-    await hook.gets('created /app/e');
+    // The first new key releases the hook, which never gets the deletions of /app/c and /app/d.
+    for (const name of 'efg') {
+      await redis.put(`/app/${name}`, 'v');
+      await hook.gets(`created /app/${name}`);
+    }
     await redis.command(
       'EVAL',
       "for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('PEXPIRE', key, 1) end",
       '0',
     );
     await eventually(() =>
-      expect(hook.events().slice(3).sort()).toEqual(['c', 'd', 'e'].map((name) => `expired /app/${name}`)),
+      expect(hook.events().slice(5).sort()).toEqual(['e', 'f', 'g'].map((name) => `expired /app/${name}`)),
     );
   },
 );

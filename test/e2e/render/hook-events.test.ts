@@ -46,7 +46,7 @@ test('a hook with a pattern is told what has happened to its keys, and of nothin
   expect((await daemon.confetctl('why', '--local', 'h#1')).stdout).toContain('/sites/*/cert');
 });
 
-test('a truncated file blocks a hook, also after a restart, until its keys are back or accepted', async () => {
+test('a truncated file blocks a hook, also after a restart, until it has a key again', async () => {
   const { cwd, daemon, events } = await start('/app', '--backend', 'file=keys.yaml', '--backend', 'embedded');
   const blocked = (text: string) =>
     eventually(async () =>
@@ -60,13 +60,17 @@ test('a truncated file blocks a hook, also after a restart, until its keys are b
   await daemon.stop();
   await daemon.restart();
   await blocked('(2 missing)');
-  writeFiles(cwd, { 'keys.yaml': 'app: {a: one}' });
-  await blocked('(1 missing)');
   expect((await daemon.confetctl('put', '--wait', '/app/c', 'three')).code).toBe(1);
   expect((await daemon.confetctl('put', '--wait', '/other', 'x')).code).toBe(0);
   expect(events()).toEqual([]);
+  writeFiles(cwd, { 'keys.yaml': 'app: {d: four}' });
+  await eventually(() => expect(events()).toMatchObject([{ key: '/app/c' }, { key: '/app/d' }]));
+  expect((await daemon.confetctl('wait', '--local')).code).toBe(0);
+  expect((await daemon.confetctl('status', '--local')).stdout).toContain('CONFETD_GAP=blocked');
+
+  writeFiles(cwd, { 'keys.yaml': '' });
+  await blocked('(1 missing)');
   expect((await daemon.confetctl('accept', 'h#1')).stdout).toContain('resumes with a gap');
   expect((await daemon.confetctl('wait', '--local')).code).toBe(0);
-  expect(events()).toMatchObject([{ key: '/app/a' }, { key: '/app/c' }]);
-  expect((await daemon.confetctl('status', '--local')).stdout).toContain('CONFETD_GAP=blocked');
+  expect(events().slice(2)).toMatchObject([{ type: 'delete', key: '/app/d' }]);
 });

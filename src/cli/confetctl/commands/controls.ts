@@ -15,7 +15,7 @@ export const accept = command({
   description:
     'confetd blocks a file when replacing it looks unsafe: its keys are missing or older than the file, or the file was edited by hand and has on_drift = "report". Read the reason in `status` first. If the keys are right, accept writes the file from them. After a restore, or with another cluster, all files and hooks are blocked, and only --all releases them.\n\n' +
     'If the file is blocked by an invalid certificate, accept installs that certificate, but no later invalid one. If the file still has keys whose leases all expired together, accept drops those keys.\n\n' +
-    'For a HOOK, such as notify#1, the effect depends on what holds the hook up. If a run has failed or was refused, accept skips its changes and names them, and later ones are delivered. If a file has rejected the changes, accept does nothing, and says what to correct. If keys are missing, the hook resumes, and is told that it may have missed changes. If the hook waits for the files of all hosts, it runs without waiting for them.\n\n' +
+    'For a HOOK, such as notify#1, the effect depends on what holds the hook up. If a run has failed or was refused, accept skips its changes and names them, and later ones are delivered. If a file has rejected the changes, accept does nothing, and says what to correct. If keys are missing, the hook gets their deletions, and is told of a gap. If the hook waits for the files of all hosts, it runs without waiting for them.\n\n' +
     `${FILE_HELP}`,
   examples: [['confetctl accept /etc/app.conf', 'write the blocked file from the current keys']],
   flags: {

@@ -91,7 +91,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'hook.keys':
     'The hook runs when one of these keys, or a key below them, changes. An entry may be a pattern, such as `/sites/*/cert`. The default is all keys below `prefix`.',
   'hook.min_entries':
-    'Blocks the hook if a deletion or an expiry leaves fewer keys than this. If unset, only keys that seem to be lost block the hook. Set it to 0 if it is normal for all keys to disappear at once.',
+    'Blocks the hook if a deletion or an expiry leaves fewer keys than this. If unset, only keys that seem to be lost block the hook. With 0, the hook may have no keys, and gets every deletion.',
   'hook.on_unchanged': 'Whether the hook runs when a key is written with the value that it already has.',
   'hook.on_start':
     'Whether the command also gets the keys that exist, when the daemon starts and when the hook or its `keys` are new.',

@@ -1,3 +1,4 @@
+import { inSubtrees } from '../../../../src/render/backends/subtree.js';
 import type { HookState } from '../../../../src/render/hooks/index.js';
 import { parse, SHARED_KEY } from '../content.js';
 import type { SimulatedHook } from '../hooks/hook.js';
@@ -38,6 +39,10 @@ export class HookCheck {
   #floor = 0;
   /** The changes up to here can't be read from the source any more. */
   #lostThrough = 0;
+  /** Whether the hook has ever got a snapshot without keys, in place of the changes that led to it. */
+  #mayBeDoubted = false;
+  /** The revisions of such snapshots in this process, unless an operator has accepted the hook's block since. */
+  readonly #doubted = new Set<number>();
   /** The revision that the source has delivered in this process. */
   #received = 0;
   /** Whether the hook has been shown as started, so that it may not start anew. */
@@ -70,6 +75,7 @@ export class HookCheck {
     this.#attempted = undefined;
     this.#isRunning = false;
     this.#received = 0;
+    this.#doubted.clear();
     const { keys } = this.#world;
     this.#startedAt = keys.revision;
     this.#owed = new Set(
@@ -82,6 +88,13 @@ export class HookCheck {
     this.#last.clear();
     if (!isNew) {
       this.#lostThrough = revision;
+      const { keys } = this.#world;
+      const { definition, minEntries } = this.hook;
+      const isLeft = ({ key }: { key: string }) =>
+        inSubtrees(definition.subtrees, key) && keys.value(key) !== undefined;
+      if (minEntries === 0 || keys.changes(0, revision).some(isLeft)) return;
+      this.#mayBeDoubted = true;
+      this.#doubted.add(revision);
       return;
     }
     this.#check('a hook keeps its position', !this.#isEstablished, `starts anew at revision ${revision}`);
@@ -98,6 +111,16 @@ export class HookCheck {
     // The log says if the first position can't be saved.
     this.#isEstablished ||= is === 'Idle' && this.#world.diskFaults.count === this.#diskFailures;
     for (const file of this.#world.destinations) this.observe(file);
+  }
+
+  /** The hook is blocked because its keys seem lost. `isSettled`: it has had the time to read the newest keys. */
+  onDoubt(isSettled: boolean): void {
+    const left = this.#keys().filter((key) => isSettled && this.#world.keys.value(key) !== undefined);
+    this.#check(
+      'a hook is doubted only while none of its keys is left',
+      this.#mayBeDoubted && left.length === 0,
+      `is blocked with min_entries = ${this.hook.minEntries}, and has ${left.join(' ')}`,
+    );
   }
 
   /** Remembers the content of a file if a wait for it may succeed. */
@@ -148,7 +171,8 @@ export class HookCheck {
   }
 
   /** An operator accepts the hook, which skips its first failed run, and nothing that it hasn't tried. */
-  onAccept({ is }: HookState): void {
+  onAccept({ is }: HookState, isBlocked: boolean): void {
+    if (isBlocked) this.#doubted.clear();
     const isPausedAfterFailure = is === 'Paused' && this.#failed === this.#attempted;
     if (is !== 'Failed' && is !== 'Refused' && !isPausedAfterFailure) return;
     const { events = [], gapRevision } = this.#attempted ?? {};
@@ -248,6 +272,12 @@ export class HookCheck {
       this.#check(
         'a hook gets only deletions that have happened',
         hasHappened && before.some(Boolean),
+        detail,
+      );
+    if (type === 'delete')
+      this.#check(
+        'a hook gets a doubted deletion only after accept',
+        !this.#doubted.has(modRevision),
         detail,
       );
     if (change === undefined && isFromSnapshot) return;

@@ -65,6 +65,8 @@ export const HOOK_INVARIANTS = [
   'a hook with on_start has got the keys that exist',
   'an up-to-date hook has got every change',
   'a successful wait means that the hook has run',
+  'a hook is doubted only while none of its keys is left',
+  'a hook gets a doubted deletion only after accept',
   'a hook recovers',
   "a hook's picture equals the keys",
 ] as const;

@@ -39,6 +39,7 @@ export class Hooks {
       (check) => void this.#operate(check, dice.pick(['retry', 'accept'])).catch(world.onError),
       (check) => this.#edit(check),
       () => world.keys.compact(),
+      (check) => this.#loseJobs(check),
     ];
     const change = (check: HookCheck): void => this.#changeJobs(check);
     const ask = (): void => void this.#status().catch(world.onError);
@@ -68,8 +69,12 @@ export class Hooks {
 
   /** The daemon has reported that the state of a hook has changed. */
   onChange(session: RendererSession, name: string): void {
-    for (const { hook, state } of session.hooks.reports())
-      if (hook.name === name) this.checkOf(hook.subtrees).onState(state);
+    for (const { hook, state, block } of session.hooks.reports()) {
+      if (hook.name !== name) continue;
+      const check = this.checkOf(hook.subtrees);
+      check.onState(state);
+      if (block?.kind === 'vanished') check.onDoubt(false);
+    }
   }
 
   /** The check of the hook that reads these subtrees. */
@@ -115,7 +120,11 @@ export class Hooks {
       if (!statuses.some(isBehind)) break;
       for (const { check, reason } of statuses) {
         if (reason === 'HookRefused') await this.#operate(check, 'retry');
-        if (['KeysMissing', 'TooFewKeys'].includes(reason)) await this.#operate(check, 'accept');
+        if (reason === 'TooFewKeys') await this.#operate(check, 'accept');
+        // A doubted hook that has a key again must not need an operator, so it gets the time to read that key.
+        if (reason !== 'KeysMissing' || waitedMs < RECOVERY_MS / 2) continue;
+        check.onDoubt(true);
+        await this.#operate(check, 'accept');
       }
       await sleep(clock, 5_000);
     }
@@ -149,6 +158,13 @@ export class Hooks {
     if (dice.chance(0.5)) this.wait(revision).catch(onError);
   }
 
+  /** Deletes all jobs, and the history that would show it. */
+  #loseJobs({ hook }: HookCheck): void {
+    const { keys } = this.#world;
+    keys.put(Object.fromEntries(JOBS.map((job) => [`${hook.directory}/${job}`, undefined])));
+    keys.compact();
+  }
+
   #breakReceiver({ hook }: HookCheck): void {
     hook.fault = hook.fault === undefined ? this.#dice.pick(RECEIVER_FAULTS) : undefined;
     this.#world.trace.add('fault', `the ${hook.kind} is ${hook.fault ?? 'working'}`);
@@ -170,7 +186,7 @@ export class Hooks {
     if (report === undefined) return;
     const { name } = report.hook;
     checks.rates.onStimulus();
-    if (verb === 'accept') check.onAccept(report.state);
+    if (verb === 'accept') check.onAccept(report.state, report.block !== undefined);
     await host.request(`${verb} ${name}, which is ${report.state.is}`, (session) => session[verb](name));
   }
 

@@ -9,6 +9,7 @@ import { hook } from './rig.js';
 
 const pair = (name: string, value = 'v'): Pair => ({ key: `/a/${name}`, value, modRevision: 1 });
 const leased = (name: string): Pair => ({ ...pair(name), lease: { id: name, ttlMs: 9_000 } });
+const OTHER: Pair = { key: '/b/1', value: 'v', modRevision: 1 };
 const THREE = ['1', '2', '3'];
 
 /** A hook on /a that has seen `pairs`. The origin `c` is a store with a history. */
@@ -80,55 +81,124 @@ test.each([true, false])(
 describe('a source that has lost its keys', () => {
   const pairs = THREE.map((name) => pair(name));
 
-  test('blocks the whole hook until each is back, and then it gets a gap and the differences', () => {
-    const { feed, seen, reconnect, put, remove } = setup('redis:x', pairs);
-    reconnect([pair('1')]);
-    expect(feed.block).toMatchObject({ kind: 'vanished', paths: ['/a'], missing: 2 });
-    put(pair('2'));
-    put(pair('4'));
-    put(pair('5'));
-    remove('5');
-    expect([seen, feed.block?.kind, feed.checkpoint?.revision]).toEqual([[], 'vanished', 1]);
-    put(pair('3', 'w'));
-    expect([feed.block, seen]).toEqual([undefined, ['blocked', 'created /a/4 -', 'changed /a/3 v']]);
+  type Rig = ReturnType<typeof setup>;
+  const LOSSES: readonly (readonly [string, (rig: Rig) => void])[] = [
+    ['while it was disconnected', ({ reconnect }) => reconnect([])],
+    ['at once', ({ remove }) => remove(...THREE)],
+  ];
+
+  describe.each(LOSSES)('%s', (_, lose) => {
+    const lost = (settings: Partial<Hook> = {}) => {
+      const rig = setup('redis:x', pairs, settings);
+      lose(rig);
+      return rig;
+    };
+
+    test('blocks the hook until the first new key, which it gets with a gap and without the deletions', () => {
+      const { feed, seen, put } = lost();
+      expect([seen, feed.block, feed.checkpoint?.revision]).toMatchObject([
+        [],
+        { kind: 'vanished', missing: 3 },
+        1,
+      ]);
+      put(pair('4'));
+      expect([feed.block, seen]).toEqual([undefined, ['blocked', 'created /a/4 -']]);
+      expect(feed.accept()).toBe(false);
+    });
+
+    test('gives the hook only the differences of the keys that return', () => {
+      const { feed, seen, reconnect } = lost();
+      reconnect([pair('1'), pair('2', 'w')]);
+      expect([feed.block, seen]).toEqual([undefined, ['blocked', 'changed /a/2 v']]);
+    });
+
+    test('has its deletions delivered if that is accepted', () => {
+      const { feed, seen } = lost();
+      expect([feed.accept(), feed.accept(), feed.block]).toEqual([true, false, undefined]);
+      expect(seen).toEqual(['blocked', ...THREE.map((name) => `delete /a/${name} v`)]);
+    });
+
+    test('blocks the hook after a restart too, until there is a key', () => {
+      const { feed, seen, put } = lost().restart([]);
+      expect([seen, feed.block?.missing]).toEqual([[], 3]);
+      put(pair('4'));
+      expect([feed.block, seen]).toEqual([undefined, ['no_history', 'created /a/4 -']]);
+    });
+
+    test('doesn’t block the hook after a restart if a key has arrived', () => {
+      const { feed, seen } = lost().restart([pair('4')]);
+      expect([seen, feed.block]).toEqual([['no_history'], undefined]);
+    });
+
+    test('blocks a hook with min_entries until there are enough keys', () => {
+      const { feed, seen, put } = lost({ minEntries: 2 });
+      put(pair('4'));
+      expect([seen, feed.block]).toMatchObject([[], { kind: 'tooFew', count: 1 }]);
+      put(pair('5'));
+      expect([feed.block, seen]).toEqual([undefined, ['blocked', 'created /a/4 -', 'created /a/5 -']]);
+    });
+
+    test('isn’t doubted with min_entries = 0', () => {
+      const { feed, seen } = lost({ minEntries: 0 });
+      expect([feed.block, seen]).toEqual([undefined, THREE.map((name) => `delete /a/${name} v`)]);
+    });
+
+    test('has its deletions delivered when an edit sets min_entries = 0', () => {
+      const settings = {};
+      const { feed, seen } = lost(settings);
+      Object.assign(settings, { minEntries: 0 });
+      feed.refresh();
+      expect([feed.block, seen.length]).toEqual([undefined, 4]);
+    });
+
+    test('isn’t doubted while another entry of `keys` has a key', () => {
+      const rig = setup('redis:x', [...pairs, OTHER], { subtrees: ['/a', '/b'] });
+      lose({ ...rig, reconnect: () => rig.reconnect([OTHER]) });
+      expect([rig.feed.block, rig.seen.length]).toEqual([undefined, 3]);
+    });
+
+    test('keeps the hook blocked if a new key doesn’t match its pattern', () => {
+      const { feed, seen, put } = lost({ patterns: ['/a/?'] });
+      put(pair('other'));
+      expect([seen, feed.block?.kind]).toEqual([[], 'vanished']);
+      put(pair('4'));
+      expect(seen).toEqual(['blocked', 'created /a/4 -']);
+    });
   });
 
-  test('differs from one that lacks a few', () => {
+  test('differs from one that has any key left', () => {
     const { seen, reconnect } = setup('redis:x', pairs);
-    reconnect(pairs.slice(1));
-    expect(seen).toEqual(['delete /a/1 v']);
+    reconnect(pairs.slice(2));
+    expect(seen).toEqual(['delete /a/1 v', 'delete /a/2 v']);
+  });
+
+  test('differs from one whose keys go one by one', () => {
+    const { feed, seen, remove } = setup('redis:x', pairs);
+    for (const name of THREE) remove(name);
+    expect([feed.block, seen.length]).toEqual([undefined, 3]);
   });
 
   test.each([
-    [undefined, 0],
-    [0, 3],
-  ])('while it was connected: with min_entries = %s, there are %i events', (minEntries, count) => {
-    const { seen, remove } = setup('redis:x', pairs, { minEntries });
-    remove(...THREE);
-    expect(seen).toHaveLength(count);
-  });
-
-  test('blocks it after a restart too, until that is accepted', () => {
-    const first = setup('redis:x', pairs);
-    first.reconnect([]);
-    const { feed, seen } = first.restart([pair('1')]);
-    expect(seen).toEqual([]);
-    expect([feed.accept(), feed.accept()]).toEqual([true, false]);
-    expect(seen).toEqual(['no_history']);
-  });
-
-  test('doesn’t block it after a restart if the keys are back', () => {
-    const first = setup('redis:x', pairs);
-    first.reconnect([]);
-    const { feed, seen } = first.restart(pairs);
+    ['another entry of `keys` has a key', { subtrees: ['/a', '/b'] }, [OTHER]],
+    ['min_entries is 0', { minEntries: 0 }, []],
+  ])('while confetd was stopped isn’t doubted if %s', (_, settings, left) => {
+    const { feed, seen } = setup('redis:x', [...pairs, ...left], settings).restart(left);
     expect([seen, feed.block]).toEqual([['no_history'], undefined]);
   });
 
-  test('has its deletions delivered when that is accepted', () => {
-    const { feed, seen, reconnect } = setup('redis:x', pairs);
-    reconnect([pair('1')]);
-    feed.accept();
-    expect([seen, feed.block]).toEqual([['blocked', 'delete /a/2 v', 'delete /a/3 v'], undefined]);
+  test('while confetd was stopped is trusted again with a key in any entry of `keys`', () => {
+    const { feed, put } = setup('redis:x', pairs, { subtrees: ['/a', '/b'] }).restart([]);
+    expect(feed.block?.kind).toBe('vanished');
+    put(OTHER);
+    expect(feed.block).toBeUndefined();
+  });
+
+  test('isn’t trusted again because a lagging member still has the keys', () => {
+    const first = setup('c', pairs);
+    first.reconnect([]);
+    const { feed, seen } = first.restart([]);
+    feed.snapshot({ origin: 'c', revision: 1, pairs });
+    expect([seen, feed.block?.kind]).toEqual([[], 'vanished']);
   });
 
   test('while confetd was stopped delays the gap until there is a key', () => {
@@ -157,9 +227,9 @@ describe('a source that has lost its keys', () => {
     load(1);
     feed.snapshot(stack.snapshot());
     expect(feed.block).toMatchObject({ origin: 'file:1', missing: 2 });
-    load(1, pair('1'), pair('2'));
+    load(1, pair('3'));
     feed.snapshot(stack.snapshot());
-    expect([seen, feed.block]).toEqual([['blocked'], undefined]);
+    expect([seen, feed.block]).toEqual([['blocked', 'created /a/3 -'], undefined]);
   });
 });
 
