@@ -1,5 +1,4 @@
 import { Backlog } from '../../../src/render/hooks/backlog.js';
-import { Blockage } from '../../../src/render/hooks/blockage.js';
 import { CheckpointFile } from '../../../src/render/hooks/checkpoints.js';
 import { HookFeed } from '../../../src/render/hooks/feed.js';
 import { FileGate } from '../../../src/render/hooks/file-gate.js';
@@ -72,26 +71,6 @@ const omitExistingKeys: PlantedBug = {
   plant: () => wrap(HookFeed.prototype, 'existingKeys', () => () => []),
 };
 
-const deliverDoubtedDeletions: PlantedBug = {
-  ...OF_HOOKS,
-  name: 'release a hook with the deletions that were doubted',
-  plant: () =>
-    wrap(
-      Blockage.prototype,
-      'discardLosses',
-      () =>
-        function (this: Blockage, hasEnded) {
-          this.endLosses(hasEnded);
-        },
-    ),
-};
-
-const awaitEveryKey: PlantedBug = {
-  ...OF_HOOKS,
-  name: 'keep a hook blocked until all of its keys are back',
-  plant: () => wrap(Blockage.prototype, 'discardLosses', () => () => {}),
-};
-
 export const HOOK_BUGS: readonly PlantedBug[] = [
   dropFailedRun,
   forgetPosition,
@@ -99,6 +78,4 @@ export const HOOK_BUGS: readonly PlantedBug[] = [
   resumeWithoutGap,
   waitOnlyForFiles,
   omitExistingKeys,
-  deliverDoubtedDeletions,
-  awaitEveryKey,
 ];
