@@ -215,7 +215,7 @@ const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
   create_dest_dirs: ({ createDestDirs }) => createDestDirs,
   missing_key: ({ missingKey }) => missingKey,
   delimiters: ({ delimiters }) => delimiters,
-  min_entries: ({ minEntries }) => minEntries,
+  min_entries: ({ minEntries, mayBeEmpty }) => (mayBeEmpty === true ? 0 : minEntries || undefined),
   keep_expired: ({ keepExpired }) => (keepExpired.length === 0 ? undefined : keepExpired),
   refuse_empty: ({ refuseEmpty }) => refuseEmpty,
   output_format: ({ outputFormat }) => outputFormat,

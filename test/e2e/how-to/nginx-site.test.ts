@@ -4,7 +4,6 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Child } from '../../support/child.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
-import { ANY, reasonPattern } from '../../support/reasons.js';
 import { mainFile, serve, workersOf } from './nginx-host.js';
 import { Reader } from './reader.js';
 
@@ -75,7 +74,9 @@ test.skipIf(!nginx)(
   async () => {
     const { reader, run, get, status, root, before, content } = await existingHost();
     const workers = await workersOf(root);
-    for (const label of ['compare', 'store', 'install']) await reader.follow(label);
+    for (const label of ['compare', 'store']) await reader.follow(label);
+    expect(await run(reader.block('preview'))).toMatchObject({ code: 0, stdout: '' });
+    await reader.follow('install');
     await expect.poll(status).toMatch(/^up to date .*shop/m);
     expect([content(), await workersOf(root)]).toEqual([before, workers]);
 
@@ -90,18 +91,22 @@ test.skipIf(!nginx)(
   },
 );
 
-test.skipIf(!nginx)('the site stays as it is while an upstream has no valid server', async () => {
-  const { reader, daemon, run, get, status, before, content } = await existingHost();
-  await run(reader.block('install'));
-  await expect.poll(status).toMatch(/^BLOCKED .*shop/m);
-  const [first = ''] = reader.block('change').split('\n');
-  const noKeys = reasonPattern({ code: 'KeysMissing', kind: 'emptyList', keys: [`/shop/api/*${ANY}`] });
-  const blocked = { code: 1, stderr: expect.stringMatching(noKeys) };
-  expect(await run(first)).toMatchObject(blocked);
-  const invalid = await daemon.confetctl('put', '--wait', '--check=false', '/shop/api/a', 'no address');
-  expect(invalid).toMatchObject(blocked);
-  expect([content(), await get('/api/')]).toEqual([before, 'api']);
+test.skipIf(!nginx)(
+  'the preview shows an upstream without keys, and an empty store changes nothing',
+  async () => {
+    const { reader, daemon, run, get, status, before, content } = await existingHost();
+    await daemon.confetctl('put', '/shop/web/a', /server (\S+);/.exec(before)?.[1] ?? '');
+    writeFiles(reader.directory, { 'conf.d/shop.toml': reader.block('conf.d/shop.toml') });
+    const { code, stdout } = await run(reader.block('preview'));
+    expect(code).not.toBe(0);
+    expect(stdout).toMatch(/^- +server 127\.0\.0\.1:\d+;\n\+ +server 127\.0\.0\.1:9 down;$/m);
 
-  expect(await run(reader.inline('confetctl accept'))).toMatchObject({ code: 0 });
-  await expect.poll(() => get('/')).toBe('added');
-});
+    await daemon.confetctl('del', '/shop/web/a');
+    await run(reader.block('install'));
+    await expect.poll(status).toMatch(/^BLOCKED .*shop/m);
+    expect([content(), await get('/api/')]).toEqual([before, 'api']);
+
+    expect(await run(reader.inline('confetctl accept'))).toMatchObject({ code: 0 });
+    await expect.poll(() => get('/')).toContain('502');
+  },
+);

@@ -40,7 +40,7 @@ test('a host that lost its data directory blocks its files, reports that everywh
       state: 'blocked',
       reason: {
         code: 'KeysMissing',
-        steps: [{ command: `confetctl accept ${directory}/s.conf` }, { command: null }],
+        steps: [{ command: `confetctl accept ${directory}/s.conf` }, { command: null }, { command: null }],
       },
     },
   ]);

@@ -1,5 +1,6 @@
 import { isRecord } from '../../../src/lib/text/index.js';
 import { Renderer } from '../../../src/render/daemon.js';
+import { KeyGuard } from '../../../src/render/desired/key-guard.js';
 import { FileWriter } from '../../../src/render/disk/file-writer.js';
 import { Journals } from '../../../src/render/disk/journal.js';
 import { StoredRecord } from '../../../src/render/disk/records.js';
@@ -263,6 +264,24 @@ const waitForAllFiles: PlantedBug = {
     ),
 };
 
+/** Lets a file be replaced although the guard has found this kind of missing keys. */
+function ignoreMissingKeys(name: string, kind: 'vanished' | 'edited'): PlantedBug {
+  return {
+    ...OF_RENDERER,
+    name,
+    plant: () =>
+      wrap(
+        KeyGuard.prototype,
+        'checkReplacement',
+        (check) =>
+          async function (this: KeyGuard, ...args) {
+            const reason = await check.apply(this, args);
+            return reason?.code === 'KeysMissing' && reason.kind === kind ? undefined : reason;
+          },
+      ),
+  };
+}
+
 export const RENDERER_BUGS: readonly PlantedBug[] = [
   skipJournal,
   endJournalEarly,
@@ -284,4 +303,6 @@ export const RENDERER_BUGS: readonly PlantedBug[] = [
   repeatRejectedContent,
   trustFoundFile,
   waitForAllFiles,
+  ignoreMissingKeys('empty a file whose keys are lost', 'vanished'),
+  ignoreMissingKeys('apply an edit that loses a list', 'edited'),
 ];

@@ -1,6 +1,6 @@
 // What the simulated files contain. A template is `NAME VERSION`, and renders `NAME VERSION OWN SHARED end`, with the
 // values of the file's own key and of a key that all files read. So a text shows whether it is whole, and from which
-// revisions it can have been rendered.
+// revisions it can have been rendered. The template `NAME VERSION GLOB` reads only that list, which may be empty.
 
 import { ConfetdError } from '../../../src/lib/errors.js';
 import type { TemplateEngine } from '../../../src/render/template/template-engine.js';
@@ -9,6 +9,8 @@ import type { Template } from '../../../src/render/template/types.js';
 export const SHARED_KEY = '/shared';
 export const ITEMS_KEY = '/sites';
 export const BROKEN_TEMPLATE = '{{';
+/** What the template of a list writes for an empty list, and for the shared key, which it doesn't read. */
+export const NONE = '-';
 export const BUSY_PORT = 8080;
 
 /**
@@ -63,12 +65,14 @@ export function templateEngine(
 function compile(path: string, source: string | undefined, onRender: RenderListener): Template {
   if (source === undefined || source === BROKEN_TEMPLATE)
     throw new ConfetdError('template', `${path}:1:1: not a template`);
-  const [name = '', version] = source.split(' ');
+  const [name = '', version, list] = source.split(' ');
   return {
     files: [path],
     render: ({ keys, item }) => {
       const ownKey = item?.key ?? keyOf(name);
       onRender(ownKey, Number(version));
+      if (list !== undefined)
+        return { text: `${name} ${version} ${keys.glob(list)[0]?.value ?? NONE} ${NONE} end`, warnings: [] };
       const values = [ownKey, SHARED_KEY].map((key) => {
         const pair = keys.get(key);
         if (pair === undefined) throw new ConfetdError('template', `${path}:1:1: key does not exist: ${key}`);

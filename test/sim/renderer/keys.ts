@@ -17,6 +17,8 @@ export class Keys {
   #compacted = 0;
   /** The newest revision that has been delivered as a snapshot, which doesn't tell the revisions before it apart. */
   snapshotRevision = 0;
+  /** Whether a process that starts now finds all earlier revisions compacted, and so can't tell a deletion from a loss. */
+  hasLostHistory = false;
 
   constructor(world: World) {
     this.#world = world;
@@ -77,8 +79,10 @@ export class Keys {
 
   /** The source of one process. */
   source(clock: Clock): Source {
+    const compacted = () => Promise.reject(new ConfetdError('source', 'the revision is compacted'));
     return {
       name: 'simulated',
+      ...(this.hasLostHistory && { history: { loadAt: compacted, deletedAt: compacted } }),
       canResume: true,
       load: async (subtrees) => {
         await sleep(clock, this.#world.latencyMs());

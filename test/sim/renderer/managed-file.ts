@@ -1,5 +1,5 @@
 import type { Confd, Destination, FileConfig, ProgramConfig } from './confd.js';
-import { parse, SHARED_KEY } from './content.js';
+import { NONE, parse, SHARED_KEY } from './content.js';
 import type { Writer } from './disk.js';
 import { STATE_DIRECTORY } from './host.js';
 import type { Process } from './process.js';
@@ -105,7 +105,8 @@ export class ManagedFile implements Destination {
       const matches =
         rendered === undefined
           ? text === undefined && this.isItem && own === undefined
-          : rendered.own === own && rendered.shared === keys.value(SHARED_KEY, revision);
+          : rendered.own === (own ?? NONE) &&
+            [NONE, keys.value(SHARED_KEY, revision)].includes(rendered.shared);
       if (matches) revisions.push(revision);
     }
     return revisions;

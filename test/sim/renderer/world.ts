@@ -167,11 +167,14 @@ export class World {
     return service;
   }
 
-  writeTemplate(name: string, isValid: boolean): void {
+  writeTemplate(name: string, isValid: boolean, list?: string): void {
     const version = isValid ? ++this.#templateVersions : undefined;
     this.templates.set(name, version);
     this.trace.add('edit', `template ${name}: ${version ?? 'broken'}`);
-    this.disk.edit(templateOf(name), isValid ? `${name} ${version}` : BROKEN_TEMPLATE);
+    this.disk.edit(
+      templateOf(name),
+      isValid ? `${name} ${version}${list === undefined ? '' : ` ${list}`}` : BROKEN_TEMPLATE,
+    );
   }
 
   writeConfd(confd: Confd): void {

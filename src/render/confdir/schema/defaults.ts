@@ -16,7 +16,6 @@ const DEFAULTS: Readonly<Record<string, Default>> = {
   prefix: '',
   missing_key: 'error',
   prune: true,
-  'template.min_entries': 0,
   refuse_empty: false,
   render_timeout: seconds(BUILT_IN_DEFAULTS.renderTimeoutMs),
   max_output_bytes: BUILT_IN_DEFAULTS.maxOutputBytes,

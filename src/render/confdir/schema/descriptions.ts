@@ -36,7 +36,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   prune: 'With `for_each`, removes a file when its key or directory is deleted.',
 
   min_entries:
-    'Keeps the old file while the lists that the template reads have fewer valid keys than this in total.',
+    'Keeps the old file while the lists that the template reads have fewer valid keys than this in total. Set it to 0 if it is normal for the file to have no keys.',
   keep_expired:
     'Directories of servers, such as `["/services/web"]`, whose leased keys stay in the file if all of them expire together.',
   refuse_empty: 'Keeps the old file if the new one would contain only white space.',

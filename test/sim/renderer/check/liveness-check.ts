@@ -25,7 +25,6 @@ const NEED_OPERATOR: readonly string[] = [
   'RestartRequired',
   'ReloadInterrupted',
   'Modified',
-  'KeysMissing',
 ];
 /** The reasons that may last as long as that of another file. A reload fails until a blocked group gets its correction. */
 const OF_GROUP: readonly string[] = ['GroupBlocked', 'GroupRolledBack', 'ReloadFailed'];
@@ -58,6 +57,7 @@ export class LivenessCheck {
     await this.#emptyConfd();
     await this.#bootAfterRejection();
     if (hooks !== undefined) await hooks.recover();
+    if (hooks === undefined) await this.#emptyList();
     await this.#restoreStore();
     if (hooks !== undefined) await hooks.recover();
     await host.restart(10_000);
@@ -109,7 +109,7 @@ export class LivenessCheck {
     this.#world.count('recoveries with an operator');
     if (left.some((file) => left.some((other) => other !== file && this.#isBrokenEdit(other, file))))
       this.#world.countLimit('an edit that stays holds up another file');
-    for (const { dest } of left.filter((file) => ['Modified', 'KeysMissing'].includes(codeOf(file))))
+    for (const { dest } of left.filter((file) => codeOf(file) === 'Modified'))
       await host.operate(`accept ${dest}`, (session) => session.accept(dest));
     await host.retry(undefined);
     for (const service of services) service.startByHand();
@@ -326,6 +326,64 @@ export class LivenessCheck {
     for (const check of hooks?.checks ?? []) check.onDaemon();
     await setEmpty(false);
     await this.#converge('what an empty conf.d has held up is applied', CHANGE_MS);
+  }
+
+  /**
+   * The three rules of "Guards against lost keys" in life-of-a-file.md, for a file that reads one list. `#restoreStore`
+   * has the second half of rule 2. No other template can do without its keys, so `KeysMissing` is excused nowhere else.
+   */
+  async #emptyList(): Promise<void> {
+    const { host, keys, clock, checks, destinations } = this.#world;
+    const files = destinations.filter(
+      (file) =>
+        file.treatment?.file.role === 'other' &&
+        !isGrouped(file) &&
+        keys.value(file.key)?.includes(':') === false,
+    );
+    if (files.length === 0) return;
+    const file = this.#dice.pick(files);
+    const { name, key, dest } = file;
+    const edit = (list?: string): void => {
+      checks.rates.onStimulus();
+      this.#world.writeTemplate(name, true, list);
+      host.notifyOfEdit();
+    };
+    const put = async (invariant: Invariant, value: string | undefined): Promise<void> => {
+      checks.rates.onStimulus();
+      keys.put({ [key]: value });
+      await this.#converge(invariant, CHANGE_MS);
+    };
+    const expectHeld = async (invariant: Invariant, cause: () => void | Promise<void>): Promise<void> => {
+      const { text } = file;
+      await cause();
+      await sleep(clock, CHANGE_MS);
+      const status = (await checks.answers.status(await this.#daemon())).find((one) => one.dest === dest);
+      const isHeld = file.text === text && status !== undefined && codeOf(status) === 'KeysMissing';
+      this.#world.check(invariant, isHeld, `${dest} is ${file.text}`);
+    };
+
+    const follows = 'a file follows its keys, also to an empty list';
+    edit(`${key}*`);
+    await this.#converge(follows, CHANGE_MS);
+    await put(follows, undefined);
+    await put(follows, String(keys.revision + 1));
+
+    const lost = 'a file whose keys are all lost is kept until the first key';
+    await expectHeld(lost, async () => {
+      keys.setReachable(false);
+      keys.hasLostHistory = true;
+      await host.restart(10_000);
+      keys.put({ [key]: undefined });
+      keys.setReachable(true);
+    });
+    keys.hasLostHistory = false;
+    await put(lost, String(keys.revision + 1));
+
+    const edited = 'an edit that exchanges a list for an empty one is held until the old keys are gone';
+    await expectHeld(edited, () => edit(`${key}/typo/*`));
+    await put(edited, undefined);
+    edit();
+    await put('a change is applied', String(keys.revision + 1));
   }
 
   /** A restore changes keys, and removes or brings back items. The next recovery of the hooks shows that they get a gap. */

@@ -7,6 +7,14 @@ import { loadResource, problems, root, template, useDirectory, write } from './t
 useDirectory();
 
 describe('a resource', () => {
+  it.each([
+    ['', undefined],
+    ['min_entries = 0', true],
+    ['min_entries = 1', undefined],
+  ])('with %j may be empty: %s', async (setting, expected) => {
+    expect((await loadResource(template(setting)))?.mayBeEmpty).toBe(expected);
+  });
+
   it('reads every key', async () => {
     const resource = await loadResource(
       template(

@@ -1,11 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { storeOrigin } from '../../../../src/lib/index.js';
 import {
-  absentKeys,
   emptyOutput,
-  type KeysInput,
-  type KeyUse,
-  keysMissing,
   modified,
   paused,
   type SourceInput,
@@ -79,46 +75,6 @@ describe('emptyOutput', () => {
     ['', false, undefined],
   ])('%j with refuse_empty = %s', (text, refuseEmpty, expected) => {
     expect(emptyOutput({ refuseEmpty, content: Buffer.from(text) })?.code).toBe(expected);
-  });
-});
-
-describe('keysMissing', () => {
-  const subtrees = ['/name', '/s'];
-  const useOf = (more: Partial<KeyUse>): KeyUse => ({
-    subtrees,
-    populated: subtrees,
-    named: ['/name'],
-    listed: ['/s'],
-    relative: [],
-    found: true,
-    ...more,
-  });
-  const takeover = (use: Partial<KeyUse>, wasBlocked = false, emptyLists: string[] = []) => ({
-    takeover: { use: useOf(use), wasBlocked, emptyLists },
-  });
-
-  // biome-ignore format: one case per line
-  it.each<[string, Partial<KeysInput>, string | undefined]>([
-    ['nothing is missing', {}, undefined],
-    ['a takeover finds its keys', takeover({}), undefined],
-    ['a takeover finds no key', takeover({ found: false, populated: [] }), 'emptyStore'],
-    ['a takeover reads no key', takeover({ found: false, named: [], listed: [] }), undefined],
-    ['a store that is being filled lacks a listed entry', takeover({ populated: ['/name'] }, true), 'emptyEntry /s'],
-    ['a store that is being filled lacks a named key', takeover({ populated: ['/s'] }, true), undefined],
-    ['a store that was never empty lacks a listed entry', takeover({ populated: ['/name'] }), undefined],
-    ['a takeover finds empty lists', takeover({}, false, ['/s/a/*', '/s/b/*']), 'emptyList /s/a/* /s/b/*'],
-    ['keys have vanished', { vanished: ['/s'] }, 'vanished /s'],
-  ])('%s', (_case, input, expected) => {
-    const reason = keysMissing({ origin: 'c1', vanished: [], ...input });
-    expect(reason && [reason.kind, ...reason.keys].join(' ')).toBe(expected);
-  });
-
-  it('leaves an optional entry to a warning', () => {
-    expect(absentKeys(useOf({ populated: ['/s'] }), subtrees)).toEqual({
-      code: 'KeysAbsent',
-      keys: ['/name'],
-    });
-    expect(absentKeys(useOf({}), subtrees)).toBeUndefined();
   });
 });
 

@@ -63,7 +63,7 @@ test('a host that waits for a rollout slot shows the reported files as waiting, 
 test('a warning is told once, although each host has the file in another directory', () => {
   const views = ['a', 'b'].map((name) => {
     const dest = `/${name}/x.conf`;
-    const warnings = [{ dest, reason: { code: 'KeysAbsent', message: `${dest} has no keys` } }];
+    const warnings = [{ dest, reason: { code: 'KeysDeleted', message: `${dest} has no keys` } }];
     return host(name, [dest], [], { details: { warnings } });
   });
   expect(findNotices(views).map(titleOf)).toEqual(['x.conf has a warning on a,b']);

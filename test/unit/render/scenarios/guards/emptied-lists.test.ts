@@ -34,3 +34,19 @@ it('a wait for all files has no such warning, which would fail it with --strict'
 it('a file without a service has no such warning', async () => {
   expect(await warningsOf(await started({ service: undefined }), { '/s/a': null, '/s/b': null })).toEqual([]);
 });
+
+it('a file with min_entries = 0 has no such warning', async () => {
+  expect(await warningsOf(await started({ mayBeEmpty: true }), { '/s/a': null, '/s/b': null })).toEqual([]);
+});
+
+it.each([
+  ['?/name */s/*', true],
+  ['*/s/* */spare/*', false],
+])('the warning for %s names fail, and min_entries: %s', async (template, namesSetting) => {
+  const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/spare/a': '2' }) }).template('x', template);
+  await rig.start(resource('x', WEB));
+  await rig.put({ '/s/a': null });
+  const { warning } = rig.status('x');
+  expect(warning).toContain("call fail in the loop's {{else}}");
+  expect(warning.includes('min_entries')).toBe(namesSetting);
+});

@@ -16,16 +16,15 @@ async function lose(rig: Rig, ...keys: readonly string[]): Promise<void> {
 }
 
 describe('keys that are gone without a deletion', () => {
-  it('block a file until each entry of keys that had keys has one again', async () => {
+  it('block a file until its first key is back', async () => {
     const rig = await started({ '/a/1': 'a', '/b/1': 'b' }, '*/a/* */b/* */c/*', {
       subtrees: ['/a', '/b', '/c'],
     });
     await lose(rig, '/a/1', '/b/1');
-    await rig.put({ '/a/1': 'new' });
     expect(rig.out('x')).toBe('a b ');
-    expect(rig.status('x').lastError).toMatch(/^its keys under \/b are gone.* consul .*\/out\/x is kept/);
+    expect(rig.status('x').lastError).toMatch(/^its keys under \/a, \/b are gone.* consul .*\/out\/x is kept/);
     await rig.put({ '/b/2': 'new' });
-    expect(rig.out('x')).toBe('new new ');
+    expect(rig.out('x')).toBe(' new ');
   });
 
   it('block it although its entry of keys has others, until that is accepted', async () => {

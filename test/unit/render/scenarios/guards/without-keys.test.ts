@@ -7,52 +7,63 @@ import { wiped } from '../support/wiped.js';
 
 const RELEASE = 'confetctl accept /out/x';
 
-describe("the first takeover of a service's file", () => {
-  const half = (template = '*/s/a/* */s/b/*') => wiped({ '/s/a/1': 'a' }).template('x', template);
+const ALLOW_EMPTY = 'min_entries = 0';
+
+it.each(['*/s/a/* */s/b/*', '*/s/a/* %/s/b'])(
+  "a service's file is taken over although a list of %s is empty",
+  async (template) => {
+    const rig = await wiped({ '/s/a/1': 'a' }).template('x', template).start(resource('x', WEB));
+    expect([rig.status('x').state, rig.out('x')]).toEqual(['up_to_date', 'a ']);
+  },
+);
+
+describe('keys that vanish from a store without a history while confetd is stopped', () => {
+  async function restarted(left: Record<string, string>, more: Partial<Resource> = {}): Promise<Rig> {
+    const redis = (keys: Record<string, string>) => Object.assign(sourceOf(keys), { origin: 'redis:x' });
+    const declared = resource('x', { subtrees: ['/deny', '/unread', '/web'], ...more });
+    const rig = new Rig({ source: redis({ '/web/a': 'a', '/deny/1': 'd' }) });
+    await rig.template('x', '*/web/* */deny/*').start(declared);
+    await rig.renderer.shutdown();
+    return new Rig({ source: redis(left), files: rig.files }).start(declared);
+  }
+
+  it('leave the file if another of its keys is left', async () => {
+    expect((await restarted({ '/web/a': 'b' })).out('x')).toBe('b ');
+  });
+
+  it('block the file if none is left, until the first one is back', async () => {
+    const rig = await restarted({ '/unread/a': '1' });
+    expect([rig.status('x').state, rig.out('x')]).toEqual(['blocked', 'a d']);
+    await rig.put({ '/deny/2': 'e' });
+    expect([rig.status('x').state, rig.out('x')]).toEqual(['up_to_date', ' e']);
+  });
+
+  it('leave the file without a warning with min_entries = 0', async () => {
+    const rig = await restarted({}, { mayBeEmpty: true });
+    expect([rig.out('x'), rig.status('x').warning]).toEqual([' ', '']);
+  });
 
   it.each([
-    ['*/s/a/* */s/b/*', '/s/b/*'],
-    ['*/s/a/* %/s/b', '/s/b/'],
-  ])('waits until each list of %s has a key', async (template, list) => {
-    const rig = await half(template).start(resource('x', WEB));
-    expect(rig.out('x')).toBe('servers: 10.0.0.1');
-    expect(rig.status('x').state).toBe('blocked');
-    expect(rig.status('x').lastError).toContain(`no valid key in ${list},`);
-    expect(rig.status('x').commands).toContain(RELEASE);
-    await rig.put({ '/s/b/b': 'b' });
-    expect(rig.out('x')).toBe('a b');
+    [false, 'fixed'],
+    [true, undefined],
+  ])('if they are the last items, and min_entries = 0 is %s, leave %s', async (mayBeEmpty, expected) => {
+    const redis = (keys: Record<string, string>) => Object.assign(sourceOf(keys), { origin: 'redis:x' });
+    const forEach = { glob: '/sites/*', root: '/sites', subtrees: ['/sites'], prune: true };
+    const sites = resource('x', { dest: '/out/{{name}}', subtrees: ['/sites'], forEach, mayBeEmpty });
+    const rig = await new Rig({ source: redis({ '/sites/x': '' }) }).template('x', 'fixed').start(sites);
+    await rig.renderer.shutdown();
+    expect((await new Rig({ source: redis({}), files: rig.files }).start(sites)).out('x')).toBe(expected);
   });
+});
 
-  it('goes ahead when an operator accepts the empty list', async () => {
-    const rig = await half().start(resource('x', WEB));
-    expect(await rig.renderer.controls.accept('/out/x')).toEqual(['/out/x']);
-    await rig.renderer.idle();
-    expect(rig.out('x')).toBe('a ');
-  });
-
-  it('waits for any key, but for no list, if the file is a main file without servers', async () => {
-    const rig = wiped({}).template('x', '*/a/* */b/*');
-    Object.assign(rig.service, { isIdleMainFile: async () => true });
-    await rig.start(resource('x', { ...WEB, subtrees: ['/a', '/b'] }));
-    expect(rig.status('x').state).toBe('blocked');
-    await rig.put({ '/a/1': 'a' });
-    expect([rig.status('x').state, rig.out('x')]).toEqual(['up_to_date', 'a ']);
-  });
-
-  it('lets a list become empty afterwards', async () => {
-    const rig = await half('*/s/a/* %/s').start(resource('x', WEB));
-    await rig.put({ '/s/a/1': null });
-    expect(rig.out('x')).toBe(' ');
-  });
-
-  it.each<[string, string, Partial<Resource>, string]>([
-    ['a file without a service', '*/s/a/* */s/b/*', { reloadCmd: 'reload' }, 'a '],
-    ['a missing key that has a default', '*/s/a/* ?/s/b', WEB, 'a default'],
-    ['a directory of a tree that has only subdirectories', '%/s */s/*', WEB, 'a '],
-  ])("doesn't wait for %s", async (_what, template, more, expected) => {
-    const rig = await half(template).start(resource('x', more));
-    expect(rig.out('x')).toBe(expected);
-  });
+it.each([
+  ['*/s/*', true],
+  ['*/s/* */t/*', false],
+  ['?/s/a', false],
+])('the advice for a blocked file of %s suggests min_entries = 0: %s', async (template, expected) => {
+  const rig = await wiped().template('x', template).start(resource('x'));
+  expect(rig.status('x').state).toBe('blocked');
+  expect(JSON.stringify(rig.status('x')).includes(ALLOW_EMPTY)).toBe(expected);
 });
 
 describe('an existing file whose keys the store lacks', () => {
@@ -150,32 +161,18 @@ describe('a file without keys is written', () => {
     expect(rig.out('x')).toBe('servers: ');
   });
 
-  it('but not before each entry of keys has a key, if it was blocked in an empty store; also after a restart', async () => {
-    const both = resource('x', { subtrees: ['/name', '/s'] });
-    const rig = await wiped({}).template('x', '*/name */s/*').start(both);
-    const before = rig.out('x');
-    await rig.put({ '/name': 'n' });
-    await rig.renderer.shutdown();
-    const again = await new Rig({ source: rig.source, files: rig.files }).start(both);
-    expect(again.out('x')).toBe(before);
-    expect(again.status('x')).toMatchObject({
-      state: 'blocked',
-      lastError: expect.stringContaining('no key under /s'),
-    });
-    await again.put({ '/s/a': '1' });
-    expect(again.out('x')).toMatch(/ 1$/);
+  it('without a warning, if min_entries is 0', async () => {
+    const rig = await wiped().start(resource('x', { mayBeEmpty: true }));
+    expect(rig.out('x')).toBe('servers: ');
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', warning: '' });
   });
 
-  it('with a warning, and without waiting for an entry of keys whose keys have defaults', async () => {
-    const rig = wiped({}).template('x', '?/app/port ?/features/beta');
-    await rig.start(resource('x', { subtrees: ['/app', '/features'] }));
+  it('as soon as one entry of keys has a key', async () => {
+    const rig = wiped({}).template('x', '?/name */s/*');
+    await rig.start(resource('x', { subtrees: ['/name', '/s'] }));
     expect(rig.out('x')).toBe('servers: 10.0.0.1');
-    await rig.put({ '/app/port': '80' });
-    await rig.put({ '/app/port': '8080' });
-    expect(rig.out('x')).toBe('8080 default');
-    expect(rig.status('x').warning).toContain('no key under /features yet');
-    await rig.put({ '/features/beta': 'on' });
-    expect(rig.status('x').warning).toBe('');
+    await rig.put({ '/name': 'n' });
+    expect([rig.out('x'), rig.status('x').warning]).toEqual(['n ', '']);
   });
 
   it('with one warning, once the last key that it was made from is gone; also after a restart', async () => {

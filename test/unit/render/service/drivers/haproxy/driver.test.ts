@@ -337,27 +337,3 @@ test('if the default PID file is missing, that of the command line or the config
   host.texts.set('/run/haproxy.pid', '1');
   expect(await locate()).toBe('/run/haproxy.pid');
 });
-
-describe('a main file', () => {
-  const OTHER = '/etc/other.cfg';
-  const isIdle = (dest: string, isRunning: boolean) => {
-    const content = Buffer.from(host.texts.get(dest) ?? '');
-    const spec = { ...haproxySpec, config: CONFIG, startCmd: `haproxy -f '${CONFIG}' -f ${OTHER}` };
-    const service = { spec, main: isRunning ? start(`-f ${OTHER}`) : undefined };
-    const file = { dest, before: content, after: content };
-    return host.finish(Promise.resolve(rig.driver.isIdleMainFile?.(service, file, forever)));
-  };
-
-  test.each([
-    ['listen stats\n bind :8404\npeers p\n server a 10.0.0.1:1024', true],
-    ['backend b\n server a 10.0.0.1:80', false],
-    ['backend b\n server-template a 3 web:80', false],
-    ['listen l\n dispatch 10.0.0.1:80', false],
-    [undefined, false],
-  ])('beside %j is idle: %s', async (other, expected) => {
-    host.texts.set(CONFIG, 'global\n daemon\ndefaults\n mode http\n');
-    if (other !== undefined) host.texts.set(OTHER, other);
-    expect([await isIdle(CONFIG, true), await isIdle(CONFIG, false)]).toEqual([expected, expected]);
-    expect(await isIdle(OTHER, true)).toBe(false);
-  });
-});

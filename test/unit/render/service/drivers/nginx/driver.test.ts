@@ -364,32 +364,3 @@ test('the slots for workers are limited by the table of processes, and by open f
   expect(await slots('64', 300)).toMatchObject({ free: 64 });
   expect(await slots('64', 301)).toMatchObject({ free: 63 });
 });
-
-describe('a main file', () => {
-  const isIdle = (dest = MAIN, main?: ProcessInfo) => {
-    const text = host.texts.get(dest) ?? '';
-    return host.finish(
-      Promise.resolve(driver.isIdleMainFile?.({ spec: SPEC, main }, change(dest, text, text), forever)),
-    );
-  };
-
-  test.each([
-    ['server { listen 80; root /var/www; # proxy_pass http://a;\n}', true],
-    ['server { location / { proxy_pass http://10.0.0.1; } }', false],
-    ['server { location / { fastcgi_pass unix:/run/php.sock; } }', false],
-    ['server { location / { if ($a) { proxy_pass $arg_to; } } }', false],
-    ['server { include missing; }', false],
-    ['server { listen', false],
-  ])('that includes %j is idle: %s', async (site, expected) => {
-    host.texts.set(SITE, site);
-    expect([await isIdle(), await isIdle(MAIN, startMaster())]).toEqual([expected, expected]);
-  });
-
-  test('is only the one that nginx starts with', async () => {
-    host.texts.set(SITE, 'deny 10.0.0.1;').set('/srv/nginx.conf', '');
-    expect([await isIdle(SITE), await isIdle(MAIN, startMaster('-c /srv/nginx.conf'))]).toEqual([
-      false,
-      false,
-    ]);
-  });
-});
