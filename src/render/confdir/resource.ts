@@ -83,7 +83,6 @@ export function readResource(
   const isBlind = checkCmd !== undefined && action === undefined && !namesSrc(checkCmd);
   if (isBlind) fields.warning('check_cmd', BLIND_CHECK);
   const role = readRole(fields, declaration?.recipe, group !== undefined);
-  const minEntries = fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER);
   const resource = {
     name,
     position: fields.position,
@@ -101,9 +100,7 @@ export function readResource(
     checkCmd,
     ...(isBlind && { blindCheckCmd: checkCmd }),
     service: undefined,
-    // With `prune`, an empty store would remove the files of all items. `ForEach.mayBeEmptied` is the exception.
-    minEntries: minEntries ?? (forEach?.prune === true ? 1 : 0),
-    ...(minEntries === 0 && { mayBeEmpty: true }),
+    ...readMinEntries(fields, forEach?.prune === true),
     keepExpired: readKeepExpired(fields, { prefix, subtrees }, env),
     createDestDirs: fields.boolean('create_dest_dirs') ?? false,
     onDrift: fields.choice('on_drift', ['repair', 'report']) ?? 'repair',
@@ -131,6 +128,12 @@ export function readResource(
   const { verifyCmd } = reloading;
   const serviceUse = { declaration, checkCmd, verifyCmd, role, hasOtherFiles: group?.hasOtherFiles === true };
   return { ...withService(plain, serviceUse), serviceUse };
+}
+
+function readMinEntries(fields: Fields, prunes: boolean): Pick<Resource, 'minEntries' | 'mayBeEmpty'> {
+  const minEntries = fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER);
+  // With `prune`, an empty store would remove the files of all items. `ForEach.mayBeEmptied` is the exception.
+  return minEntries === 0 ? { minEntries, mayBeEmpty: true } : { minEntries: minEntries ?? (prunes ? 1 : 0) };
 }
 
 function readRole(fields: Fields, recipe: Recipe | undefined, isInGroup: boolean): string | undefined {
