@@ -25,6 +25,7 @@ export {
 export {
   commandLine,
   isForOwnHost,
+  mainSteps,
   STEP_COMMANDS,
   type Step,
   type StepCommand,

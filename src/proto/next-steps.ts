@@ -4,7 +4,7 @@ import { shellQuote } from '../lib/text/index.js';
 import type { NextStep } from './generated/render.js';
 
 /** Commands of confetctl that act on the daemon that has the problem. With `--hosts`, they reach it through the store. */
-const HOST_COMMANDS = ['retry', 'accept', 'resume'] as const;
+const HOST_COMMANDS = ['retry', 'accept', 'pause', 'resume'] as const;
 const STORE_COMMANDS = ['rollback', 'rollout resume', 'forget', 'alarm list', 'alarm disarm'] as const;
 
 /** A step can name no other command, because steps also arrive in the reports of other hosts, which aren't trusted. */
@@ -19,6 +19,11 @@ export type Step = Pick<NextStep, 'text'> & {
 /** Whether the command of a step has to be sent to the daemon that has suggested it, and not to the store. */
 export function isForOwnHost({ command, hosts }: Step): boolean {
   return !hosts && HOST_COMMANDS.some((name) => name === command);
+}
+
+/** Leaves out the steps that are only for `why`. */
+export function mainSteps(steps: readonly Step[]): readonly Step[] {
+  return steps.filter(({ isDetail }) => !isDetail);
 }
 
 /**

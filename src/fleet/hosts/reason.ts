@@ -11,6 +11,7 @@ const StepSchema = v.object({
   operands: v.optional(StringsSchema),
   revision: v.optional(RevisionSchema),
   hosts: v.optional(v.string()),
+  isDetail: v.optional(v.boolean()),
 });
 
 /** See `Reason` in render.proto. Fields that don't apply are absent. */
@@ -37,9 +38,9 @@ const MAX_STEPS_LENGTH = 1_200;
 export function reportedReason(reason: ReasonFields | undefined): ReportedReason {
   if (reason === undefined) return { code: '', message: '' };
   const { code, message, summary, caveat, rolledBack, item, isExpected, by, rollout, host } = reason;
-  const steps = reason.steps.map(({ text, command, operands, revision, hosts }) => ({
+  const steps = reason.steps.map(({ text, command, operands, revision, hosts, isDetail }) => ({
     text,
-    ...withoutEmpty({ command, operands, revision, hosts }),
+    ...withoutEmpty({ command, operands, revision, hosts, isDetail }),
   }));
   const fields = { summary, caveat, rolledBack, item, isExpected, by, rollout, host };
   return {

@@ -600,6 +600,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"revision","number":4,"type":"int64"},
     {"name":"hosts","number":5,"type":"string"},
     {"name":"store_flags","jsonName":"storeFlags","number":6,"type":"string","repeated":true},
+    {"name":"is_detail","jsonName":"isDetail","number":7,"type":"bool"},
   ],
   "confetdpb.Exit": [
     {"name":"type","number":1,"type":"enum","typeName":"confetdpb.Exit.Type"},

@@ -122,6 +122,8 @@ export interface NextStep {
   hosts: string;
   /** For a command that goes to the store: the flags with which confetctl reaches that from the daemon's host. */
   storeFlags: string[];
+  /** The step rarely helps, so the log, `status` and waits leave it to `why`. */
+  isDetail: boolean;
 }
 
 /** How a command ended, or why it didn't start. */
@@ -1317,7 +1319,7 @@ export const Reason: MessageFns<Reason> = {
 };
 
 function createBaseNextStep(): NextStep {
-  return { text: "", command: "", operands: [], revision: 0, hosts: "", storeFlags: [] };
+  return { text: "", command: "", operands: [], revision: 0, hosts: "", storeFlags: [], isDetail: false };
 }
 
 export const NextStep: MessageFns<NextStep> = {
@@ -1339,6 +1341,9 @@ export const NextStep: MessageFns<NextStep> = {
     }
     for (const v of message.storeFlags) {
       writer.uint32(50).string(v!);
+    }
+    if (message.isDetail !== false) {
+      writer.uint32(56).bool(message.isDetail);
     }
     return writer;
   },
@@ -1392,6 +1397,12 @@ export const NextStep: MessageFns<NextStep> = {
             message.storeFlags.push(reader.string());
             continue;
           }
+          case 7: {
+            if (tag !== 56) throw wrongWireType(tag);
+
+            message.isDetail = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1413,6 +1424,7 @@ export const NextStep: MessageFns<NextStep> = {
     message.revision = object.revision ?? 0;
     message.hosts = object.hosts ?? "";
     message.storeFlags = object.storeFlags?.map((e) => e) || [];
+    message.isDetail = object.isDetail ?? false;
     return message;
   },
 };

@@ -14,7 +14,7 @@ const SCAN_INTERVAL_MS = 60_000;
 const SCAN_SLICE = 256;
 /** How often the names that templates look up are resolved again. There is no timer without such a template. */
 const DNS_INTERVAL_MS = 30_000;
-/** Maximum random deviation from the interval of resyncs, so that hosts that started together don't resync together. */
+/** A resync is early by up to this part of the interval, so that hosts that started together don't resync together. */
 const JITTER = 0.1;
 
 type Task = 'scan' | 'dns' | 'poll';
@@ -95,7 +95,7 @@ export class PeriodicWork {
   #scheduleResync(): void {
     const { random, timers } = this.#parts;
     if (this.#resyncIntervalMs === 0) return;
-    timers.set('resync', this.#resyncIntervalMs * (1 + (random.float() * 2 - 1) * JITTER), () => {
+    timers.set('resync', this.#resyncIntervalMs * (1 - random.float() * JITTER), () => {
       this.#scheduleResync();
       this.resync();
     });

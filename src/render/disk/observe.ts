@@ -137,10 +137,10 @@ export function differences(
   return found;
 }
 
-/** Why a file stays although its item is gone; undefined if confetd created it and nobody has changed it. */
-export function reasonToKeep({ isCreated, applied }: FileRecord, file: FileNow): string | undefined {
-  if (!isCreated) return 'it was there before confetd first wrote it';
-  return applied?.sha256 === sha256(file.content) ? undefined : 'it was edited by hand';
+/** Why a file stays although its item is gone; undefined if it has the content that was last applied. */
+export function reasonToKeep({ applied }: FileRecord, file: FileNow): string | undefined {
+  if (applied === undefined) return 'confetd has no record of having written it';
+  return applied.sha256 === sha256(file.content) ? undefined : 'it was edited by hand';
 }
 
 /** The digest of a content, in hexadecimal; '' if there is no file. */

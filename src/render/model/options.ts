@@ -17,6 +17,8 @@ export interface RenderOptions {
   readonly startsCommand: boolean;
   /** For the commands that are suggested to an operator: see `Situation`. */
   readonly storeFlags?: readonly string[] | undefined;
+  /** Set by a daemon, whose advice says when it overwrites an edit by hand. */
+  readonly resyncIntervalMs?: number;
 }
 
 export const DEFAULT_OPTIONS: RenderOptions = {

@@ -59,7 +59,7 @@ export interface ProgressDeps {
   };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters' | 'onStartDelayed'>;
-  readonly options: Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable' | 'storeFlags'>;
+  readonly options: Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable' | 'storeFlags' | 'resyncIntervalMs'>;
 }
 
 /** Bounds the skipped keys in the status, and the warnings about skipped items in the response to a wait. */
@@ -366,8 +366,10 @@ export class Progress {
 
   #situationOf(dest: string): Situation {
     const { controller, options } = this.#deps;
-    const undos = controller.files.get(dest)?.history.undo.undos;
-    return { dest, isDaemon: true, storeFlags: options.storeFlags, undos };
+    const { storeFlags, resyncIntervalMs } = options;
+    const file = controller.files.get(dest);
+    const undos = file?.history.undo.undos;
+    return { dest, isDaemon: true, storeFlags, resyncIntervalMs, undos, isNew: file?.hasNeverExisted };
   }
 
   /** By destination, those of the files that one of the errors holds back. */

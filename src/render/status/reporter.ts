@@ -46,7 +46,7 @@ export interface ReporterDeps {
   readonly policy: Pick<Policy, 'logsLikeConfd' | 'retries'>;
   readonly options: Pick<
     RenderOptions,
-    'diffs' | 'diffContext' | 'startsCommand' | 'skipsUnavailable' | 'storeFlags'
+    'diffs' | 'diffContext' | 'startsCommand' | 'skipsUnavailable' | 'storeFlags' | 'resyncIntervalMs'
   >;
   /** Neither may throw. */
   readonly onEvent?: ((event: RenderEvent) => void) | undefined;
@@ -293,14 +293,16 @@ export class Reporter implements Listener {
 
   #explain(
     reason: Reason | Warning,
-    { dest, history }: { dest: string; history?: ManagedFile['history'] },
+    { dest, history, hasNeverExisted }: Pick<ManagedFile, 'dest'> & Partial<ManagedFile>,
   ): string {
     const { policy, options } = this.#deps;
     return explain(reason, {
       dest,
       isDaemon: policy.retries,
       storeFlags: options.storeFlags,
+      resyncIntervalMs: options.resyncIntervalMs,
       undos: history?.undo.undos,
+      isNew: hasNeverExisted,
     });
   }
 

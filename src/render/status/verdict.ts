@@ -159,8 +159,12 @@ function caveatOfNotice({ reason }: RenderProblem): Finding | undefined {
   return reason && caveatOf(reason);
 }
 
+/** Replaces a message of several lines with its summary, because the first line of a program's output rarely has the cause. */
 function abridged(notice: RenderProblem): RenderProblem {
-  const [first, ...rest] = notice.reason?.message.trimEnd().split('\n') ?? [];
-  if (notice.reason === undefined || isWarning(notice) || rest.length === 0) return notice;
-  return { ...notice, reason: { ...notice.reason, message: `${first} …` } };
+  const { dest, reason } = notice;
+  const [first = '', ...rest] = reason?.message.trimEnd().split('\n') ?? [];
+  if (reason === undefined || isWarning(notice) || rest.length === 0) return notice;
+  // An error of conf.d or a template has no destination. Its first line says where it is, and what is wrong.
+  const message = `${dest === '' ? first : reason.summary} (confetctl why has the details)`;
+  return { ...notice, reason: { ...reason, message } };
 }

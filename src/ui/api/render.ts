@@ -105,6 +105,8 @@ export function toReason(reason: GatewayJson<Reason>): ReasonFields {
       revision: toNumber(revision),
       hosts,
       storeFlags: [],
+      // The page has room for all steps.
+      isDetail: false,
     }),
   );
   return {

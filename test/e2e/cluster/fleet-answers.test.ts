@@ -107,7 +107,7 @@ test('many hosts share lines and warnings, and the exception comes last', async 
   const { stdout, stderr } = await put();
   expect(stdout).toMatch(/^OK\nw2, w3, w4 and 8 more {2}up to date\nw1 +failed: \/a\n$/);
   expect(stderr).toMatch(
-    /^.*\/a.* on w1\n +exit 1\n\/a has a warning on w2, w3, .*\n +no proof\n.*1 of 12 hosts hasn't/,
+    /^.*\/a.* on w1\n +exit 1\n\/a has a warning on w2, w3, .*: no proof\n.*1 of 12 hosts hasn't/,
   );
 });
 

@@ -118,13 +118,13 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
       });
   }
 
-  /** Returns the commands of `status`, after checking that `why` has the same cause and commands. */
+  /** Returns the commands of `why`, after checking that `status` has the same, apart from that for a fault of the host. */
   async function suggestionsFor(cause: RegExp): Promise<string[]> {
     const commands = commandsIn(await host.until(cause, 'status', '--local'));
     const why = await host.until(cause, 'why', '--local');
     expect(why.split('\n').slice(0, 3).join('\n')).toMatch(cause);
-    expect(commandsIn(why)).toEqual(commands);
-    return commands;
+    expect(commandsIn(why.replace(/If the host is at fault.*\n.*/, ''))).toEqual(commands);
+    return commandsIn(why);
   }
 
   test.runIf(hasStore)('the rollback of a bad value keeps a later change of another key', async () => {
@@ -132,6 +132,10 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
     await put('port2', 'kept');
     const [rollback = ''] = await suggestionsFor(/check failed/);
     await host.daemon?.printed(rollback);
+    if (size > 1) {
+      const { stderr } = await host.ctl(store, 'put', '--wait', '/unrelated', '1');
+      expect(stderr).toMatch(/^.*my app\.conf.* on m1, m2, m3: .*check failed.*\nwarning: no file .*\n$/);
+    }
     await host.type(rollback);
     await isRepaired('80 kept');
   });

@@ -106,7 +106,7 @@ probe = { http = "http://127.0.0.1:${port}/", host = "localhost", timeout = "1s"
     });
     expect(await put('/web/status', '500')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining(`retry ${directory}/nginx.conf`),
+      stderr: expect.stringContaining('until you retry it'),
     });
     const retry = await daemon.confetctl('retry', join(directory, 'nginx.conf'));
     expect(retry).toMatchObject({ code: 0, stdout: expect.stringContaining('retrying: ') });

@@ -198,7 +198,7 @@ export class World {
     file.text = text;
     this.trace.add('file', `${path} by ${writer}: ${text ?? '(removed)'}`);
     const { isForeign } = file;
-    // An item's file stays foreign after confetd has taken it over, although its content is confetd's.
+    // A file that was left behind is foreign, although its content is confetd's.
     const wasOwn = !isForeign || file.lastWriter === 'confetd';
     file.lastWriter = writer;
     if (writer !== 'confetd' && wasOwn && file.program?.kind === 'command') file.editedAway.add(before);

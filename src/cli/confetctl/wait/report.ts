@@ -5,12 +5,13 @@ import {
   type Cause,
   type FleetAnswer,
   groupByCause,
+  headingOf,
   type Occurrence,
   type Replies,
 } from '../../../fleet/index.js';
-import { type GoJsonObject, truncatedList } from '../../../lib/text/index.js';
+import { type GoJsonObject, printableLine, truncatedList } from '../../../lib/text/index.js';
 import type { RenderProblem } from '../../../proto/generated/render.js';
-import { type PreviousFile, warningLabel } from '../../../proto/index.js';
+import { mainSteps, type PreviousFile, warningLabel } from '../../../proto/index.js';
 import { omitEmpty } from '../../output/json-line.js';
 import { INDENT, wrap } from '../../output/layout.js';
 import { abbreviateList } from '../../progress.js';
@@ -123,7 +124,7 @@ export async function printWait(
   await result.printMore?.();
 }
 
-/** Each cause once, with its hosts and its next steps. */
+/** Each cause once, with its hosts and its next steps. A problem that the change doesn't concern gets one line. */
 function linesByCause(hosts: readonly HostResult[], connection: Connection): string[] {
   const causes = groupByCause(
     hosts.flatMap(({ name, answer }) =>
@@ -133,9 +134,20 @@ function linesByCause(hosts: readonly HostResult[], connection: Connection): str
   const unlisted = hosts.reduce((most, { answer }) => Math.max(most, answer?.more ?? 0), 0);
   const more = unlisted + Math.max(0, causes.length - MAX_CAUSES);
   return [
-    ...causes
-      .slice(0, MAX_CAUSES)
-      .flatMap((cause) => [...causeLines(cause, connection), ...previousFileLines(cause)]),
+    ...causes.slice(0, MAX_CAUSES).flatMap((cause) => {
+      const [{ state, reason }] = cause.occurrences;
+      // A host reports an unrelated problem as a warning that has only a code and a message.
+      if (
+        state === 'warning' &&
+        reason.summary === undefined &&
+        cause.steps.length + cause.consequences.length === 0
+      )
+        return printableLine(`${headingOf(cause)}: ${reason.message}`);
+      return [
+        ...causeLines({ ...cause, steps: mainSteps(cause.steps) }, connection),
+        ...previousFileLines(cause),
+      ];
+    }),
     ...(more > 0 ? [`warning: and at least ${more} more: see ${suggest(connection, 'why')}`] : []),
   ];
 }
@@ -145,7 +157,7 @@ function linesByFile({ problems = [], warnings = [], more = 0 }: Answer, connect
   return [
     ...groupByCause(problems.map((one) => ({ ...one, host: '' }))).flatMap((cause) => [
       messageLine(cause.occurrences),
-      ...stepLines(cause.steps, connection),
+      ...stepLines(mainSteps(cause.steps), connection),
       ...cause.consequences.map(({ occurrences }) => messageLine(occurrences)),
       ...previousFileLines(cause),
     ]),

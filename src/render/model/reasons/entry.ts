@@ -23,6 +23,10 @@ export interface Situation {
   readonly storeFlags?: readonly string[] | undefined;
   /** Ways to undo the changes of keys that have led to the problem, the smallest first. */
   readonly undos?: readonly Undo[] | undefined;
+  /** The file has never existed, so no old version of it can fall behind. */
+  readonly isNew?: boolean | undefined;
+  /** The longest time between two resyncs of a daemon; 0 or unset if it makes none. */
+  readonly resyncIntervalMs?: number | undefined;
 }
 
 /**

@@ -295,7 +295,7 @@ function loadErrorSteps({ isDaemon }: Situation): readonly Step[] {
 }
 
 function retryAfterRepair({ dest }: Situation): Step {
-  return run('If the host is at fault, repair it, and then try again', 'retry', dest);
+  return { ...run('If the host is at fault, repair it, and then try again', 'retry', dest), isDetail: true };
 }
 
 function retryAfterCorrection({ dest }: Situation): Step {

@@ -21,8 +21,8 @@ export function keep(
   { records }: Pick<GroupParts, 'records'>,
 ): void {
   records.write(
-    changes.flatMap(({ dest, resource: { item }, desired: { version }, observed }): RecordUpdate[] => [
-      { dest, type: 'Applied', version, item, isCreated: observed.file === undefined },
+    changes.flatMap(({ dest, resource: { item }, desired: { version } }): RecordUpdate[] => [
+      { dest, type: 'Applied', version, item },
       ...(batch.settings.reload === 'later' ? [{ dest, type: 'Outdated' } as const] : []),
     ]),
   );

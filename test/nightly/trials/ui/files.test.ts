@@ -221,6 +221,6 @@ describe.skipIf(CHROMIUM === undefined)('without authentication', () => {
   test('an edit by hand is explained in the words of the daemon, which is going to overwrite it', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     writeFileSync(join(directory, 'web.conf'), 'mine\n');
-    await opened.page.getByRole('article').getByText('puts the file back and keeps a copy').waitFor();
+    await opened.page.getByRole('article').getByText('confetd overwrites the edit within').waitFor();
   });
 });

@@ -52,9 +52,7 @@ export class FileCheck {
       const { own, untilMs = -1 } = this.#undoneBy.get(file) ?? {};
       if (text === own && file.editedAtMs <= untilMs) history.verified.add(text);
     }
-    // The file of an item that confetd has only taken over isn't removed with the item.
-    const isTakenOver = file.isItem && file.isForeign && text !== undefined;
-    file.isForeign = history.foreign.has(text) || isTakenOver;
+    file.isForeign = history.foreign.has(text);
     if (writer !== 'confetd') return false;
     history.own = text;
     history.replaced = before;
@@ -68,7 +66,7 @@ export class FileCheck {
       return true;
     }
     history.foreign.delete(text);
-    file.isForeign = isTakenOver;
+    file.isForeign = false;
     this.#checkRender(file, history);
     const isFinal = before === file.loaded && !hasFailed;
     if (isFinal && !history.foreign.has(before)) history.previous.clear();

@@ -80,9 +80,9 @@ describe('a record that can’t be read', () => {
   );
 
   it('in part is reported with the fields that are lost', async () => {
-    const fields = { applied: { revision: 'x' }, rejection: {}, isCreated: true, populated: 'x' };
+    const fields = { applied: { revision: 'x' }, rejection: {}, accepted: true, populated: 'x' };
     write(JSON.stringify({ version: 3, ...fields }));
-    expect((await loaded(await open(parent), '/a')).value.isCreated).toBe(true);
+    expect((await loaded(await open(parent), '/a')).value.accepted).toBe(true);
     expect(warnings).toEqual([expect.stringContaining('applied.revision, rejection, populated')]);
   });
 

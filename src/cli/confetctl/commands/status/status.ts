@@ -1,6 +1,6 @@
 import { flag } from '../../../../lib/flags/index.js';
 import type { RenderStatusResponse } from '../../../../proto/generated/render.js';
-import { isInvalidList, stateName } from '../../../../proto/index.js';
+import { isInvalidList, mainSteps, stateName } from '../../../../proto/index.js';
 import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { chooseIndicators } from '../../../output/layout.js';
 import { FILE_HELP, matchFiles } from '../../files/selection.js';
@@ -80,7 +80,9 @@ export const status = command({
         );
       if (hasMore) {
         // The lines of the hosts already say what is pending, offline or left out.
-        const causes = problems.causes.filter(({ occurrences }) => occurrences[0].state !== 'pending');
+        const causes = problems.causes
+          .filter(({ occurrences }) => occurrences[0].state !== 'pending')
+          .map((cause) => ({ ...cause, steps: mainSteps(cause.steps) }));
         paragraphs.push(
           isTable ? hostsTable(hosts) : hostsText(hosts, indicators, all, own?.host),
           problemsText({ ...problems, causes, offline: [], truncated: [] }, shownBy(own), connection),

@@ -161,10 +161,16 @@ describe('a daemon that renders', () => {
 
   test('the failure of another file takes one line', async () => {
     response = RenderWaitResponse.fromPartial({
-      notices: [{ dest: '/b', state: Status_State.FAILED, reason: { message: 'check failed\nits output' } }],
+      notices: [
+        {
+          dest: '/b',
+          state: Status_State.FAILED,
+          reason: { summary: 'check failed', message: 'exit 1: a notice\nthe cause' },
+        },
+      ],
     });
     expect(await run('put', '--wait', '/k', 'v')).toMatchObject({
-      stderr: 'warning: /b: check failed …\n',
+      stderr: 'warning: /b: check failed (confetctl why has the details)\n',
     });
   });
 

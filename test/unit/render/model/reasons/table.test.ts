@@ -54,3 +54,20 @@ test.each<[Reason, boolean]>([
   const mentions = explain(reason, { dest: '/a', isDaemon: true }).match(/other changes wait too/g) ?? [];
   expect(mentions).toHaveLength(waits ? 1 : 0);
 });
+
+test.each([
+  [{ isDaemon: true, resyncIntervalMs: 600_000 }, 'within 10 minutes, or'],
+  [{ isDaemon: true, resyncIntervalMs: 5_000 }, 'within 5 s, or'],
+  [{ isDaemon: true, resyncIntervalMs: 0 }, "when the file's keys change or confetd restarts"],
+  [{ isDaemon: false }, 'in its next run'],
+])('an edit by hand is said to be overwritten at the right time: %j', (situation, time) => {
+  const text = explain({ code: 'Modified', detail: '', awaitsRepair: true }, { dest: '/a', ...situation });
+  expect(text).toContain(`confetd overwrites the edit ${time}`);
+  expect(text.includes('confetctl pause /a')).toBe(situation.isDaemon);
+});
+
+test('the log leaves a fault of the host to why', () => {
+  expect(explain({ ...rejection, rolledBack: true }, { dest: '/a', isDaemon: true })).not.toContain(
+    'at fault',
+  );
+});

@@ -115,16 +115,16 @@ describe('for_each', () => {
     expect(again.log).toContainEqual(expect.stringContaining(`can't read ${record}: EIO`));
   });
 
-  it('never removes a file that was there before, nor one edited since', async () => {
+  it('removes a file that it has taken over, but neither its original nor a file that was edited since', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' }) });
     rig.template('web', '#ITEM $/port').files.put('/out/a.conf', 'theirs');
     await rig.start(sites());
     expect(rig.out('a.conf')).toBe('/sites/a 80');
     rig.files.put('/out/b.conf', 'edited');
     await rig.put({ '/sites/a': null, '/sites/b': null });
-    expect(files(rig)).toEqual(['a.conf', 'b.conf']);
-    expect(rig.log.filter((line) => line.includes('no longer wanted')).sort()).toEqual([
-      expect.stringContaining('/out/a.conf is no longer wanted, but stays: it was there before confetd'),
+    expect(files(rig)).toEqual(['b.conf']);
+    expect(rig.files.text('/state/backup/out/a.conf.orig')).toBe('theirs');
+    expect(rig.log.filter((line) => line.includes('no longer wanted'))).toEqual([
       expect.stringContaining('/out/b.conf is no longer wanted, but stays: it was edited by hand'),
     ]);
     expect(rig.statuses()).toEqual([]);

@@ -11,7 +11,7 @@ import {
   ServiceStatus_Result,
   type Status,
 } from '../../../../../proto/generated/render.js';
-import { isProblem, type Step, stateName, warningLabel } from '../../../../../proto/index.js';
+import { isProblem, mainSteps, type Step, stateName, warningLabel } from '../../../../../proto/index.js';
 import { caveatOf } from '../../../../../success/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../../../output/time.js';
@@ -97,7 +97,7 @@ function rowLines(
     ...first.heading,
     ...wrap(shortenPathsIn(first.status?.reason?.message ?? ''), INDENT),
     ...wrap(first.change, INDENT),
-    ...stepLines(steps, connection),
+    ...stepLines(mainSteps(steps), connection),
     ...warningLines(first),
     ...others.flatMap((row) => [...row.heading, `${INDENT}for the same reason`, ...warningLines(row)]),
   ];

@@ -305,6 +305,17 @@ describe('why', () => {
     );
   });
 
+  test('shows a step that rarely helps, which status leaves out', async () => {
+    const steps = [{ text: 'Likely' }, { text: 'Unlikely', isDetail: true }];
+    const reason = { code: 'CheckFailed', message: 'bad', steps };
+    const { ctl } = await fleet([
+      { name: 'm1', problemFiles: [reportedFile('/a', 'failed', '', '', { reason })] },
+    ]);
+    expect((await ctl('why')).stdout).toContain('    Likely.\n    Unlikely.\n');
+    const { stdout } = await ctl('status');
+    expect([stdout.includes('Likely'), stdout.includes('Unlikely')]).toEqual([true, false]);
+  });
+
   test('prints the commands to run, with names quoted for a shell', async () => {
     const dest = '/a b;$(touch marker)';
     const steps = [{ text: 'Again', command: 'retry', operands: [dest] }] as const;
