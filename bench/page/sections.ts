@@ -24,11 +24,11 @@ The second half says whether the operator was told. For confetd, only the exit c
   },
   operations: {
     title: 'Correct operations',
-    about: `A guard against slips can also obstruct correct work. Here an operator makes no mistake. **[This list](../bench/operator/operations.ts) is our own too, and isn’t a random sample:** it includes the operations that we knew confetd had once obstructed or still obstructs.
+    about: `confetd’s [guards](explanation/life-of-a-file.md#guards-against-lost-keys) keep the old file even where correct work only looks like an accident. Here an operator makes no mistake. **[This list](../bench/operator/operations.ts) is our own too, and isn’t a random sample:** it includes the operations that we knew confetd obstructed. We have removed guards since the first run, in which 7 operations stayed wrong.
 
 The method is that of the slips, with [other setups](../bench/operator/operation-setups.ts). confetd has its default settings, except for \`keep_expired\` where servers have leases, and its one-shots have a state directory. confd can’t drain or pause, and has no hooks, so we delete the key, remove the resource, or use a \`reload_cmd\` instead.
 
-If something is wrong, we wait for 70 s, which includes the scan that confetd makes each minute. If it is right by then, it was wrong “for a while”. Otherwise it is *wrong until somebody intervenes*, and the cell is bold. For example, confetd’s [guards](explanation/life-of-a-file.md#guards-against-lost-keys) keep the old file where correct work looks the same as an accident. The second half of a cell has the most severe message of all steps.`,
+If something is wrong, we wait for 70 s, which includes the scan that confetd makes each minute. If it is right by then, it was wrong “for a while”. Otherwise it is *wrong until somebody intervenes*, and the cell is bold. The second half of a cell has the most severe message of all steps.`,
   },
   reloads: {
     title: 'From a put to the clients',
