@@ -22,7 +22,9 @@ describe('keys that are gone without a deletion', () => {
     });
     await lose(rig, '/a/1', '/b/1');
     expect(rig.out('x')).toBe('a b ');
-    expect(rig.status('x').lastError).toMatch(/^its keys under \/a, \/b are gone.* consul .*\/out\/x is kept/);
+    expect(rig.status('x').lastError).toMatch(
+      /^its keys under \/a, \/b are gone.* consul .*\/out\/x is kept/,
+    );
     await rig.put({ '/b/2': 'new' });
     expect(rig.out('x')).toBe(' new ');
   });
