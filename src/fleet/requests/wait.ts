@@ -1,3 +1,4 @@
+import { isAbsolute } from 'node:path';
 import { truncated } from '../../lib/text/index.js';
 import type { RenderProblem, RenderWaitResponse } from '../../proto/generated/render.js';
 import { stateName } from '../../proto/index.js';
@@ -107,10 +108,15 @@ function toMessage(problem: RenderProblem): AnswerMessage {
   };
 }
 
-/** The problem of a file that the wait doesn't concern is only mentioned, without its steps. */
+/**
+ * The problem of a file that the wait doesn't concern is only mentioned, without its steps. Of such a hook, only the state
+ * is told: the message has its keys and its output, and every user who may wait can read every answer.
+ */
 function toWarning(notice: RenderProblem): AnswerMessage {
   const { dest, reason } = toMessage(notice);
-  const { code, message } = reason;
+  const { code, summary = stateName(notice) } = reason;
+  const isHook = notice.dest !== '' && !isAbsolute(notice.dest);
+  const message = isHook ? summary : reason.message;
   return {
     dest,
     state: 'warning',

@@ -64,6 +64,20 @@ test('the size of an answer is bounded, and its state and findings are complete'
   expect(JSON.stringify(result).length).toBeLessThan(13_000);
 });
 
+test('an answer has only the name and the state of a hook that the change does not concern', async () => {
+  const failed = (dest: string) =>
+    RenderProblem.fromPartial({
+      dest,
+      state: Status_State.FAILED,
+      reason: { code: 'HookFailed', summary: 'hook failed', message: `${dest} failed on /pay/4711: output` },
+    });
+  const result = await answer(CHANGE, { problems: [failed('own#1')], notices: [failed('pay#1')] });
+  expect(result?.problems?.[0]?.reason.message).toBe('own#1 failed on /pay/4711: output');
+  expect(result?.warnings).toEqual([
+    { dest: 'pay#1', state: 'warning', reason: { code: 'HookFailed', message: 'hook failed' } },
+  ]);
+});
+
 test('a key is unread only if every host says so', () => {
   const keys = Array.from({ length: 20 }, (_, at) => `/${at}`);
   fc.assert(
