@@ -58,6 +58,19 @@ export async function stage(
   const reason = changes.length === 1 && changes[0]?.hasCombinedCheck ? failed[0]?.reason : undefined;
   if (reason?.code === 'CheckFailed') throw new BatchError({ reason, cause: 'command' });
 
+  leave(failed, batch, group);
+  await leaveConflicting(batch, group, prepared);
+  if (batch.changes.length === 0) throw new BatchError(TRY_AGAIN);
+  const nowMs = clock.monotonicMs();
+  if (nowMs > deadlineMs) throw new BatchError({ ...TRY_AGAIN, resumeAtMs: nowMs + EXPIRED_SLOT_DELAY_MS });
+}
+
+/** Takes files that have failed by themselves out of the batch, together with the rest of their `[[group]]`. */
+function leave(
+  failed: readonly { readonly dest: string; readonly changeset: string; readonly reason: Reason }[],
+  batch: Batch,
+  { pacing }: StageParts,
+): void {
   const own = failed.map(
     ({ dest, reason }): Result => ({
       dest,
@@ -67,20 +80,44 @@ export async function stage(
   );
   pacing.forget(batch.finish(own));
   batch.finish(withoutBlocked(batch.changes, failed).blocked);
-  if (batch.changes.length === 0) throw new BatchError(TRY_AGAIN);
-  const nowMs = clock.monotonicMs();
-  if (nowMs > deadlineMs) throw new BatchError({ ...TRY_AGAIN, resumeAtMs: nowMs + EXPIRED_SLOT_DELAY_MS });
+}
+
+/** Takes out the files that conflict with other files of the service. Each keeps its old ports, so the rest is examined again. */
+async function leaveConflicting(
+  batch: Batch,
+  group: StageParts,
+  prepared: Prepared | undefined,
+): Promise<void> {
+  while (prepared?.conflictsAmong !== undefined && batch.changes.length > 0) {
+    const { changes } = batch;
+    const conflicts = await prepared.conflictsAmong(new Set(destsOf(changes)));
+    const updates: RecordUpdate[] = [];
+    const failed = changes.flatMap((change) => {
+      const { dest, changeset } = change;
+      const conflict = conflicts.get(dest);
+      if (conflict === undefined) return [];
+      return { dest, changeset, reason: reject(change, conflict, batch, group, prepared, updates) };
+    });
+    const [first] = failed;
+    if (first === undefined) return;
+    group.records.write(updates);
+    // Two files may exchange their ports in separate changes, so this one is retried together with other failed ones.
+    if (changes.length === 1) throw new BatchError({ reason: first.reason, cause: 'command' });
+    leave(failed, batch, group);
+  }
 }
 
 /** Adds what has to be recorded to `updates`, even if the file fails. */
 async function stageFile(
   change: Change,
-  { changes, transaction, settings }: Batch,
-  { pauses, sensitivity, policy }: StageParts,
+  batch: Batch,
+  group: StageParts,
   prepared: Prepared | undefined,
   updates: RecordUpdate[],
 ): Promise<void> {
-  const { dest, resource, observed } = change;
+  const { changes, transaction } = batch;
+  const { pauses, policy } = group;
+  const { dest, resource } = change;
   const { combinedVerifyCmd } = resource;
   // A check that reads all files of the service runs after the swap if several of them change, or beside the reload.
   const isCheckedLater =
@@ -101,13 +138,25 @@ async function stageFile(
   if (pause !== undefined) throw new ReasonError(pause);
 
   const conflict = prepared?.conflicts.get(dest);
-  if (conflict === undefined) return;
+  if (conflict !== undefined)
+    throw new ReasonError(reject(change, conflict, batch, group, prepared, updates));
+}
+
+/** Returns the reason for a conflict, and adds what has to be recorded to `updates`. */
+function reject(
+  { dest, resource, observed }: Change,
+  conflict: string,
+  { settings }: Batch,
+  { sensitivity }: StageParts,
+  prepared: Prepared | undefined,
+  updates: RecordUpdate[],
+): Reason {
   const detail = redactQuotes(conflict, sensitivity.quoteRedactor([resource]));
   const reason = { code: 'ServiceConflict', service: settings.service ?? '', detail } as const;
   // The conflict is recorded as a rejection, because at a boot the other process may not have taken its port yet.
   const rejection = { reason, hasGoodFile: observed.file !== undefined };
   if (prepared?.staysStopped !== true) updates.push({ dest, type: 'Rejected', rejection });
-  throw new ReasonError(reason);
+  return reason;
 }
 
 /** Makes the previous files durable in a journal, from which the next process can complete or undo the change. */

@@ -33,6 +33,8 @@ export interface ConfigurationFile extends Source {
   /** Its path as HAProxy sees it. `path` is the destination instead if the file has changed. */
   readonly name: string;
   readonly change: FileChange | undefined;
+  /** Whether HAProxy may not read the file at all: see `Configuration.problem`. */
+  readonly isAssumed?: boolean;
 }
 
 /** HAProxy's configuration files before and after a change, in the order in which it reads them. */
@@ -81,7 +83,7 @@ export class ConfigurationReader {
         if (content === undefined) continue;
         document = await this.#parse(content, document);
         if (!isCertain && !looksLikeConfiguration(document)) continue;
-        list.push({ path: change.dest, name, document, change });
+        list.push({ path: change.dest, name, document, change, isAssumed: !isCertain });
         cache.set(name, { version: undefined, document });
       }
     };

@@ -1,32 +1,43 @@
 import { isIPv6 } from 'node:net';
 import { canonicalIpv6, withoutBrackets } from '../../../../../lib/index.js';
-import { findDirectives, inheritance, type Section, type Source, type Statement } from './document.js';
+import {
+  findDirectives,
+  inheritance,
+  type Place,
+  type Section,
+  type Source,
+  type Statement,
+} from './document.js';
 import { argumentOf, decode, type Line, tokenize, type Variables } from './tokenizer.js';
 
 /** A TCP or UDP socket that HAProxy opens. */
-export interface NetworkListener {
+export interface NetworkListener extends Place {
   /** An IP address or a host name; undefined for IPv4's wildcard address. */
   readonly host: string | undefined;
+  /** '4' or '6' if a prefix such as `ipv6@` says to which kind of address a host name is resolved; otherwise ''. */
+  readonly family: string;
   readonly port: number;
   readonly protocol: 'tcp' | 'udp';
   /** With `transparent`, HAProxy can bind an address that the host doesn't have. */
   readonly isTransparent: boolean;
-  readonly source: Source;
+  /** Identifies the `interface` and the `namespace`; '' without them. */
+  readonly scope: string;
 }
 
 /** As they are written. Of `uid` and `user`, at most one is set, and so it is with `gid` and `group`. */
 type Permissions = Partial<Record<'mode' | 'uid' | 'user' | 'gid' | 'group', string | undefined>>;
 
-export interface UnixListener {
+export interface UnixListener extends Place {
   readonly path: string;
   /** The `level` of a `stats socket`; undefined for other sockets. */
   readonly level: string | undefined;
   readonly permissions: Permissions;
-  readonly source: Source;
 }
 
 export interface Listeners {
   readonly network: readonly NetworkListener[];
+  /** Those with `interface` or `namespace`, whose ports aren't shared with the rest of the host. */
+  readonly confined: readonly NetworkListener[];
   readonly unix: readonly UnixListener[];
 }
 
@@ -48,10 +59,7 @@ export function listenersHaveVariables(sources: readonly Source[]): boolean {
   );
 }
 
-/**
- * Returns the sockets that HAProxy is certain to open. That leaves out lines in `.if` blocks or with unknown variables,
- * and those with `interface` or `namespace`, whose ports aren't shared with the rest of the host.
- */
+/** Returns the sockets that HAProxy is certain to open. That leaves out lines in `.if` blocks or with unknown variables. */
 export function findListeners(sources: readonly Source[], environment: Variables): Listeners {
   const variables = variablesOf(sources, environment);
   const isDisabled = disabledProxies(sources);
@@ -62,6 +70,7 @@ export function findListeners(sources: readonly Source[], environment: Variables
   const unixPrefix = settings.map(({ words }) => argumentOf(words, 'prefix')).findLast(Boolean) ?? '';
   const unixOptions = settings.flatMap((line) => expand(line, variables).words);
   const network: NetworkListener[] = [];
+  const confined: NetworkListener[] = [];
   const unix: UnixListener[] = [];
   for (const statement of findDirectives(sources, LISTENING_KEYWORDS)) {
     const { source, section, isConditional } = statement;
@@ -69,7 +78,11 @@ export function findListeners(sources: readonly Source[], environment: Variables
     if (index === undefined || isConditional || isDisabled(section)) continue;
     const { words, isWellFormed } = expand(statement.line, variables);
     const options = words.slice(index + 1);
-    if (!isWellFormed || options.includes('interface') || options.includes('namespace')) continue;
+    const scope = ['interface', 'namespace']
+      .flatMap((option) => (options.includes(option) ? `${option} ${argumentOf(options, option)}` : []))
+      .join(' ');
+    if (!isWellFormed || scope.includes('$')) continue;
+    const list = scope === '' ? network : confined;
     const isTransparent = options.includes('transparent');
     for (const item of words[index]?.split(',') ?? []) {
       const text = item.replace(/^(?:stream|dgram)\+/, '');
@@ -82,17 +95,18 @@ export function findListeners(sources: readonly Source[], environment: Variables
           // A `stats socket` takes only the prefix from `unix-bind`.
           permissions: permissionsOf(words[0] === 'stats' ? options : [...unixOptions, ...options]),
           source,
+          section,
         });
         continue;
       }
       const range = parseRange(text, words[0] === 'dgram-bind' || item.startsWith('dgram+'));
       if (range === undefined) continue;
-      const { host, protocol, first, last } = range;
-      for (let port = first; port <= last && network.length < MAX_LISTENERS; port++)
-        network.push({ host, port, protocol, isTransparent, source });
+      const { host, family, protocol, first, last } = range;
+      for (let port = first; port <= last && list.length < MAX_LISTENERS; port++)
+        list.push({ host, family, port, protocol, isTransparent, scope, source, section });
     }
   }
-  return { network, unix };
+  return { network, confined, unix };
 }
 
 /** The last option counts. */
@@ -121,8 +135,8 @@ function addressIndex({ section: { kind }, line: { words } }: Statement): number
 function parseRange(
   text: string,
   isDatagram: boolean,
-): (Pick<NetworkListener, 'host' | 'protocol'> & { first: number; last: number }) | undefined {
-  const [prefix = '', type, family] = NETWORK_PREFIX.exec(text) ?? [];
+): (Pick<NetworkListener, 'host' | 'family' | 'protocol'> & { first: number; last: number }) | undefined {
+  const [prefix = '', type, family = ''] = NETWORK_PREFIX.exec(text) ?? [];
   const [, hostPart = '', first, last = first] =
     /^([^@]*):(\d+)(?:-(\d+))?$/.exec(text.slice(prefix.length)) ?? [];
   if (!(Number(first) >= 1 && Number(last) <= MAX_PORT)) return undefined;
@@ -131,6 +145,7 @@ function parseRange(
   const host = isIPv6(address) ? canonicalIpv6(address) : address;
   return {
     host: ['', '*', '0.0.0.0'].includes(host) ? wildcard : host,
+    family,
     protocol: isDatagram || type === 'udp' || type === 'quic' ? 'udp' : 'tcp',
     first: Number(first),
     last: Number(last),
