@@ -15,7 +15,7 @@ async function createHost(name: Balancer['name']): Promise<Balancer> {
   writeFiles(directory, {
     'conf.d/empty.toml': `[template]\nsrc = "empty.hbs"\ndest = "${directory}/empty"\nmin_entries = 1\nreload_cmd = "true"\n`,
     'templates/empty.hbs': '{{#each (gets "/empty/*")}}{{value}}{{/each}}',
-    'conf.d/failing.toml': '[[hook]]\nkeys = ["/web/b"]\ncommand = "false"\n',
+    'conf.d/failing.toml': '[[hook]]\nkeys = ["/web/b"]\ncommand = "echo private; false"\n',
     'conf.d/hanging.toml':
       '[[hook]]\nkeys = ["/web/b"]\ncommand = "while test -e /proc/$PPID; do sleep 1; done"\n',
   });
@@ -59,6 +59,8 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a blocked file and stuck hooks are 
     ]) {
       const warnings = await succeed([...args, '--strict']);
       for (const name of ['empty', 'failing', 'hanging']) expect(warnings).toContain(name);
+      // Other users can read the answers that travel through the store.
+      if (where === 'a fleet') expect(warnings).not.toContain('private');
     }
 
     const register = begin('register', '/web/b', server(b), `--drain-address=${b}`);

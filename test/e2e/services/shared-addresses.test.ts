@@ -65,7 +65,7 @@ async function start(more = '') {
         /** Writes the keys in one transaction. */
         apply(keys: Record<string, string>, flag = '--strict') {
           writeFiles(directory, { 'keys.json': JSON.stringify(keys) });
-          return daemon.confetctl('apply', '--wait', flag, '-f', join(directory, 'keys.json'));
+          return daemon.confetctl('apply', '--wait', flag, join(directory, 'keys.json'));
         },
       };
     },
