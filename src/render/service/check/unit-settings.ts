@@ -5,7 +5,7 @@ import { parseAssignments } from './environment-file.js';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
 export const SETTINGS_PROPERTIES =
-  'LoadState,PIDFile,User,Group,SupplementaryGroups,DynamicUser,AmbientCapabilities,Environment,EnvironmentFiles,UnsetEnvironment,WorkingDirectory,ExecStart,ExecReload,FragmentPath,DropInPaths';
+  'LoadState,PIDFile,User,Group,SupplementaryGroups,DynamicUser,AmbientCapabilities,Environment,EnvironmentFiles,UnsetEnvironment,WorkingDirectory,ExecStart,ExecReload,ExecReloadPost,FragmentPath,DropInPaths';
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r' };
 
 /** How systemd starts a unit, with its drop-ins applied and specifiers such as `%i` replaced. */
@@ -29,6 +29,8 @@ export interface UnitSettings {
   readonly commandLine: string;
   /** The same for each `ExecReload=`. */
   readonly reloadCommands: readonly string[];
+  /** Whether it has `ExecReloadPost=`, which systemd knows from version 259 on. */
+  readonly hasStepsAfterReload: boolean;
   /** The unit file. */
   readonly path: string;
   readonly dropInPaths: readonly string[];
@@ -73,6 +75,7 @@ export async function readUnitSettings(name: string, os: OperatingSystem): Promi
     directory: one('WorkingDirectory').replace(/^[!-]/, '') || '/',
     commandLine: commandLineOf(one('ExecStart')),
     reloadCommands: all('ExecReload').filter(Boolean).map(commandLineOf),
+    hasStepsAfterReload: one('ExecReloadPost') !== '',
     path: one('FragmentPath'),
     dropInPaths: splitWords(one('DropInPaths')),
   };

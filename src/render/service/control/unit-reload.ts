@@ -18,7 +18,7 @@ interface UnitReloadTask {
   readonly signal: AbortSignal;
 }
 
-/** Returns the command that reloads `main` through its unit, if somebody has changed that unit's `ExecReload=`. */
+/** Returns the command that reloads `main` through its unit, if that has `ExecReloadPost=` or a changed `ExecReload=`. */
 export async function findUnitReload(
   { spec, os, inspector, signal }: UnitReloadTask,
   main: ProcessInfo,
@@ -39,9 +39,10 @@ export async function findUnitReload(
 }
 
 async function hasChangedReload(
-  { reloadCommands, path, dropInPaths }: UnitSettings,
+  { reloadCommands, hasStepsAfterReload, path, dropInPaths }: UnitSettings,
   files: OsFiles,
 ): Promise<boolean> {
+  if (hasStepsAfterReload) return true;
   if (reloadCommands.every((command) => PLAIN_SIGNAL.test(command))) return false;
   for (const dropIn of dropInPaths)
     if (!isPackaged(dropIn) && (await readReloadLines(dropIn, files)) !== '') return true;

@@ -10,12 +10,13 @@ const COPY = '/etc/systemd/system/web.service';
 const DROP_IN = `${COPY}.d/override.conf`;
 const CHANGED = { [DROP_IN]: 'ExecReload=/bin/save' };
 
-function setUnit(files: Readonly<Record<string, string>>, command = '/bin/save'): void {
+function setUnit(files: Readonly<Record<string, string>>, command = '/bin/save', more = ''): void {
   for (const [path, text] of Object.entries(files)) host.texts.set(path, `[Service]\n${text}\n`);
   const output = `LoadState=loaded
 ActiveState=active
 MainPID=${web.main?.pid}
 ExecReload={ argv[]=${command} ; ignore_errors=no }
+${more}
 FragmentPath=${COPY in files ? COPY : PACKAGED}
 DropInPaths=${DROP_IN in files ? DROP_IN : ''}`;
   for (const properties of [UNIT_PROPERTIES, SETTINGS_PROPERTIES])
@@ -53,6 +54,12 @@ test.each([
 test('a unit that only sends a signal isn’t needed', async () => {
   setUnit(CHANGED, '/bin/kill -HUP $MAINPID');
   expect(await reloadCommands()).toEqual([]);
+});
+
+test('ExecReloadPost= runs, even if ExecReload= only sends a signal', async () => {
+  const post = 'ExecReloadPost={ argv[]=/bin/warm ; ignore_errors=no }';
+  setUnit({ [DROP_IN]: 'ExecReloadPost=/bin/warm' }, '/bin/kill -HUP $MAINPID', post);
+  expect(await reloadCommands()).toEqual([RELOAD]);
 });
 
 test('a one-shot that the unit runs doesn’t wait for the unit', async () => {
