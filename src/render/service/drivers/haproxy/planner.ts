@@ -7,6 +7,7 @@ import { allowlistOf } from './configuration/allowlist.js';
 import { type BackendChange, changedBackends, serverChanges } from './configuration/changes.js';
 import type { Configuration, ConfigurationFile } from './configuration/configuration.js';
 import { findDirectives } from './configuration/document.js';
+import { updatesPatterns } from './configuration/version.js';
 import { HostNames } from './runtime/certificates.js';
 import type { Connection, Connector } from './runtime/connection.js';
 import { type DataPlan, planDataFiles, type ReplacedFile, updateDataFiles } from './runtime/data-files.js';
@@ -111,6 +112,10 @@ export class UpdatePlanner {
     const others = files.filter(({ dest }) => sources.every(({ path }) => path !== dest));
     const options = { configuration, hostNames: this.#hostNames, allowsEdits: allowlist !== undefined };
     const data = await planDataFiles(others, options, { socket, recipient, os, signal });
+    if (data.patterns.length > 0 && !updatesPatterns(version))
+      throw new Error(
+        `HAProxy ${version.major}.${version.minor} may match other entries of a map or an ACL file after a runtime update`,
+      );
     const { root } = configuration.invocation;
     const links = [
       ...data.links,

@@ -11,6 +11,11 @@ export function parseVersion(text: string): Version {
   return { major, minor, patch };
 }
 
+/** Whether a map or an ACL file is the same after an update as after a reload. In 2.9.0, lookups find other entries. */
+export function updatesPatterns({ major, minor }: Version): boolean {
+  return major !== 2 || minor !== 9;
+}
+
 /** Whether the master socket answers `reload` with its result. 2.6 reloads too, but closes the connection at once. */
 export function answersReload({ major }: Version): boolean {
   return major >= 3;

@@ -71,6 +71,15 @@ describe('maps', () => {
     },
   );
 
+  test.each([
+    ['2.8.5', { ok: true }],
+    ['2.9.0', { ok: false, text: expect.stringContaining('it takes a reload: HAProxy 2.9 ') }],
+    ['3.1.0', { ok: true }],
+  ])('only HAProxy 2.9 takes a reload: %s', async (version, result) => {
+    responses.unshift([/^show version/, `${version}\n`]);
+    expect(await update(change())).toMatchObject(result);
+  });
+
   test('a map is compared before its commit, and the cache of lookups is emptied after it', async () => {
     expect(await update(change())).toEqual({ ok: true, text: 'map without a reload: 2 lines' });
     expect(requests.slice(requests.indexOf('prepare map /a.map\n') + 1)).toEqual([
