@@ -136,7 +136,10 @@ export class InclusionTracker {
       setWarning(
         file,
         'shadowing',
-        found && { code: 'CertificateShadowed', service, ...found },
+        found &&
+          ('detail' in found
+            ? { code: 'Unverified', service, ...found }
+            : { code: 'CertificateShadowed', service, ...found }),
         this.#deps.listener,
       );
     }

@@ -208,7 +208,10 @@ export interface KeyPair {
 }
 
 /** By destination, the certificates in whose place a service presents the one in the file `other` for a `host`. */
-export type ShadowedFiles = ReadonlyMap<string, { readonly host: string; readonly other: string }>;
+export type ShadowedFiles = ReadonlyMap<string, Shadowing>;
+
+/** `detail` says why it isn't known whether the service presents the certificate. */
+export type Shadowing = { readonly host: string; readonly other: string } | { readonly detail: string };
 
 /** A file is in place, but the service doesn't run with all of it. The caller keeps this on disk. */
 export interface NotInEffect {

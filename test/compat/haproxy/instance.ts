@@ -80,6 +80,12 @@ export class Instance {
     return this.#service.prepare(this.#changes(files));
   }
 
+  /** Those of the files whose certificates, according to confetd, clients don't get. */
+  async shadowed(names: readonly string[]): Promise<readonly string[]> {
+    const found = await this.#service.findShadowed?.(names.map((name) => this.path(name)));
+    return names.filter((name) => found?.has(this.path(name)));
+  }
+
   /** Replaces the files, and lets confetd activate them. */
   apply(
     files: Files,

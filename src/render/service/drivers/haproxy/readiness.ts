@@ -1,11 +1,16 @@
 import { createHash } from 'node:crypto';
 import { formatServerAddress, runInSlices } from '../../../../lib/index.js';
 import { truncatedList } from '../../../../lib/text/index.js';
-import type { OperatingSystem } from '../../os/operating-system.js';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
 import type { FileVersions, Readiness, ReadinessQuery } from '../../readiness.js';
 import type { FileChange } from '../../types.js';
 import { analyzeBackends, withVersions } from './configuration/backends.js';
-import { type Configuration, ConfigurationReader, type Invocation } from './configuration/configuration.js';
+import {
+  type Configuration,
+  ConfigurationReader,
+  findUnreadFile,
+  type Invocation,
+} from './configuration/configuration.js';
 import { findDirectives } from './configuration/document.js';
 import { type ConfiguredServer, configuredServers } from './configuration/server-checks.js';
 import { type CheckResult, readCheckResults } from './runtime/check-results.js';
@@ -62,6 +67,16 @@ export class ServerReadiness {
     const configuration = await this.#reader.read(invocation, []);
     const servers = await this.#serversOf(configuration);
     const checked = servers.filter(({ isChecked, isInService }) => isChecked && isInService);
+    const unread = findUnreadFile(configuration);
+    if (
+      unread !== undefined &&
+      main !== undefined &&
+      (await this.#mayCheckOthers(main, configuration, checked, signal))
+    )
+      return {
+        state: 'unobservable',
+        detail: `it isn't known which servers have to pass a health check, because ${unread}`,
+      };
     if (checked.length === 0) return { state: 'ready' };
 
     const waitId = createHash('sha256')
@@ -73,11 +88,7 @@ export class ServerReadiness {
     if (awaited.length === 0) return { state: 'ready' };
     if (main === undefined) return { state: 'pending', detail: "it isn't running" };
 
-    const connection = await this.#connector
-      .connectToWorker(main, configuration, signal, 'any')
-      .catch((error: unknown) => {
-        if (!lacksSocket(error)) throw error;
-      });
+    const connection = await this.#connect(main, configuration, signal);
     if (!connection) return { state: 'unobservable', detail: NO_SOCKET };
     const elapsedMs = this.#os.clock.monotonicMs() - wait.changedAtMs;
     const resultOf = this.#resultReader(connection.socket, signal);
@@ -100,6 +111,32 @@ export class ServerReadiness {
     return open.length === 0
       ? { state: 'ready' }
       : { state: 'pending', detail: truncatedList(open, MAX_NAMED_SERVERS) };
+  }
+
+  /** Resolves with undefined if there is no socket that confetd may use. */
+  #connect(main: ProcessInfo, configuration: Configuration, signal: AbortSignal) {
+    return this.#connector.connectToWorker(main, configuration, signal, 'any').catch((error: unknown) => {
+      if (!lacksSocket(error)) throw error;
+      return undefined;
+    });
+  }
+
+  /** Whether the running process may check servers besides the `known` ones. */
+  async #mayCheckOthers(
+    main: ProcessInfo,
+    configuration: Configuration,
+    known: readonly ConfiguredServer[],
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const running = await (await this.#connect(main, configuration, signal))?.socket.allServers(signal);
+    const names = new Set(known.map(({ name }) => name));
+    return (
+      running === undefined ||
+      running.some(
+        ({ backend, name, isChecked, disabled, weight }) =>
+          isChecked && !disabled && weight > 0 && !names.has(`${backend}/${name}`),
+      )
+    );
   }
 
   /** Chooses the servers of a wait: those that have entered service, and those of the keys that already had their values. */
@@ -146,10 +183,15 @@ export class ServerReadiness {
     const after = await this.#readVersion(versions.after, invocation);
     const previous = new Map(before.servers.filter((one) => one.isInService).map((one) => [one.id, one]));
     const enabledNames = new Set(before.servers.filter((one) => !one.isDisabled).map(({ name }) => name));
+    const hasChangedMap = versions.before.some(({ role }) => role === 'map');
+    const hasComeIntoUse = (backend: string): boolean => {
+      if (!after.backends.isInUse(backend)) return false;
+      if (before.backends.doubtAbout(backend) === undefined) return !before.backends.isInUse(backend);
+      // The file that confetd can't read may have left the backend unused.
+      return hasChangedMap || after.backends.doubtAbout(backend) === undefined;
+    };
     const hasEntered = ({ id, backend, isBackup }: ConfiguredServer): boolean =>
-      !previous.has(id) ||
-      (previous.get(id)?.isBackup === true && !isBackup) ||
-      (after.backends.isInUse(backend) && !before.backends.isInUse(backend));
+      !previous.has(id) || (previous.get(id)?.isBackup === true && !isBackup) || hasComeIntoUse(backend);
     const isRenamed = (server: ConfiguredServer): boolean =>
       !enabledNames.has(server.name) && written.has(addressText(server));
     return after.servers
@@ -163,7 +205,11 @@ export class ServerReadiness {
   async #readVersion(files: readonly FileChange[], invocation: Invocation) {
     const contents = files.map((file) => ({ ...file, before: undefined, after: file.before }));
     const configuration = await this.#reader.read(invocation, contents);
-    const backends = await analyzeBackends(configuration, await withVersions(this.#os.files, contents));
+    const { files: disk, clock } = this.#os;
+    const backends = await analyzeBackends(configuration, {
+      files: await withVersions(disk, contents),
+      clock,
+    });
     return { servers: await this.#serversOf(configuration), backends };
   }
 

@@ -1,8 +1,13 @@
 // Of the certificates of a listener that share a host name and a kind of key, HAProxy presents the first, without a warning.
-import { mapConcurrently } from '../../../../lib/index.js';
+import { mapConcurrently, messageOf } from '../../../../lib/index.js';
 import type { OsFiles } from '../../os/operating-system.js';
-import type { ShadowedFiles } from '../../types.js';
-import { type Configuration, joinPath, STAT_CONCURRENCY } from './configuration/configuration.js';
+import type { ShadowedFiles, Shadowing } from '../../types.js';
+import {
+  type Configuration,
+  findUnreadFile,
+  joinPath,
+  STAT_CONCURRENCY,
+} from './configuration/configuration.js';
 import { findOffers, findUncertainPath, type Offer } from './configuration/paths.js';
 import type { HostNames, LoadedCertificate } from './runtime/certificates.js';
 
@@ -15,16 +20,24 @@ interface ShadowingDeps {
   readonly signal: AbortSignal;
 }
 
-/** Goes by the files on disk. Leaves out what it can't read, and a name that only another's wildcard covers. */
+/** Goes by the files on disk. Leaves out a name that only another's wildcard covers. */
 export async function findShadowed(
   configuration: Configuration,
   dests: readonly string[],
   { files, hostNames, signal }: ShadowingDeps,
 ): Promise<ShadowedFiles> {
-  const shadowed = new Map<string, { host: string; other: string }>();
+  const shadowed = new Map<string, Shadowing>();
   if (findUncertainPath(configuration.after) !== undefined) return shadowed;
+  // Without any file, as for an HAProxy in another container, the analysis doesn't apply.
+  let unread = configuration.after.length === 0 ? undefined : findUnreadFile(configuration);
+  const offered = await findOffers(configuration, files).catch((error: unknown) => {
+    if (!configuration.invocation.isRunning) throw error;
+    unread ??= messageOf(error);
+    return [];
+  });
+  if (unread !== undefined) for (const dest of dests) shadowed.set(dest, unverified(unread));
   const listeners: (readonly (Offer & LoadedCertificate)[])[] = [];
-  for (const offers of await findOffers(configuration, files)) {
+  for (const offers of offered) {
     signal.throwIfAborted();
     const found = (await mapConcurrently(offers, STAT_CONCURRENCY, (offer) => expand(offer, files))).flat();
     if (found.length > 1) listeners.push(found);
@@ -32,12 +45,19 @@ export async function findShadowed(
   if (listeners.length === 0) return shadowed;
   const selectors = await hostNames.read(listeners.flat().map((offer) => ({ ...offer, name: offer.path })));
 
-  const byId = new Map<string, { host: string; other: string }>();
+  const byId = new Map<string, Shadowing>();
   for (const offers of listeners) {
     const owners = new Map<string, Offer>();
+    let unreadable: Offer | undefined;
     for (const offer of offers) {
       const selector = selectors.get(offer.path);
-      if (selector === undefined || offer.file === undefined) continue;
+      if (offer.file === undefined) continue;
+      if (selector === undefined) {
+        unreadable ??= offer;
+        continue;
+      }
+      if (unreadable !== undefined && !byId.has(offer.file.id))
+        byId.set(offer.file.id, unverified(`confetd can't read the certificate in ${unreadable.name}`));
       const { hosts, altNames = [], isRsa, fingerprint } = selector;
       // Any filter replaces the certificate's own names, even one that only excludes a name.
       const isFiltered = offer.filters.length > 0;
@@ -58,6 +78,10 @@ export async function findShadowed(
     if (found !== undefined) shadowed.set(dest, found);
   }
   return shadowed;
+}
+
+function unverified(cause: string): Shadowing {
+  return { detail: `another certificate may come first for its host names, and ${cause}` };
 }
 
 /** A directory stands for its files, in the order of their names. */

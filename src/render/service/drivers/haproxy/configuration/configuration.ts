@@ -1,12 +1,12 @@
 import { basename, dirname, isAbsolute } from 'node:path';
-import { mapConcurrently, messageOf, runInSlices } from '../../../../../lib/index.js';
-import type { FileIdentity, OperatingSystem } from '../../../os/operating-system.js';
+import { mapConcurrently, messageOf, runInSlices, systemCode } from '../../../../../lib/index.js';
+import type { FileIdentity, OperatingSystem, OsFiles } from '../../../os/operating-system.js';
 import type { FileChange } from '../../../types.js';
 import { type Document, looksLikeConfiguration, parseDocument, type Source } from './document.js';
 
 export const STAT_CONCURRENCY = 16;
 const MAX_FILES = 20_000;
-/** For all unchanged files together. The command line that names them may be another account's. */
+/** For all unchanged files together, and for each map or crt-list. Another account may have chosen the files. */
 const MAX_BYTES = 64 << 20;
 
 /** The roles of the recipe haproxy.toml whose files are never a configuration. */
@@ -57,6 +57,34 @@ export function joinPath(directory: string, name: string): string {
   return isAbsolute(name) || directory === '' ? name : `${directory.replace(/\/$/, '')}/${name}`;
 }
 
+/** Reads a map or a crt-list. Resolves with undefined if there is no such file. Errors name the file. */
+export async function readDataFile(path: string, files: Pick<OsFiles, 'read'>): Promise<string | undefined> {
+  try {
+    return (await files.read(path, MAX_BYTES))?.text;
+  } catch (error) {
+    throw new Error(describeUnreadable(path, error), { cause: error });
+  }
+}
+
+/** Names a file that the running HAProxy reads, but that is missing from `configuration`. */
+export function findUnreadFile({ invocation, problem }: Configuration): string | undefined {
+  return invocation.isRunning ? problem : undefined;
+}
+
+function describeUnreadable(name: string, error: unknown): string {
+  return `confetd can't read ${name}: ${messageOf(error)}`;
+}
+
+/** `expand` finds nothing in a directory that confetd may not read, whereas `list` rejects. */
+async function listDirectory(directory: string, files: OsFiles): Promise<readonly string[]> {
+  const paths = await files.expand(`${directory}/*.cfg`);
+  if (paths.length === 0)
+    await files.list(directory).catch((error: unknown) => {
+      if (systemCode(error) === 'EACCES') throw error;
+    });
+  return paths.map((path) => basename(path));
+}
+
 /** Reads the configuration of one HAProxy, and keeps it, so that the next call parses only what has changed. */
 export class ConfigurationReader {
   readonly #os: Pick<OperatingSystem, 'files' | 'clock'>;
@@ -102,7 +130,7 @@ export class ConfigurationReader {
         before.push(file);
         after.push(file);
       } catch (error) {
-        problems.push(`confetd can't read ${name}: ${messageOf(error)}`);
+        problems.push(describeUnreadable(name, error));
       }
     }
     if (problems.length > 0) {
@@ -149,12 +177,15 @@ export class ConfigurationReader {
         continue;
       }
       const changed = changesIn(identity);
-      const onDisk = (await files.expand(`${root}${name}/*.cfg`)).map((path) => basename(path));
+      const onDisk = await listDirectory(`${root}${name}`, files).catch((error: unknown) => {
+        problems.push(describeUnreadable(name, error));
+        return [];
+      });
       const names = [...new Set([...onDisk, ...changed.keys()])]
         .filter((file) => file.endsWith('.cfg') && !file.startsWith('.'))
         .sort();
       if (entries.length + names.length > MAX_FILES) {
-        problems.push(`HAProxy has more than ${MAX_FILES} configuration files`);
+        problems.push(`with ${name}, HAProxy has more than ${MAX_FILES} configuration files`);
         break;
       }
       const found = await mapConcurrently(names, STAT_CONCURRENCY, async (file) => {

@@ -2,7 +2,7 @@ import { inheritance, isBackendServer, nameOf, type Section, type Source } from 
 import { expand } from './listeners.js';
 import type { Line, Variables } from './tokenizer.js';
 
-const MAX_TEMPLATE_SERVERS = 10_000;
+const MAX_TEMPLATE_SERVERS = 65_536;
 
 /** A `backend` or `listen` section, with what it inherits. */
 export interface DeclaredBackend {

@@ -1,11 +1,9 @@
 // Where the files are that a configuration names: `default-path`, `crt-base`, crt-lists and `crt-store`.
 import { dirname } from 'node:path';
 import type { OsFiles } from '../../../os/operating-system.js';
-import { type Configuration, joinPath } from './configuration.js';
+import { type Configuration, joinPath, readDataFile } from './configuration.js';
 import { describeStatement, findDirectives, nameOf, type Section, type Source } from './document.js';
 import { argumentOf, decode } from './tokenizer.js';
-
-const MAX_LIST_BYTES = 4 << 20;
 
 /** Settings whose effect can't be followed if they are conditional or have a variable. */
 const SETTINGS = ['default-path', 'crt-base', 'key-base', 'ssl-load-extra-files', 'ssl-load-extra-del-ext'];
@@ -127,7 +125,8 @@ async function readCertificates(
       const listener = keyword === 'bind' ? line : section;
       const name = crt.startsWith('@') ? crt : joinPath(global['crt-base'], crt);
       const offers = listeners.get(listener) ?? [];
-      offers.push({ name, path: pathOf(name), filters });
+      // HAProxy reads `ssl-f-use` lines from last to first.
+      offers[keyword === 'ssl-f-use' ? 'unshift' : 'push']({ name, path: pathOf(name), filters });
       listeners.set(listener, offers);
     };
 
@@ -155,7 +154,7 @@ async function readCertificates(
         if (word === 'crt' || word === 'default-crt') offer(value);
         if (word !== 'crt-list') continue;
         if (!lists.has(pathOf(value))) {
-          const text = (await files.read(pathOf(value), MAX_LIST_BYTES))?.text;
+          const text = await readDataFile(pathOf(value), files);
           if (text === undefined && !isConditional)
             throw new Error(`confetd can't find the crt-list ${value}`);
           const lines = [...parseCrtList(text ?? '')];

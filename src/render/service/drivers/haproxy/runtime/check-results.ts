@@ -29,18 +29,19 @@ export async function readCheckResults(
 ): Promise<ReadonlyMap<string, CheckResult>> {
   // Given a name, `show stat` would select a frontend of the same name.
   const states = await socket.run([`show servers state ${backend}`], signal);
-  if (states === '') throw new Error('no response from HAProxy');
-  const [, backendId] = /^(\d+) /m.exec(states) ?? [];
-  if (backendId === undefined) return new Map();
+  if (states.startsWith("Can't find backend")) return new Map();
+  if (!/^# /m.test(states)) throw new Error('unexpected response from HAProxy');
+  const backendIds = states.match(/^\d+(?= )/gm) ?? [];
+  if (backendIds.length === 0) return new Map();
   // The type 4 selects servers, and the ID -1 all of them.
-  return runInSlices(parseStatistics(await socket.run([`show stat ${backendId} 4 -1`], signal)), () =>
-    clock.yield(),
-  );
+  const statistics = await socket.run([`show stat ${backendIds[0]} 4 -1`], signal);
+  const results = await runInSlices(parseStatistics(statistics), () => clock.yield());
+  if (results.size < backendIds.length) throw new Error('incomplete response from HAProxy');
+  return results;
 }
 
 function* parseStatistics(text: string): Sliced<ReadonlyMap<string, CheckResult>> {
   const [header = '', ...lines] = text.split('\n');
-  if (header === '') throw new Error('no response from HAProxy');
   const columns = header.replace('# ', '').split(',');
   const budget = new SliceBudget(ROWS_PER_SLICE);
   const results = new Map<string, CheckResult>();

@@ -49,7 +49,10 @@ export async function listServers(
       : await mapConcurrently(workers, CONCURRENCY, (one) => askWorker(one, current.master, os, signal));
   return {
     servers: [...written, ...current.servers, ...answers.flatMap((servers) => servers ?? [])],
-    hasAllResolved: !answers.includes(undefined) && ![...before.before, ...now.after].some(usesResolvers),
+    hasAllResolved:
+      now.problem === undefined &&
+      !answers.includes(undefined) &&
+      ![...before.before, ...now.after].some(usesResolvers),
   };
 }
 

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
+import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import { type Clock, withDeadline } from '../../../../../lib/io/index.js';
 import type { Targets } from '../../../drain/targets.js';
 import type { BackendHealth, Routing, RoutingQuery } from '../../../drain/types.js';
@@ -14,8 +14,9 @@ import type { CommandSocket, RunningServer } from './command-socket.js';
 import type { Connector } from './connection.js';
 import { addressOf } from './listed-servers.js';
 
-/** A worker that exits may never answer. */
-const SOCKET_TIMEOUT_MS = 2_000;
+/** A master that reloads, or a worker that exits, may never answer. */
+const GREETING_TIMEOUT_MS = 2_000;
+const LIST_TIMEOUT_MS = 5_000;
 const SERVERS_PER_SLICE = 1_000;
 
 type Server = Pick<
@@ -25,6 +26,7 @@ type Server = Pick<
 
 /**
  * Asks the current worker for its servers. Without a socket that answers, the servers are those of the files.
+ * Rejects, which keeps the drain pending, if the worker answers but its list is incomplete or too long.
  */
 export async function readRouting(
   { main, targets, backends: left = [] }: RoutingQuery,
@@ -33,13 +35,20 @@ export async function readRouting(
   signal: AbortSignal,
 ): Promise<Routing> {
   const { clock } = os;
-  const running = await withDeadline(clock, SOCKET_TIMEOUT_MS, signal, async (deadline) =>
-    askWorker((await connector.connectToWorker(main, configuration, deadline, 'any')).socket, deadline),
-  ).catch(() => undefined);
-  const servers = running ?? (await runInSlices(serversOfFiles(configuration), () => clock.yield()));
-  const backends = await analyzeBackends(configuration, os.files);
-  const inUse = left.filter((name) => backends.exists(name) && backends.isInUse(name));
-  return { routes: await findRoutes(servers, backends, targets, clock), ...judgeBackends(inUse, servers) };
+  const socket = await withDeadline(clock, GREETING_TIMEOUT_MS, signal, async (deadline) => {
+    const connection = await connector.connectToWorker(main, configuration, deadline, 'any');
+    await requireAnswer(connection.socket, deadline);
+    return connection.socket;
+  }).catch(() => undefined);
+  const servers =
+    socket === undefined
+      ? await runInSlices(serversOfFiles(configuration), () => clock.yield())
+      : await withDeadline(clock, LIST_TIMEOUT_MS, signal, (deadline) => askWorker(socket, deadline));
+  const backends = await analyzeBackends(configuration, os);
+  const exists = (name: string) => backends.exists(name) || servers.some(({ backend }) => backend === name);
+  const inUse = left.filter((name) => exists(name) && backends.isInUse(name));
+  const routes = await findRoutes(servers, backends, configuration, targets, clock);
+  return { routes, ...judgeBackends(inUse, servers) };
 }
 
 function judgeBackends(names: readonly string[], servers: readonly Server[]): BackendHealth {
@@ -62,17 +71,18 @@ export async function routesWith(
   targets: Targets,
   { clock, files: disk }: OperatingSystem,
 ): Promise<boolean> {
-  const backends = await analyzeBackends(configuration, await withVersions(disk, files));
+  const backends = await analyzeBackends(configuration, { files: await withVersions(disk, files), clock });
   // A host name may have pointed to any address when the worker was started.
   const servers = (await runInSlices(serversOfFiles(configuration), () => clock.yield())).flatMap((server) =>
     isIP(server.address) === 0 ? targets.peers.map(({ host }) => ({ ...server, address: host })) : server,
   );
-  return (await findRoutes(servers, backends, targets, clock)).length > 0;
+  return (await findRoutes(servers, backends, configuration, targets, clock)).length > 0;
 }
 
 async function findRoutes(
   servers: readonly Server[],
   backends: Backends,
+  { problem }: Configuration,
   targets: Targets,
   clock: Clock,
 ): Promise<readonly string[]> {
@@ -84,19 +94,30 @@ async function findRoutes(
     const matches = address === '-' ? [] : ((await targets.match({ host: address, port })) ?? []);
     if (matches.length === 0) continue;
     if (disabled || !backends.isInUse(backend)) continue;
-    if (weight > 0 && !isDrained) routes.push(`backend ${backend}`);
-    else if (backends.hasPersistence(backend))
-      routes.push(`backend ${backend} (its persistence ignores the weight)`);
+    const doubt = backends.doubtAbout(backend);
+    const route = `backend ${backend}${doubt === undefined ? '' : ` (assumed, because ${doubt})`}`;
+    if (weight > 0 && !isDrained) routes.push(route);
+    else if (backends.hasPersistence(backend)) routes.push(`${route} (its persistence ignores the weight)`);
+    else if (problem !== undefined)
+      routes.push(`backend ${backend} (it may have persistence, which ignores the weight, and ${problem})`);
   }
   return routes;
 }
 
 async function askWorker(socket: CommandSocket, signal: AbortSignal): Promise<readonly Server[]> {
-  const servers = await socket.allServers(signal);
-  // The second response shows that the first one is complete.
+  try {
+    const servers = await socket.allServers(signal);
+    // The second response shows that the first one is complete.
+    await requireAnswer(socket, signal);
+    return servers;
+  } catch (error) {
+    throw new Error(`its worker hasn't listed its servers (${messageOf(error)})`, { cause: error });
+  }
+}
+
+async function requireAnswer(socket: CommandSocket, signal: AbortSignal): Promise<void> {
   if (!/^Pid: \d+$/m.test(await socket.run(['show info'], signal)))
     throw new Error('unexpected response from HAProxy');
-  return servers;
 }
 
 /** Only what a server's own line says takes it out of service. */

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import type { OperatingSystem } from '../../../os/operating-system.js';
 import type { StepResult } from '../../../report/steps.js';
-import { type Configuration, joinPath } from '../configuration/configuration.js';
+import { type Configuration, findUnreadFile, joinPath } from '../configuration/configuration.js';
 import {
   type DeclaredServer,
   declaredBackends,
@@ -118,6 +118,12 @@ export async function correctLoadedState(deps: StateDeps): Promise<StepResult | 
     const text = `its servers may have outdated settings from its server state file, and confetd can't correct them (${messageOf(error)}): compare "show servers state" with the file`;
     if (saved === undefined || findCorrections(servers, saved).length > 0) return { ok: false, text };
   }
+  const unread = findUnreadFile(configuration);
+  if (unread !== undefined)
+    return {
+      ok: false,
+      text: `its servers may have outdated settings from its server state file, and ${unread}`,
+    };
   return findInheritedAddress(servers, saved ?? []) ?? result;
 }
 

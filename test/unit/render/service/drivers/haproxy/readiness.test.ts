@@ -90,6 +90,12 @@ test('a server that tracks another one is judged by that one’s checks', async 
   expect(await stateWith(`${PASSED}\nweb,t,UP,,web/a`)).toBe('ready');
 });
 
+test('a server that is missing from the statistics isn’t taken for one that a condition has left out', async () => {
+  const { stateWith } = changed('', `.if defined(A)\n${A}\n.endif`);
+  await expect(stateWith('')).rejects.toThrow('incomplete');
+  expect(await stateWith('web,b,UP,L7OK,')).toBe('ready');
+});
+
 test('a command that changes no file judges the servers of its last wait, or those in its values', async () => {
   const { stateWith } = changed('', A);
   for (const revision of [1, 2, 3]) expect(await stateWith(FAILED, revision)).toBe('pending');
