@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { messageOf } from '../../../../lib/index.js';
 import { hasWildcard, resolveFrom, type Snapshot } from './files.js';
 import { type Directive, type ParsedFile, REFERENCE } from './syntax.js';
 
@@ -6,6 +7,8 @@ import { type Directive, type ParsedFile, REFERENCE } from './syntax.js';
 const MAX_DEPTH = 200;
 /** The logs for which the master opens no file. Workers open those whose path has a variable. */
 const UNOPENED_LOG = /^(?:off$|stderr$|syslog:|memory:)|\$/;
+/** The files that come with nginx. They define no servers, and may exist only in nginx's container. */
+const STOCK_FILE = /\/(?:mime\.types|fastcgi\.conf|(?:fastcgi|scgi|uwsgi|proxy)_params)$/;
 
 /** A directive in its place in the whole configuration. */
 export interface Statement {
@@ -34,8 +37,12 @@ export interface Configuration {
   readonly logs: ReadonlySet<string>;
   /** False if a file is left out, because it can't be read or isn't understood. */
   readonly isComplete: boolean;
-  /** Whether an `include` leads to a file that doesn't exist. */
-  readonly lacksFile: boolean;
+  /** The first file that is left out, with the cause. */
+  readonly leftOut: string | undefined;
+  /** Like `leftOut`, for a file that an `include` names and that doesn't exist. A running nginx has read it. */
+  readonly missing: string | undefined;
+  /** The file of each `server` and `location` block. */
+  readonly origins: ReadonlyMap<Statement, string>;
   /** Whether none of the changed files is left out. */
   readonly hasAllChanges: boolean;
 }
@@ -68,6 +75,7 @@ export function childrenOf({ block = [] }: Statement, name: string): readonly St
 }
 
 interface Position extends Pick<Statement, 'dest' | 'isIndirect'> {
+  readonly path: string;
   readonly isTopLevel: boolean;
   readonly depth: number;
   /** Receives the statements. */
@@ -85,8 +93,9 @@ class Reader {
   readonly #logs = new Set<string>();
   /** The files that are being read. One that includes itself is invalid. */
   readonly #open = new Set<string>();
-  #isComplete = true;
-  #lacksFile = false;
+  readonly #origins = new Map<Statement, string>();
+  #leftOut: string | undefined;
+  #missing: string | undefined;
   #hasAllChanges = true;
 
   constructor(main: string, snapshot: Snapshot, overlay: Overlay, entersBlocks: boolean) {
@@ -98,7 +107,8 @@ class Reader {
 
   async read(): Promise<Configuration> {
     const statements: Statement[] = [];
-    await this.#addFile(this.#main, { dest: undefined, isTopLevel: true, depth: 0, block: statements });
+    await this.#addFile({ path: this.#main, dest: undefined, isTopLevel: true, depth: 0, block: statements });
+    if (this.#paths.size === 0) this.#leaveOut(this.#main, "it doesn't exist");
     return {
       directory: dirname(this.#main),
       statements,
@@ -106,29 +116,34 @@ class Reader {
       included: this.#included,
       references: this.#references,
       logs: this.#logs,
-      isComplete: this.#isComplete && this.#paths.size > 0,
-      lacksFile: this.#lacksFile,
+      isComplete: this.#leftOut === undefined,
+      leftOut: this.#leftOut,
+      missing: this.#missing,
+      origins: this.#origins,
       hasAllChanges: this.#hasAllChanges && !this.#snapshot.isExhausted,
     };
   }
 
-  async #addFile(path: string, position: Position): Promise<void> {
+  async #addFile(position: Position, isRequired = false): Promise<void> {
+    const { path } = position;
     let dest: string | undefined;
     try {
       await this.#snapshot.step();
       dest = await this.#snapshot.destinationAt(path);
       const file = await (dest === undefined ? this.#snapshot.read(path) : this.#readChanged(dest, position));
-      this.#lacksFile ||= file === undefined;
+      if (file === undefined && dest === undefined && isRequired)
+        this.#missing ??= `${path}: it is included, but doesn't exist`;
       if (file === undefined) return;
       this.#paths.add(path);
-      if (!file.isComplete || this.#open.has(path)) return this.#leaveOut(dest);
+      if (!file.isComplete) return this.#leaveOut(path, 'its syntax is invalid or not supported', dest);
+      if (this.#open.has(path)) return this.#leaveOut(path, 'it includes itself', dest);
       this.#open.add(path);
       const isIndirect = (dest === undefined && position.dest !== undefined) || undefined;
       await this.#addAll(file.directives, { ...position, dest: dest ?? position.dest, isIndirect }).finally(
         () => this.#open.delete(path),
       );
-    } catch {
-      this.#leaveOut(dest);
+    } catch (error) {
+      this.#leaveOut(path, messageOf(error), dest);
     }
   }
 
@@ -139,7 +154,7 @@ class Reader {
   }
 
   async #addAll(directives: readonly Directive[], position: Position): Promise<void> {
-    const { dest, isIndirect } = position;
+    const { path, dest, isIndirect } = position;
     const depth = position.depth + 1;
     if (depth > MAX_DEPTH) throw new Error('the configuration is nested too deeply');
     for (const directive of directives) {
@@ -152,11 +167,14 @@ class Reader {
       }
       this.#recordFile(directive);
       const block: Statement[] | undefined = inner && [];
-      const index = position.block.push({ name, args, block, dest, isIndirect }) - 1;
       if (inner !== undefined && block !== undefined && this.#entersBlocks)
-        await this.#addAll(inner, { dest, isIndirect, isTopLevel: false, depth, block });
+        await this.#addAll(inner, { path, dest, isIndirect, isTopLevel: false, depth, block });
       // Most statements equal their cached directives. Sharing those spares the garbage collector a copy of every site.
-      if (dest === undefined && hasSameItems(block, inner)) position.block[index] = directive;
+      const isShared = dest === undefined && hasSameItems(block, inner);
+      const statement = isShared ? directive : { name, args, block, dest, isIndirect };
+      position.block.push(statement);
+      if (block !== undefined && (name === 'server' || name === 'location'))
+        this.#origins.set(statement, path);
     }
   }
 
@@ -170,16 +188,19 @@ class Reader {
 
   async #include(argument: string, position: Position): Promise<void> {
     const path = resolveFrom(dirname(this.#main), argument);
-    const paths = hasWildcard(path) ? await this.#snapshot.expand(path).catch(() => undefined) : [path];
-    if (paths === undefined) return this.#leaveOut(undefined);
-    for (const match of paths) {
-      if (this.#snapshot.isExhausted) return this.#leaveOut(undefined);
-      await this.#addFile(match, position);
+    if (!hasWildcard(path)) return this.#addFile({ ...position, path }, !STOCK_FILE.test(path));
+    try {
+      for (const match of await this.#snapshot.expand(path)) {
+        if (this.#snapshot.isExhausted) return this.#leaveOut(match, 'the configuration is too large');
+        await this.#addFile({ ...position, path: match });
+      }
+    } catch (error) {
+      this.#leaveOut(path, messageOf(error));
     }
   }
 
-  #leaveOut(dest: string | undefined): void {
-    this.#isComplete = false;
+  #leaveOut(path: string, cause: string, dest?: string): void {
+    this.#leftOut ??= `${path}: ${cause}`;
     if (dest !== undefined) this.#hasAllChanges = false;
   }
 }

@@ -2,12 +2,13 @@ import { hash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { compileGlob, runInSlices, SliceBudget } from '../../../../lib/index.js';
 import type { FileStatus, OperatingSystem } from '../../os/operating-system.js';
-import { type ParsedFile, parseFile } from './syntax.js';
+import { type ParsedFile, parseFile, type Selection } from './syntax.js';
 
-const MAX_FILE_BYTES = 8 << 20;
+/** A `geo` block with the networks of all countries has about a million lines. */
+const MAX_FILE_BYTES = 32 << 20;
 /** The limits of one snapshot. A step is a directive, a file or a name in a directory. */
-const MAX_TOTAL_BYTES = 64 << 20;
-const MAX_STEPS = 1_000_000;
+const MAX_TOTAL_BYTES = 256 << 20;
+const MAX_STEPS = 2_000_000;
 const STEPS_PER_SLICE = 250;
 const MAX_LINKS = 40;
 /** A file that is younger may be written again without getting another time. */
@@ -25,10 +26,9 @@ export class FileCache {
   readonly #byPath = new Map<string, { readonly version: string; readonly file: ReadFile }>();
   /** A new content is seen before its swap, on disk, and as the old content of the next change. */
   #recent: readonly { readonly text: string; readonly file: ParsedFile }[] = [];
-  readonly #kept: RegExp | undefined;
+  readonly #kept: Selection | undefined;
 
-  /** For `kept`, see `parseFile`. */
-  constructor(os: FileDeps, kept?: RegExp) {
+  constructor(os: FileDeps, kept?: Selection) {
     this.#os = os;
     this.#kept = kept;
   }
@@ -172,7 +172,7 @@ export class Snapshot {
   }
 
   #count(bytes: number): void {
-    if (bytes > MAX_FILE_BYTES) throw new Error('the file is too large');
+    if (bytes > MAX_FILE_BYTES) throw new Error(`it is larger than ${MAX_FILE_BYTES >> 20} MiB`);
     this.#bytes += bytes;
   }
 

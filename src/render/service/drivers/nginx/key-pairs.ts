@@ -21,8 +21,6 @@ export async function findKeyPairs(
   snapshot: Snapshot,
   findWorkers: () => Promise<KeyPair['reader']>,
 ): Promise<readonly KeyPair[]> {
-  // A server whose own key was left out would seem to inherit another.
-  if (!configuration.isComplete) return [];
   const changed = new Set(dests);
   const locate = async (path: string | undefined): Promise<string | undefined> => {
     await snapshot.step();
@@ -65,7 +63,8 @@ function findStatedPairs(configuration: Configuration): readonly { paths: Paths;
   const found = new Map<string, { paths: Paths; hasVariables: boolean }>();
   for (const module of modulesOf(configuration)) {
     const inheriting = (name: string) => {
-      const inherited = childrenOf(module, name);
+      // A server whose own key was left out would seem to inherit another.
+      const inherited = configuration.isComplete ? childrenOf(module, name) : [];
       return (server: Statement): readonly string[] => {
         const own = childrenOf(server, name);
         return (own.length > 0 ? own : inherited).map(({ args }) => args[0] ?? '');
@@ -74,6 +73,7 @@ function findStatedPairs(configuration: Configuration): readonly { paths: Paths;
     const [certificatesOf, keysOf] = [inheriting('ssl_certificate'), inheriting('ssl_certificate_key')];
     for (const server of childrenOf(module, 'server')) {
       const [certificates, keys] = [certificatesOf(server), keysOf(server)];
+      if (!configuration.isComplete && certificates.length !== keys.length) continue;
       const hasVariables = [...certificates, ...keys].some((value) => VARIABLE.test(value));
       for (const [index, certificate] of certificates.entries()) {
         const pair = {

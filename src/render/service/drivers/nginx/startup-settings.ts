@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Listener } from '../../os/operating-system.js';
+import type { FileChange } from '../../types.js';
 import type { StartupSettings } from '../driver.js';
 import { type Configuration, modulesOf, type Statement } from './configuration.js';
 import { isWildcard, type Listen, socketKey } from './listeners.js';
@@ -11,6 +12,8 @@ const MAX_COMPARISONS = 10_000;
 const KEEPALIVE_PARTS = ['keepidle', 'keepintvl', 'keepcnt'];
 /** The options that stay on a socket when they are no longer stated. */
 const STICKY_OPTIONS = ['rcvbuf', 'sndbuf', 'fastopen', 'reuseport'];
+const LASTING_OPTION = new RegExp(`\\s(?:ipv6only|so_keepalive|${STICKY_OPTIONS.join('|')})\\b`);
+const LISTEN = /\blisten\s[^;]{1,500}/g;
 const SIZE_UNITS: Readonly<Record<string, number>> = { k: 1 << 10, m: 1 << 20, g: 1 << 30 };
 
 /** By `socketKey`. */
@@ -50,6 +53,26 @@ export function compareSocketOptions(
     }
   }
   return { state: left.length > 0 ? 'different' : 'same', loaded: left.join(' '), example };
+}
+
+/**
+ * Replaces {@link compareSocketOptions} for a file that couldn't be examined. The result is `unknown` if the text shows that
+ * a `listen` directive with such an option has changed, or if an earlier change has left an option.
+ */
+export function compareUnparsed(file: FileChange, base: 'before' | 'after', loaded: string): StartupSettings {
+  const listensOf = (content: Buffer | undefined): ReadonlySet<string> =>
+    new Set(
+      content
+        ?.toString()
+        .match(LISTEN)
+        ?.filter((text) => LASTING_OPTION.test(text)),
+    );
+  const [old, wanted] = [listensOf(file[base]), listensOf(file.after)];
+  const mayDiffer =
+    loaded !== '' ||
+    [...old].some((text) => !wanted.has(text)) ||
+    [...wanted].some((text) => text.includes('ipv6only') && !old.has(text));
+  return { state: mayDiffer ? 'unknown' : 'same', loaded, example: '' };
 }
 
 /**

@@ -16,16 +16,23 @@ export interface ParsedFile {
   readonly isComplete: boolean;
 }
 
+/** The directives that a reader wants. The others are dropped, so that a large configuration takes little memory. */
+export interface Selection {
+  readonly names: RegExp;
+  /** Also keeps the first directive of a block with each first argument, and so all the values of a `map`. */
+  readonly hasValues?: boolean;
+}
+
 /** The directives that name a script, or another file that isn't included. */
 export const REFERENCE = /^(?:\w+_file|alias|js_(?:import|include|preload_object)|perl_require)$/;
-/** The directives that a change needs. The others are dropped, so that a large configuration takes little memory. */
+/** The directives that a change needs. */
 const KEPT = new RegExp(
   `^(?:include|pid|access_log|error_log|user|worker_processes|http|stream|mail|upstream|listen|server_name|\\w*ssl_\\w*certificate(?:_key)?|limit_(?:req|conn)_zone|\\w+_cache_path)$|${REFERENCE.source}`,
 );
 /** Such a block contains a program. */
 const FOREIGN_BLOCK = /_by_(\w+)_block$/;
 const MAX_DEPTH = 100;
-const MAX_ARGS = 10_000;
+const MAX_ARGS = 1_000_000;
 const TOKENS_PER_SLICE = 1_000;
 
 // nginx rejects a word of more than 4 KiB. Within a word, `#`, `}` and quotes are ordinary characters, and so is `{` after `$`.
@@ -40,10 +47,11 @@ const LUA_TOKEN =
 interface OpenBlock {
   readonly words: readonly string[];
   readonly directives: Directive[];
+  /** See `Selection.hasValues`. */
+  values?: Set<string | undefined>;
 }
 
-/** `kept` matches the names of the directives that are wanted. */
-export function* parseFile(text: string, kept = KEPT): Sliced<ParsedFile> {
+export function* parseFile(text: string, kept: Selection = { names: KEPT }): Sliced<ParsedFile> {
   const tree = new TreeBuilder(kept);
   let words: string[] = [];
   let at: number | undefined = 0;
@@ -104,9 +112,9 @@ function endOf(pattern: RegExp, text: string, start: number): number | undefined
 class TreeBuilder {
   readonly #outer: OpenBlock[] = [];
   #current: OpenBlock = { words: [], directives: [] };
-  readonly #kept: RegExp;
+  readonly #kept: Selection;
 
-  constructor(kept: RegExp) {
+  constructor(kept: Selection) {
     this.#kept = kept;
   }
 
@@ -116,8 +124,18 @@ class TreeBuilder {
     if (opensBlock) {
       this.#outer.push(this.#current);
       this.#current = { words, directives: [] };
-    } else if (this.#kept.test(name)) this.#current.directives.push({ name, args: words.slice(1) });
+    } else if (this.#kept.names.test(name) || this.#isNewValue(words[1]))
+      this.#current.directives.push({ name, args: words.slice(1) });
     return true;
+  }
+
+  #isNewValue(value: string | undefined): boolean {
+    if (this.#kept.hasValues !== true) return false;
+    this.#current.values ??= new Set();
+    const { values } = this.#current;
+    const isNew = !values.has(value);
+    values.add(value);
+    return isNew;
   }
 
   close(): boolean {
@@ -125,7 +143,7 @@ class TreeBuilder {
     if (parent === undefined) return false;
     const { words, directives: block } = this.#current;
     const [name = '', ...args] = words;
-    if (block.length > 0 || name === 'server' || this.#kept.test(name))
+    if (block.length > 0 || name === 'server' || this.#kept.names.test(name))
       parent.directives.push({ name, args, block });
     this.#current = parent;
     return true;

@@ -364,3 +364,20 @@ test('the slots for workers are limited by the table of processes, and by open f
   expect(await slots('64', 300)).toMatchObject({ free: 64 });
   expect(await slots('64', 301)).toMatchObject({ free: 63 });
 });
+
+describe.each([
+  ['in the file', '', 'content_by_php_block { }'],
+  ['in the file that includes it', 'content_by_php_block { }', ''],
+])('with syntax that confetd does not understand %s', (_where, outer, inner) => {
+  test.each([
+    ['80 reuseport', '80', 'unknown'],
+    ['[::]:80', '[::]:80 ipv6only=off', 'unknown'],
+    ['80 reuseport', '80 reuseport; root /a', 'same'],
+    ['80', '81 reuseport', 'same'],
+  ])('the socket options after a change from %j to %j are %s', async (before, after, state) => {
+    host.texts.set(MAIN, `http { ${outer} include sites/*; }`);
+    const site = (listen: string): string => `server { listen ${listen}; ${inner} }`;
+    const file = change(SITE, site(before), site(after));
+    expect((await analyze([file], startMaster())).startupSettings(file, 'before', '').state).toBe(state);
+  });
+});

@@ -66,3 +66,10 @@ test('other variables leave a half unknown', async () => {
     '? shared.key www',
   ]);
 });
+
+test('beside a file that is left out, only servers that state both halves count', async () => {
+  const http = `ssl_certificate_key all.key;
+    server { ssl_certificate a.crt; ssl_certificate_key a.key; }
+    server { ssl_certificate b.crt; include tls; }`;
+  expect(await pairsOf(http, 'a.crt', 'b.crt')).toEqual(['a.crt a.key']);
+});
