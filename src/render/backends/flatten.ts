@@ -10,6 +10,8 @@ interface KeySink {
   set(key: string, value: string): void;
   /** Gets each name as it is written, before `..` and repeated slashes are resolved. False skips the entry. */
   readonly acceptsName?: ((name: string) => boolean) | undefined;
+  /** Gets each name below the top level as it is written, with the key of its map. May throw to refuse the name. */
+  readonly checkNestedName?: ((name: string, parent: string) => void) | undefined;
   /** Gets each list, as a directory with a final slash. */
   readonly setList?: (directory: string, length: number) => void;
 }
@@ -36,6 +38,7 @@ function walk(value: unknown, key: string, depth: number, into: KeySink): void {
       const text = segmentName(name);
       // The name of a directory may end with a slash.
       if (into.acceptsName?.(typeof child === 'object' ? text.replace(/\/$/, '') : text) === false) continue;
+      if (depth > 0) into.checkNestedName?.(text, key);
       walk(child, posix.join(key, text), depth + 1, into);
     }
     return;

@@ -8,6 +8,7 @@
 import { messageOf } from '../../../lib/index.js';
 import { byteText, goQuote, isRecord } from '../../../lib/text/index.js';
 import { flatten, formatScalar } from '../flatten.js';
+import { cleanKey } from '../subtree.js';
 import type { KeysAndLists } from './lists.js';
 import { parseText } from './parse.js';
 
@@ -20,8 +21,8 @@ export interface KeysFileOptions {
   readonly name: string;
   readonly isJson: boolean;
   /**
-   * Rejects what confd accepts but is probably a mistake: a duplicate, a value beside children in the nested form, and a
-   * second YAML document. Values keep their text, where confd would turn `1.10` into `1.1`.
+   * Rejects what confd accepts but is probably a mistake: a duplicate, a second YAML document, and in the nested form, a
+   * value beside children and a name that would lose a slash. Values keep their text, where confd would turn `1.10` into `1.1`.
    */
   readonly strict?: boolean;
   /**
@@ -33,7 +34,7 @@ export interface KeysFileOptions {
   readonly wholeLists?: boolean;
   /**
    * For names that others have chosen, of which one must not invalidate the rest. Gets each name or key as it is written,
-   * and returns false to skip the entry. A value beside children is then allowed.
+   * and returns false to skip the entry. The rules of `strict` for the nested form then don't apply.
    */
   readonly acceptsName?: (name: string) => boolean;
 }
@@ -96,8 +97,14 @@ function keysOf(
       if (acceptsName?.(key) !== false) set(key, value);
     }
   } else {
-    flatten(root, { set, acceptsName, setList: (list, length) => lists?.set(list, length) });
-    if (strict && acceptsName === undefined) rejectValueBesideChildren(keys);
+    const checksNames = strict && acceptsName === undefined;
+    flatten(root, {
+      set,
+      acceptsName,
+      checkNestedName: checksNames ? rejectLostSlash : undefined,
+      setList: (list, length) => lists?.set(list, length),
+    });
+    if (checksNames) rejectValueBesideChildren(keys);
   }
   return keys;
 }
@@ -130,6 +137,14 @@ function flatField(fields: ReadonlyMap<unknown, unknown>, name: 'key' | 'value',
   if (bytes.toString('base64') !== text.replace(/\s/g, ''))
     throw new Error(`${where}: ${encodedName} is not base64 with padding`);
   return byteText(bytes);
+}
+
+/** Joining a name to its parent's key drops each part of the name that is empty, `.` or `..`, together with its slash. */
+function rejectLostSlash(name: string, parent: string): void {
+  if (name.includes('/') && name.split('/').some((part) => /^\.{0,2}$/.test(part)))
+    throw new Error(
+      `the name ${goQuote(name)} in ${goQuote(cleanKey(parent))} would lose a slash, because slashes separate the parts of a key: leave that slash out, or make the name a value, as in [{name: ${goQuote(name)}, value: …}]`,
+    );
 }
 
 function rejectValueBesideChildren(keys: ReadonlyMap<string, string>): void {

@@ -38,6 +38,28 @@ describe('what confd accepts, but is probably a mistake', () => {
     expect(await read(text, true)).toBe(error);
   });
 
+  test.each([
+    ['r: {/old: /new}', '/old', '/r', '/r/old'],
+    ['r: {old/: /new}', 'old/', '/r', '/r/old'],
+    ['r: {/: /new}', '/', '/r', '/r'],
+    ['r: {"http://old": /new}', 'http://old', '/r', '/r/http:/old'],
+    ['r: {./old: /new}', './old', '/r', '/r/old'],
+    ['r: {old/: {to: /new}}', 'old/', '/r', '/r/old/to'],
+    ['/r/: [{/old: /new}]', '/old', '/r/0', '/r/0/old'],
+  ])('%j loses a slash, which only a backend accepts', async (text, name, parent, key) => {
+    expect(await read(text, false)).toEqual({ [key]: '/new' });
+    expect(await read(text, true)).toContain(`k.yaml: the name "${name}" in "${parent}" would lose a slash`);
+  });
+
+  test.each([
+    ['/r/old: /new', { '/r/old': '/new' }],
+    ['/r/: {old: /new}', { '/r/old': '/new' }],
+    ['r: {old/page: /new, 10.0.0.0/8: x}', { '/r/old/page': '/new', '/r/10.0.0.0/8': 'x' }],
+    ['r: [{name: /old/, value: /new}]', { '/r/0/name': '/old/', '/r/0/value': '/new' }],
+  ])('%j loses no slash', async (text, keys) => {
+    expect(await read(text, true)).toEqual(keys);
+  });
+
   test('a duplicate is also found in JSON', async () => {
     expect(await read('{\n\t"a": 1,\n\t"\\u0061": 2\n}', true, 'k.json')).toBe(
       `k.json:3:2: "a" ${DUPLICATE_IN_LINE} 2: remove or merge one`,
