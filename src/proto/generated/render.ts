@@ -242,7 +242,7 @@ export enum PreviewedFile_Effect {
   REMOVED = 3,
   BLOCKED = 4,
   FAILED = 5,
-  /** UNCHANGED - The file is only listed because of `skipped` or `warnings`. */
+  /** UNCHANGED - The file is listed because of `skipped` or `warnings`, or because it already has its new render. */
   UNCHANGED = 6,
 }
 

@@ -97,8 +97,10 @@ export async function checkProposedKeys(
   const unrelated = await findUnrelatedFailures(compared, oldFiles, newFiles, keys, provenance);
   const { listed: changed, unreadKeys } = withoutUnrelated(compared, unrelated, newFiles, written);
   const changedDests = new Set(changed.map(({ dest }) => dest));
+  // A file that already has its new render is checked too: somebody may have written it by hand, and other files of its
+  // service may have waited for it.
   const checkedDests = new Set(
-    changed.flatMap(({ dest, effect }) => (effect === Effect.UNCHANGED ? [] : dest)),
+    changed.flatMap(({ dest, effect }) => (effect !== Effect.UNCHANGED || replaced.has(dest) ? dest : [])),
   );
   const removed = [...oldFiles.values()]
     .filter(({ resource }) => change.pruned.has(resource.dest))
@@ -140,7 +142,13 @@ export async function checkProposedKeys(
     ...listFiles([
       ...changed.map((file) => ({
         ...file,
-        check: fileCheck(file, verdicts, withChecks, withBlindChecks.has(file.dest)),
+        check: fileCheck(
+          file,
+          checkedDests.has(file.dest),
+          verdicts,
+          withChecks,
+          withBlindChecks.has(file.dest),
+        ),
       })),
       ...unknown.files.filter(({ dest }) => !changedDests.has(dest)),
     ]),
@@ -190,6 +198,7 @@ const RESULTS = { passed: Result.PASSED, failed: Result.FAILED, unchecked: Resul
 
 function fileCheck(
   { dest, effect }: PreviewedFile,
+  needsCheck: boolean,
   verdicts: ReadonlyMap<string, Verdict> | undefined,
   withChecks: ReadonlySet<string>,
   hasBlindCheck: boolean,
@@ -201,7 +210,7 @@ function fileCheck(
   });
   if (effect === Effect.FAILED) return unchecked("it can't be rendered");
   if (effect === Effect.BLOCKED) return unchecked('it would be blocked');
-  if (effect === Effect.UNCHANGED) return unchecked("it wouldn't change");
+  if (!needsCheck) return unchecked("it wouldn't change");
   if (verdicts === undefined) return unchecked('--sync-only runs no commands', withChecks.has(dest));
   const verdict = verdicts.get(dest);
   if (verdict === undefined) return unchecked('it has no check');

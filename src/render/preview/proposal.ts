@@ -215,7 +215,7 @@ export function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snap
 }
 
 /**
- * Returns undefined if the file stays as it is, unless it skips one of the `written` names, or reads one and has a warning.
+ * Returns undefined if the file's render stays the same, unless it skips one of the `written` names, or reads one and has a warning.
  * The diff begins with the `replaced` file if there is one, and otherwise with the render `before` the change.
  */
 export function compareFiles(
@@ -265,6 +265,8 @@ export function compareFiles(
     (isKnown || replaced !== undefined) && !sensitive ? unifiedDiff(dest, oldContent, content) : '';
   if (blocked !== undefined) return { ...withProblem(blocked), effect: Effect.BLOCKED, diff };
   const isNew = (replaced === undefined ? before : replaced.content) === undefined;
+  const isOnDisk = content !== undefined && replaced?.content?.equals(content) === true;
+  if (isOnDisk) return { ...common, effect: Effect.UNCHANGED, problem: undefined, diff: '' };
   const effect = content === undefined ? Effect.REMOVED : isNew ? Effect.NEW : Effect.CHANGED;
   return { ...common, effect, overwritesEdit, problem: undefined, diff };
 }

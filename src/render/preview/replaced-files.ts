@@ -14,6 +14,7 @@ export type ReadProvenance = (dests: readonly string[]) => Promise<ReadonlyMap<s
 export interface ReplacedFile {
   /** Undefined if there is no file. */
   readonly content: Buffer | undefined;
+  /** The new content would overwrite an edit by hand. */
   readonly hasEdit: boolean;
   /** The content may not be rendered from the file's keys, so permission for those doesn't cover it. */
   readonly isForeign: boolean;
@@ -21,7 +22,7 @@ export interface ReplacedFile {
   readonly isSensitive: boolean;
 }
 
-/** Finds the destinations that a change of `keys` would write, and that have neither the old nor the new render. */
+/** Finds the destinations that a change of `keys` concerns, and that don't have the old render. */
 export async function findReplacedFiles(
   oldFiles: ReadonlyMap<string, PreviewFile>,
   newFiles: ReadonlyMap<string, PreviewFile>,
@@ -32,10 +33,14 @@ export async function findReplacedFiles(
   const names = keys.map(({ key }) => cleanKey(key));
   const changesets = groupBy(files, ({ resource }) => changesetOf(resource));
   const readsKeys = ({ dependencies }: PreviewFile) => names.some((name) => dependencies?.isAffectedBy(name));
-  const replaced = files.filter(({ resource, content, observed }) => {
-    if (content === undefined || observed === undefined) return false;
+  const removed = [...oldFiles.values()]
+    .filter(({ resource }) => !newFiles.has(resource.dest))
+    .map((file) => ({ ...file, content: undefined }));
+  const replaced = [...files, ...removed].filter(({ resource, content, observed }) => {
+    if (observed === undefined) return false;
     const [onDisk, oldContent] = [observed.file?.content, oldFiles.get(resource.dest)?.content];
-    if (onDisk && (onDisk.equals(content) || oldContent?.equals(onDisk))) return false;
+    if (onDisk && oldContent?.equals(onDisk)) return false;
+    if (content === undefined) return onDisk !== undefined && !newFiles.has(resource.dest);
     if (oldContent?.equals(content) !== true) return true;
     // The daemon repairs each file that it renders again, even if the result is the same.
     return resource.onDrift === 'repair' && changesets.get(changesetOf(resource))?.some(readsKeys) === true;
@@ -47,12 +52,16 @@ export async function findReplacedFiles(
   );
 }
 
-function describe({ resource, observed }: PreviewFile, provenance: Provenance | undefined): ReplacedFile {
+function describe(
+  { resource, content, observed }: PreviewFile,
+  provenance: Provenance | undefined,
+): ReplacedFile {
   const file = observed?.file;
-  const isForeign = file !== undefined && sha256(file.content) !== provenance?.renderedSha256;
+  const differs = file !== undefined && content?.equals(file.content) !== true;
+  const isForeign = differs && sha256(file.content) !== provenance?.renderedSha256;
   return {
     content: file?.content,
-    hasEdit: provenance?.hasEdit === true,
+    hasEdit: differs && content !== undefined && provenance?.hasEdit === true,
     isForeign,
     isSensitive: isForeign && (resource.sensitive ?? (file.mode & 0o004) === 0),
   };

@@ -8,7 +8,7 @@ import { copiesOf } from './grid.js';
 import type { HostView } from './host.js';
 import { findFile } from './paths.js';
 
-type File = Pick<PreviewedFile, 'dest' | 'subtrees'>;
+type File = Pick<PreviewedFile, 'dest' | 'subtrees' | 'effect'>;
 type Write = Pick<KeyWrite, 'key' | 'value'>;
 
 /** All changes after the revision `since`, newest first. */
@@ -41,12 +41,13 @@ export function keptRevision({ details }: HostView, dest: string | undefined): n
   return (isKept && file.revision) || undefined;
 }
 
-/** A preview compares with the current keys, but a host whose check or rollout has failed never got those. */
+/** A preview compares with the serving host's file, but after a failed check or rollout, hosts have different files. */
 export function fileImpact(
-  { dest = '', subtrees = [] }: File,
+  { dest = '', subtrees = [], effect }: File,
   views: readonly HostView[],
   writes: readonly Write[],
   history: ChangesSince | undefined,
+  isServingHost: (name: string) => boolean,
 ): FileImpact {
   const changing: string[] = [];
   const unchanged: string[] = [];
@@ -56,10 +57,19 @@ export function fileImpact(
     if (path === undefined) continue;
     const kept = keptRevision(view, path);
     const isUnchanged =
-      kept !== undefined && history !== undefined && restores(kept, subtrees, writes, history);
+      kept !== undefined &&
+      ((effect === 'UNCHANGED' && isServingHost(view.host.name)) ||
+        (history !== undefined && restores(kept, subtrees, writes, history)));
     (isUnchanged ? unchanged : changing).push(view.host.name);
   }
   return { changing, unchanged };
+}
+
+/** Whether a file changes on some host. If the serving host has kept the proposed version, other hosts may not have. */
+export function changesAnywhere({ effect }: File, { changing, unchanged }: FileImpact): boolean {
+  return effect === 'UNCHANGED'
+    ? changing.length > 0 && unchanged.length > 0
+    : changing.length > 0 || unchanged.length === 0;
 }
 
 /** Whether after the writes all keys of the subtrees have the values that they had at a revision. */

@@ -86,6 +86,10 @@ function fileLines({
 }: PreviewedFile): string[] {
   const result = RESULTS[check?.result ?? Result.UNCHECKED] ?? 'not checked';
   const verdict = check?.detail ? `${result}: ${check.detail}` : result;
+  const needsNoCheck =
+    effect === Effect.UNCHANGED &&
+    RESULTS[check?.result ?? Result.UNCHECKED] === undefined &&
+    !check?.unavailable;
   const details = [
     sensitive
       ? '(no diff is shown: the file is sensitive, by its setting, its mode, its directory or its backend)'
@@ -93,7 +97,7 @@ function fileLines({
         ? `(no diff is shown: that requires a user${diffIsForeign ? ' who may read all keys' : ''}, or root on the host of the file)`
         : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, ''),
     problem?.message ?? '',
-    effect === Effect.FAILED || effect === Effect.UNCHANGED ? '' : verdict,
+    effect === Effect.FAILED || needsNoCheck ? '' : verdict,
     skipped?.message ?? '',
     ...warnings.map((warning) => `warning: ${warning}`),
     overwritesEdit ? OVERWRITES_EDIT : '',

@@ -7,7 +7,7 @@ import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
 import { copiesOf } from '../../model/grid.js';
 import { readsKey } from '../../model/host.js';
-import { type FileImpact, fileImpact, keptRevision } from '../../model/impact.js';
+import { changesAnywhere, type FileImpact, fileImpact, keptRevision } from '../../model/impact.js';
 import { findFile } from '../../model/paths.js';
 import { formatList } from '../../model/text.js';
 import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.js';
@@ -50,14 +50,11 @@ export function useImpact(preview: Preview | undefined, writes: readonly KeyWrit
     [since, preview?.revision],
   );
   const known = history.isCurrent && history.error === '' ? history.value : undefined;
-  const impacts = new Map(previewed.map((file) => [file, fileImpact(file, hosts.value, writes, known)]));
-  const of = (file: PreviewedFile) => impacts.get(file) ?? { changing: [], unchanged: [] };
-  const files = previewed.filter(
-    (file) =>
-      !isStopped(file) &&
-      file.effect !== 'UNCHANGED' &&
-      (of(file).changing.length > 0 || of(file).unchanged.length === 0),
+  const impacts = new Map(
+    previewed.map((file) => [file, fileImpact(file, hosts.value, writes, known, isServingHost)]),
   );
+  const of = (file: PreviewedFile) => impacts.get(file) ?? { changing: [], unchanged: [] };
+  const files = previewed.filter((file) => !isStopped(file) && changesAnywhere(file, of(file)));
   const changing = [...new Set(files.flatMap((file) => of(file).changing))];
   return { of, files, hosts: changing, isLoading: since !== undefined && !history.isCurrent };
 }
@@ -204,7 +201,7 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
         ? PRIVATE_DIFF_NOTICE
         : undefined;
   const shownDiff = notice === undefined && !isUnchanged ? (diff ?? '') : '';
-  const verdict = effect === 'UNCHANGED' ? undefined : check?.detail;
+  const verdict = effect === 'UNCHANGED' && check?.result !== 'FAILED' ? undefined : check?.detail;
   const output = [problem?.message ?? verdict, skipped?.message, ...(file.warnings ?? [])]
     .filter((text) => text)
     .join('\n');

@@ -175,6 +175,46 @@ test.each<[string, (rig: Rig) => unknown, string, object]>([
   ]);
 });
 
+test.each([
+  ['was rejected', 'bad'],
+  ["can't be rendered", null],
+])('a file that has the proposed content is unchanged, if the present one %s', async (_what, value) => {
+  const resources = [resource('a', { checkCmd: 'check' })];
+  const rig = await new Rig({ source: sourceOf(KEYS) }).template('a', 'a $/web/a').start(...resources);
+  rig.onRun = () => 1;
+  await rig.put({ '/web/a': value });
+  expect((await proposal(rig, resources, { key: '/web/a', value: '1' })).files).toMatchObject([
+    { effect: Effect.UNCHANGED, diff: '', overwritesEdit: false },
+  ]);
+});
+
+test.each<[string, (rig: Rig) => unknown, object]>([
+  [
+    'behind its keys',
+    (rig) => rig.put({ '/db': 'bad' }),
+    { diff: expect.stringContaining('-db 3'), diffIsForeign: false },
+  ],
+  [
+    'edited',
+    (rig) => rig.files.put('/out/a', 'by hand'),
+    { diff: expect.stringContaining('-by hand'), diffIsForeign: true },
+  ],
+  [
+    'edited, and hidden from other accounts',
+    (rig) => rig.files.put('/out/a', 'by hand', 0o600),
+    { diff: '', sensitive: true },
+  ],
+])('the removal of a file that is %s starts from the disk', async (_what, prepare, expected) => {
+  const forEach = { ...SITES, subtrees: ['/web/{{name}}', '/db'] };
+  const resources = [resource('site', { dest: '/out/{{name}}', forEach, checkCmd: 'check' })];
+  const rig = await new Rig({ source: sourceOf(KEYS) }).template('site', 'db $/db').start(...resources);
+  rig.onRun = () => 1;
+  await prepare(rig);
+  expect((await proposal(rig, resources, { key: '/web/a', value: undefined })).files).toMatchObject([
+    { dest: '/out/a', effect: Effect.REMOVED, ...expected },
+  ]);
+});
+
 test('reports an edit only if the change reaches its file, and shows none of a sensitive file', async () => {
   const resources = [resource('a', { sensitive: true })];
   const rig = await new Rig({ source: sourceOf(KEYS) }).template('a', 'a $/web/a').start(...resources);

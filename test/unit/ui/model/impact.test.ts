@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type ChangesSince, fileImpact } from '../../../../src/ui/model/impact.js';
+import { type ChangesSince, changesAnywhere, fileImpact } from '../../../../src/ui/model/impact.js';
 import { reportedFile } from '../../../support/file-status.js';
 import { failed, host, waitingHost } from './support.js';
 
@@ -15,7 +15,7 @@ const views = [
 ];
 const bad = { key: '/web/a', revision: 5, previous: 'good', value: 'bad' };
 const impact = (value: string, history: ChangesSince | undefined) =>
-  fileImpact({ dest, subtrees: ['/web'] }, views, [{ key: '/web/a', value }], history);
+  fileImpact({ dest, subtrees: ['/web'] }, views, [{ key: '/web/a', value }], history, () => false);
 
 test('an undo changes no file that never got the change', () => {
   const unrelated = { ...bad, key: '/db', revision: 6 };
@@ -23,6 +23,20 @@ test('an undo changes no file that never got the change', () => {
     changing: ['current', 'not rolled back'],
     unchanged: ['checked', 'halted', 'waiting'],
   });
+});
+
+test('a file that the serving host has kept still changes on the hosts that took the later version', () => {
+  const file = { dest, subtrees: ['/web'], effect: 'UNCHANGED' } as const;
+  const changesOn = (...names: string[]) => {
+    const some = views.filter((view) => names.includes(view.host.name));
+    return changesAnywhere(
+      file,
+      fileImpact(file, some, [], undefined, (name) => name === names[0]),
+    );
+  };
+  expect(changesOn('checked', 'current')).toBe(true);
+  expect(changesOn('checked')).toBe(false);
+  expect(changesOn('current')).toBe(false);
 });
 
 test.each([
