@@ -5,10 +5,11 @@ import { Example } from './example.js';
 const installed = peers('nginx', 'jq');
 const copy = (): Promise<Example> => Example.copy('many-sites', [8001, 8002, 8080, 8443]);
 
-/** The last command of each job of the workflow. */
+/** The one-line commands of each job of the workflow. The test's host uses the checkout, so nothing is copied. */
 function jobsOf(example: Example): { check: string; deploy: string } {
-  const [check = 'false', deploy = 'false'] =
+  const [check = 'false', ...steps] =
     example.read('.github/workflows/sites.yml').match(/(?<=- run: ).*/g) ?? [];
+  const deploy = steps.filter((step) => !step.includes('rsync')).join(' && ');
   return { check: check.replace('sudo ', ''), deploy };
 }
 
@@ -39,6 +40,13 @@ test.runIf(installed)(
     expect(await traffic).toMatchObject({ stdout: 'a\nb\n', stderr: '' });
     expect((await example.run(request('wiki'))).stderr).toContain('404');
     expect(await example.run(deploy)).toMatchObject({ code: 0 });
+
+    // Until the last step, a renamed site exists twice, with the same domain.
+    const renamed = await example.run(`sed -i s/blog:/news:/ sites/blog.yaml; ${deploy}`);
+    expect(renamed).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('site-blog.conf would be removed'),
+    });
 
     const keys = await daemon.confetctl('get', '--prefix', '/sites/');
     for (const damage of ['sed -i s/none/missing/ sites/blog.yaml', 'rm sites/*']) {

@@ -1,12 +1,27 @@
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { writeFiles } from '../../support/daemon.js';
+import { claimPort, writeFiles } from '../../support/daemon.js';
 import { EtcdCluster } from '../../support/etcd-cluster.js';
 import { peers } from '../../support/peers.js';
 import { eachStore } from '../../support/stores.js';
 import { NGINX } from '../services/proxies.js';
+import { serve } from './nginx-host.js';
 import { Reader } from './reader.js';
+
+/** A step of the guide has up to four commands. */
+const STEP_TIMEOUT_MS = 60_000;
+
+/** Follows the step that starts the daemon and nginx. */
+async function startHost(reader: Reader, flags: readonly string[] = []): Promise<void> {
+  await reader.run(reader.inline('mkdir host'));
+  await reader.startDaemon([...reader.inline('confetd --').split(' ').slice(1), ...flags]);
+  reader.stopServiceAfterTest();
+  const { code, stdout } = await reader.run(`exec 2>&1\n${reader.block('start')}`, {}, STEP_TIMEOUT_MS);
+  expect(code, stdout).toBe(0);
+  // With etcd, the report has the form for several hosts.
+  if (flags.length === 0) reader.expectOutput('start', stdout);
+}
 
 test.skipIf(!peers('nginx')).each(eachStore())(
   'good keys are stored in $name, and nginx refuses bad ones in both steps',
@@ -17,15 +32,15 @@ test.skipIf(!peers('nginx')).each(eachStore())(
     await reader.follow('pull request');
     const cluster = etcd === undefined ? undefined : await EtcdCluster.start(3, etcd);
     onTestFinished(() => cluster?.stop());
-    await reader.startDaemon([
-      ...reader.inline('confetd --').split(' ').slice(1),
-      ...(cluster?.proxyFlags ?? []),
-    ]);
-    const merge = () => reader.run(`exec 2>&1\n${reader.block('merge')}`);
-    const merged = await merge();
-    expect(merged).toMatchObject({ code: 0, stdout: expect.stringMatching(/checked on \S+: 1 passed/) });
-    if (cluster === undefined) reader.expectOutput('merge', merged.stdout);
-    expect(read('nginx.conf')).toContain('keepalive_timeout 65s;');
+    await startHost(reader, cluster?.proxyFlags);
+    const merge = () => reader.run(`exec 2>&1\n${reader.block('merge')}`, {}, STEP_TIMEOUT_MS);
+    await reader.run('sed -i s/65s/70s/ keys.yaml');
+    expect(await merge()).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/checked on \S+: 1 passed/),
+    });
+    expect(read('nginx.conf')).toContain('keepalive_timeout 70s;');
+    await reader.run('sed -i s/70s/65s/ keys.yaml');
 
     await reader.follow('bad change', 1);
     expect(await merge()).toMatchObject({
@@ -33,7 +48,105 @@ test.skipIf(!peers('nginx')).each(eachStore())(
       stdout: expect.stringContaining('"keepalive_timeout" directive invalid value'),
     });
     await reader.run(reader.inline('confetctl export'));
-    expect(read('keys.yaml')).toContain('keepalive: "65s"');
+    expect(read('keys.yaml')).toContain('keepalive: "70s"');
+  },
+);
+
+test.skipIf(!peers('nginx'))(
+  'commits that change keys and templates together fail no request',
+  { timeout: 300_000 },
+  async () => {
+    const reader = await Reader.open('git', [8080]);
+    const read = (name: string) => readFileSync(join(reader.directory, name), 'utf8');
+    const [port, shop, api] = [await claimPort(), await claimPort(), await claimPort()];
+    await serve('shop', '127.0.0.1', shop);
+    await serve('api', '127.0.0.1', api);
+    const upstream = (name: string) =>
+      `upstream ${name} { {{#each (validGets "/web/${name}/*" "ip:port")}}server {{value}}; {{else}}server 127.0.0.1:9 down; {{/each}} }`;
+    const [KEYS, TEMPLATE] = ['keys.yaml', 'templates/nginx.conf.hbs'];
+    const edit = (name: string, from: string | RegExp, to: string) => {
+      expect(read(name)).toMatch(from);
+      writeFiles(reader.directory, { [name]: read(name).replaceAll(from, to) });
+    };
+    const addKey = (line: string) => edit(KEYS, 'web:\n', `web:\n  ${line}\n`);
+    const addLocation = (text: string) => edit(TEMPLATE, 'location /api ', `${text} location /api `);
+    addKey(`shop: {a: "127.0.0.1:${shop}"}\n  api: {a: "127.0.0.1:${api}"}\n  banner: sale`);
+    edit(
+      TEMPLATE,
+      '  server {',
+      `${upstream('shop')} ${upstream('api')}
+    server {
+      listen 127.0.0.1:${port};
+      location / { proxy_pass http://shop; }
+      location /api { proxy_pass http://api; }
+      location /note { return 200 "{{default "none" web.banner}}"; }
+    }
+    server {`,
+    );
+    await startHost(reader);
+
+    const get = (path: string): Promise<string> =>
+      fetch(`http://127.0.0.1:${port}${path}`, { headers: { connection: 'close' } }).then((response) =>
+        response.text(),
+      );
+    const answers = new Set<string>();
+    let isDone = false;
+    onTestFinished(() => void (isDone = true));
+    const requests = (async () => {
+      while (!isDone)
+        for (const path of ['/', '/api', '/note']) answers.add(`${path} ${await get(path).catch(String)}`);
+    })();
+    const merge = (before = '') =>
+      reader.run(`exec 2>&1\n${before}\n${reader.block('merge')}`, {}, STEP_TIMEOUT_MS);
+    const deploy = async (before = '') => {
+      const { code, stdout } = await merge(before);
+      expect(code, stdout).toBe(0);
+    };
+
+    // One of two lists is renamed, and then an optional key.
+    for (const [from, to] of [
+      ['shop', 'front'],
+      ['banner', 'notice'],
+    ] as const) {
+      for (const name of [KEYS, TEMPLATE]) edit(name, from, to);
+      await deploy();
+      expect((await reader.run('confetctl export /web/')).stdout).not.toContain(from);
+    }
+
+    // A list is added.
+    addKey(`admin: {a: "127.0.0.1:${api}"}`);
+    edit(TEMPLATE, 'upstream api ', `${upstream('admin')} upstream api `);
+    addLocation('location /admin { proxy_pass http://admin; }');
+    await deploy();
+    expect(await get('/admin')).toBe('api');
+
+    // A required key is added.
+    addKey('region: eu');
+    addLocation('location /region { return 200 "{{web.region}}"; }');
+    await deploy();
+    expect(await get('/region')).toBe('eu');
+
+    // The old template can't take a new value, so the templates go first.
+    edit(KEYS, '65s', 'never');
+    edit(
+      TEMPLATE,
+      '{{web.keepalive}}',
+      '{{#if (eq web.keepalive "never")}}0{{else}}{{web.keepalive}}{{/if}}',
+    );
+    expect(await merge()).toMatchObject({ code: 1, stdout: expect.stringContaining('check FAILED') });
+    await deploy('cp -r conf.d templates host/');
+    expect(read('nginx.conf')).toContain('keepalive_timeout 0;');
+
+    isDone = true;
+    await requests;
+    expect([...answers]).toEqual(['/ shop', '/api api', '/note sale']);
+
+    // A template that comes before its keys leaves the file as it is, and the preview says so.
+    for (const name of [KEYS, TEMPLATE]) edit(name, 'front', 'shop');
+    edit(TEMPLATE, /(upstream |http:\/\/)shop/g, '$1front');
+    await reader.run('cp -r conf.d templates host/; confetctl wait --confdir .');
+    const { stdout } = await reader.run('confetctl apply keys.yaml --prefix /web/ --prune --wait --strict');
+    expect(stdout).toContain('nginx.conf would not change\n    check passed\n');
   },
 );
 
@@ -96,7 +209,7 @@ test.skipIf(!peers('nginx'))('sites with TLS are checked with layers of keys, an
     );
 
   await reader.startDaemon(['--confdir', '.'], join(reader.directory, 'edge'));
-  const merge = `confetctl apply test-certs.yaml --wait; ${reader.inline('confetctl apply keys.yaml')}`;
+  const merge = `confetctl apply test-certs.yaml --wait; confetctl apply keys.yaml ${reader.inline('--prefix /sites/')} --wait`;
   expect(await run(`cd edge; ${merge}`)).toMatch(/exit 0$/);
   // Only nginx finds that an upstream has no server.
   expect(await run(`confetctl put --wait /sites/shop '${site('')}'`)).toMatch(/exit 1$/);
