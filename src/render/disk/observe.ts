@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Resource } from '../confdir/index.js';
 import type { FileRecord } from '../model/index.js';
@@ -137,8 +137,17 @@ export function differences(
   return found;
 }
 
-/** Why a file stays although its item is gone; undefined if it has the content that was last applied. */
-export function reasonToKeep({ applied }: FileRecord, file: FileNow): string | undefined {
+/** Why a file stays although its item is gone; undefined if it is no link, and has the content that was last applied. */
+export async function reasonToKeep(
+  dest: string,
+  { applied }: FileRecord,
+  { path, file }: Observed,
+  files: RenderFiles,
+): Promise<string | undefined> {
+  if (file === undefined) return undefined;
+  // Without its target, the link would lead nowhere, and nginx rejects a configuration that includes such a link.
+  if (path !== dest && path !== join(await files.resolve(dirname(dest)), basename(dest)))
+    return 'it is a symbolic link';
   if (applied === undefined) return 'confetd has no record of having written it';
   return applied.sha256 === sha256(file.content) ? undefined : 'it was edited by hand';
 }

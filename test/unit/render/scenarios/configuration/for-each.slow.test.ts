@@ -115,6 +115,16 @@ describe('for_each', () => {
     expect(again.log).toContainEqual(expect.stringContaining(`can't read ${record}: EIO`));
   });
 
+  it('keeps the file of a dest that is a link, which would otherwise lead nowhere', async () => {
+    const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' }) });
+    rig.template('web', '#ITEM $/port').files.put('/out/available', 'theirs');
+    rig.files.links.set('/out/a.conf', '/out/available');
+    await rig.start(sites());
+    await rig.put({ '/sites/a': null });
+    expect(rig.out('available')).toBe('/sites/a 80');
+    expect(rig.log.join()).toContain('/out/a.conf is no longer wanted, but stays: it is a symbolic link');
+  });
+
   it('removes a file that it has taken over, but neither its original nor a file that was edited since', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' }) });
     rig.template('web', '#ITEM $/port').files.put('/out/a.conf', 'theirs');
