@@ -1,5 +1,5 @@
 // Of the certificates of a listener that share a host name and a kind of key, HAProxy presents the first, without a warning.
-import { mapConcurrently, messageOf } from '../../../../lib/index.js';
+import { mapConcurrently, messageOf, systemCode } from '../../../../lib/index.js';
 import type { OsFiles } from '../../os/operating-system.js';
 import type { ShadowedFiles, Shadowing } from '../../types.js';
 import {
@@ -9,7 +9,7 @@ import {
   STAT_CONCURRENCY,
 } from './configuration/configuration.js';
 import { findOffers, findUncertainPath, type Offer } from './configuration/paths.js';
-import type { HostNames, LoadedCertificate } from './runtime/certificates.js';
+import type { CertificateSelector, HostNames, LoadedCertificate } from './runtime/certificates.js';
 
 /** The files of a directory that HAProxy doesn't load as certificates. */
 const SKIPPED = /^\.|\.(?:key|issuer|ocsp|sctl)$/;
@@ -17,6 +17,8 @@ const SKIPPED = /^\.|\.(?:key|issuer|ocsp|sctl)$/;
 interface ShadowingDeps {
   readonly files: OsFiles;
   readonly hostNames: HostNames;
+  /** Asks the running process about certificates, by its names for them. */
+  readonly describe: (names: readonly string[]) => Promise<ReadonlyMap<string, CertificateSelector>>;
   readonly signal: AbortSignal;
 }
 
@@ -24,7 +26,7 @@ interface ShadowingDeps {
 export async function findShadowed(
   configuration: Configuration,
   dests: readonly string[],
-  { files, hostNames, signal }: ShadowingDeps,
+  { files, hostNames, describe, signal }: ShadowingDeps,
 ): Promise<ShadowedFiles> {
   const shadowed = new Map<string, Shadowing>();
   if (findUncertainPath(configuration.after) !== undefined) return shadowed;
@@ -43,7 +45,16 @@ export async function findShadowed(
     if (found.length > 1) listeners.push(found);
   }
   if (listeners.length === 0) return shadowed;
-  const selectors = await hostNames.read(listeners.flat().map((offer) => ({ ...offer, name: offer.path })));
+  const all = listeners.flat();
+  const selectors = new Map(await hostNames.read(all.map((offer) => ({ ...offer, name: offer.path }))));
+  // A file with a private key is often readable only by root.
+  const secret = all.filter(({ path }) => !selectors.has(path));
+  const names = [...new Set(secret.map(({ name }) => name))];
+  const described = names.length === 0 ? undefined : await describe(names).catch(() => undefined);
+  for (const { name, path } of secret) {
+    const selector = described?.get(name);
+    if (selector !== undefined) selectors.set(path, selector);
+  }
 
   const byId = new Map<string, Shadowing>();
   for (const offers of listeners) {
@@ -51,13 +62,13 @@ export async function findShadowed(
     let unreadable: Offer | undefined;
     for (const offer of offers) {
       const selector = selectors.get(offer.path);
-      if (offer.file === undefined) continue;
+      const id = offer.file?.id ?? offer.path;
       if (selector === undefined) {
         unreadable ??= offer;
         continue;
       }
-      if (unreadable !== undefined && !byId.has(offer.file.id))
-        byId.set(offer.file.id, unverified(`confetd can't read the certificate in ${unreadable.name}`));
+      if (unreadable !== undefined && !byId.has(id))
+        byId.set(id, unverified(`confetd can't read the certificate in ${unreadable.name}`));
       const { hosts, altNames = [], isRsa, fingerprint } = selector;
       // Any filter replaces the certificate's own names, even one that only excludes a name.
       const isFiltered = offer.filters.length > 0;
@@ -69,7 +80,7 @@ export async function findShadowed(
         if (owner === undefined && !isPartial) owners.set(key, offer);
         const isAskedFor = isFiltered || altNames.length === 0 || altNames.includes(host);
         if (owner !== undefined && isAskedFor && selectors.get(owner.path)?.fingerprint !== fingerprint)
-          byId.set(offer.file.id, { host, other: owner.name });
+          byId.set(id, { host, other: owner.name });
       }
     }
   }
@@ -84,13 +95,24 @@ function unverified(cause: string): Shadowing {
   return { detail: `another certificate may come first for its host names, and ${cause}` };
 }
 
-/** A directory stands for its files, in the order of their names. */
+/** A directory stands for its files, in the order of their names. Leaves out a file that doesn't exist. */
 async function expand(offer: Offer, files: OsFiles): Promise<readonly (Offer & LoadedCertificate)[]> {
   const file = await files.identify(offer.path);
-  if (file?.isDirectory !== true) return [{ ...offer, file }];
-  const names = (await files.list(offer.path)).filter((name) => !SKIPPED.test(name)).sort();
-  return mapConcurrently(names, STAT_CONCURRENCY, async (name) => {
+  if (file === undefined) return (await isDenied(files.status(offer.path))) ? [{ ...offer, file }] : [];
+  if (!file.isDirectory) return [{ ...offer, file }];
+  const listing = files.list(offer.path);
+  if (await isDenied(listing)) return [{ ...offer, file }];
+  const names = (await listing).filter((name) => !SKIPPED.test(name)).sort();
+  const found = await mapConcurrently(names, STAT_CONCURRENCY, async (name) => {
     const path = joinPath(offer.path, name);
     return { ...offer, name: joinPath(offer.name, name), path, file: await files.identify(path) };
   });
+  return found.filter((one) => one.file?.isDirectory === false);
+}
+
+function isDenied(access: Promise<unknown>): Promise<boolean> {
+  return access.then(
+    () => false,
+    (error: unknown) => systemCode(error) === 'EACCES',
+  );
 }

@@ -40,7 +40,7 @@ export function parseRenewal(name: string, text: string): Renewal {
 }
 
 /** What HAProxy selects a certificate by. */
-interface CertificateSelector {
+export interface CertificateSelector {
   readonly hosts: readonly string[];
   /** For one host, HAProxy chooses between an RSA and an ECDSA certificate by what the client supports. */
   readonly isRsa: boolean;
@@ -123,7 +123,7 @@ export class HostNames {
   }
 }
 
-async function describeCertificates(
+export async function describeCertificates(
   names: readonly string[],
   { socket, signal }: CertificateDeps,
 ): Promise<ReadonlyMap<string, CertificateSelector>> {
@@ -166,6 +166,7 @@ function parseDescription(text: string): CertificateSelector {
       ...groups(field('Subject'), /\/CN=([^/]+)/g),
     ],
     isRsa: field('Algorithm').startsWith('RSA'),
+    fingerprint: field('SHA1 FingerPrint').match(/../g)?.join(':'),
   };
 }
 

@@ -9,6 +9,7 @@ import {
 } from '../../../../../lib/index.js';
 import { withDeadline } from '../../../../../lib/io/index.js';
 import type { ListedServer, ServerList, ServersQuery } from '../../../drain/types.js';
+import { Unobservable } from '../../../drain/unobservable.js';
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
 import type { Configuration, ConfigurationFile } from '../configuration/configuration.js';
 import { isBackendServer, memoize, nameOf, type Section } from '../configuration/document.js';
@@ -40,6 +41,12 @@ export async function listServers(
   const current = main && (await askCurrentWorker(main, now, deps, signal));
   if (current === undefined || asked.length === 0)
     return { servers: [...written, ...(current?.servers ?? [])], hasAllResolved: false };
+
+  // Without any file, as for an HAProxy in another container, the drain is merely unverified.
+  if (now.problem !== undefined && now.after.length > 0)
+    throw new Unobservable(
+      `its resolvers may have given a host name other addresses, and ${now.problem}: drain the IP address instead`,
+    );
 
   // Each reload resolves the names again, so an old worker may have other addresses for them.
   const workers = asked.filter(({ pid }) => pid !== main?.pid);

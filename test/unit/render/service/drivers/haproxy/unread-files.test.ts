@@ -1,4 +1,5 @@
 // What the driver answers if a file or a response of HAProxy is unreadable or too large.
+import { X509Certificate } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Resolver, Targets } from '../../../../../../src/render/service/drain/targets.js';
 import type { ProcessInfo } from '../../../../../../src/render/service/os/operating-system.js';
@@ -64,6 +65,15 @@ describe('a drain', () => {
     expect(await routes(`listen web\n${SERVER} weight 0`)).toContain(`can't read ${path}`);
     state = '1 1 0';
     expect(await routes(`listen web\n${SERVER} disabled`)).toBe('');
+  });
+
+  test('by host name names a file that may have resolvers, whereas one by address goes on', async () => {
+    host.texts.set('/main.cfg', `listen web\n${SERVER}`);
+    const servers = (asked: readonly ProcessInfo[]) =>
+      finish(rig.driver.servers?.({ spec, main, replaced: [], asked }, signal));
+    denied.add('/other.cfg');
+    await expect(servers([main])).rejects.toThrow("can't read /other.cfg");
+    expect((await servers([]))?.servers).not.toEqual([]);
   });
 
   test('follows a map of 6 MB, and names one that it can’t read', async () => {
@@ -148,3 +158,31 @@ test.each([
   const found = await finish(rig.driver.findShadowed?.({ spec, main }, ['/b.pem'], signal));
   expect(found?.get('/b.pem')).toEqual(isUnknown ? { detail: expect.stringContaining(path) } : undefined);
 });
+
+test.each(['file', 'directory'])(
+  'HAProxy is asked about an earlier certificate in a private %s',
+  async (kind) => {
+    const { crt } = await issueKeyPair();
+    const { subjectAltName, subject, publicKey, fingerprint } = new X509Certificate(crt);
+    host.texts.set('/b.pem', crt).set('/main.cfg', 'frontend f\nbind :443 ssl crt /private/a.pem crt /b.pem');
+    denied.add('/private/a.pem');
+    const { status } = host.files;
+    if (kind === 'file') host.texts.set('/private/a.pem', 'secret');
+    else
+      host.files.status = (path) => (denied.has(path) ? Promise.reject(systemError('EACCES')) : status(path));
+    const find = async (description: string) => {
+      const algorithm = publicKey.asymmetricKeyType === 'rsa' ? 'RSA2048' : 'EC256';
+      host.unixSockets.set(STATS, (command) =>
+        command.includes('show ssl cert')
+          ? description && `Filename: /private/a.pem\nAlgorithm: ${algorithm}\n${description}\n`
+          : `Pid: ${main.pid}\n`,
+      );
+      return (await finish(rig.driver.findShadowed?.({ spec, main }, ['/b.pem'], signal)))?.get('/b.pem');
+    };
+    const sameNames = `Subject Alternative Name: ${subjectAltName}\nSubject: /${subject}`;
+    expect(await find('Subject: /CN=other.example')).toBeUndefined();
+    expect(await find(sameNames)).toMatchObject({ other: '/private/a.pem' });
+    expect(await find(`${sameNames}\nSHA1 FingerPrint: ${fingerprint.replaceAll(':', '')}`)).toBeUndefined();
+    expect(await find('')).toEqual({ detail: expect.stringContaining('/private/a.pem') });
+  },
+);
