@@ -149,7 +149,7 @@ export class InclusionTracker {
     if (uses !== undefined) for (const file of files) this.#setUse(file, uses);
   }
 
-  #setUse(file: ManagedFile, { unused, uncompiled }: FileUses): void {
+  #setUse(file: ManagedFile, { unused, unverified, uncompiled }: FileUses): void {
     const isIncluded = unused?.has(file.dest) !== true;
     const { service, absent } = file.resource;
     if (service === undefined) this.#lookedFor.delete(file);
@@ -160,6 +160,10 @@ export class InclusionTracker {
     const warning =
       isIncluded || absent ? undefined : service && ({ code: 'NotIncluded', service: service.name } as const);
     setWarning(file, 'inclusion', warning, listener);
+    const detail = unverified?.get(file.dest);
+    const doubt =
+      service && detail ? ({ code: 'Unverified', service: service.name, detail } as const) : undefined;
+    setWarning(file, 'unexamined', doubt, listener);
     if (uncompiled?.has(file.dest)) this.#scripts.add(file);
     else if (!this.#scripts.delete(file)) return;
     this.#updateScriptWarning(file);

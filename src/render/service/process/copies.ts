@@ -14,11 +14,12 @@ const BUSCTL_TIMEOUT_MS = 5_000;
 const CREDENTIAL_STORES = ['credstore', 'credstore.encrypted'];
 
 export const STALE_MOUNT =
-  'it sees other content at that path. If the file is mounted by itself, the mount keeps the old one when confetd replaces it: mount its directory, or set in_place = true';
+  'it sees another file at that path. If the file is mounted by itself, the mount keeps the old one when confetd replaces it: mount its directory, or set in_place = true';
 
 /**
  * Returns those of the files that the main process sees with other content than confetd does. It is asked instead of the
- * workers, which may be in a chroot. A file that it doesn't have, or that can't be read, counts as the same.
+ * workers, which may be in a chroot. A file that it doesn't have counts as the same, and another file that can't be
+ * compared counts as different.
  */
 export async function findStaleMounts(
   dests: readonly string[],
@@ -36,7 +37,7 @@ export async function findStaleMounts(
     const [ours, theirs] = await Promise.all([files.identify(dest), files.identify(inside)]);
     if (theirs === undefined || theirs.id === ours?.id) return false;
     const [written, seen] = [await read(dest), await read(inside)];
-    return written !== null && typeof seen === 'string' && seen !== written;
+    return seen === null || (seen !== undefined && seen !== written);
   };
   const replaced =
     (await readMounts(pid, { files }).catch(unlessShortage))?.filter(({ isDeleted }) => isDeleted) ?? [];

@@ -88,15 +88,18 @@ function findStatedPairs(configuration: Configuration): readonly { paths: Paths;
 }
 
 /** The files of directives such as `ssl_client_certificate` and `proxy_ssl_certificate_key`. */
-export function* namedPaths(statements: readonly Statement[], directory: string): Generator<string> {
+export function* namedPaths(
+  statements: readonly Statement[],
+  directory: string,
+  names = /ssl_\w*certificate/,
+): Generator<string> {
   for (const {
     name,
     args: [value = '$a'],
     block,
   } of statements) {
-    if (block !== undefined) yield* namedPaths(block, directory);
-    else if (name.includes('ssl_') && name.includes('certificate') && !VARIABLE.test(value))
-      yield resolveFrom(directory, value);
+    if (block !== undefined) yield* namedPaths(block, directory, names);
+    else if (names.test(name) && !VARIABLE.test(value)) yield resolveFrom(directory, value);
   }
 }
 

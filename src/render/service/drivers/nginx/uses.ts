@@ -4,20 +4,28 @@ import type { FileChange } from '../../types.js';
 import type { FileRole, FileUses } from '../driver.js';
 import type { Configuration } from './configuration.js';
 import { resolveFrom, type Snapshot } from './files.js';
-import { namedPaths } from './key-pairs.js';
+import { findKeyPairs, namedPaths } from './key-pairs.js';
 
 /** Debian's directories for files that are meant to be included. */
 const SITE_OR_SNIPPET = /\/(?:sites-available|snippets)\/[^/]+$/;
 /** A module is named only by the script that imports it, so it is recognized by its extension. */
 const SCRIPT = /\.(?:lua|m?js|p[lm])$/;
+/** The directives for certificates and keys other than those with which nginx answers its clients. */
+const OTHER_PURPOSE = /^(?!ssl_certificate)\w*ssl_\w*certificate/;
+/** The role `certificate` also covers other PEM files, such as revocation lists. */
+const HALF_OF_PAIR = /(?:CERTIFICATE|PRIVATE KEY)-----/;
 
-/** `isCertain`: `configuration` is known to be all that nginx reads. */
+/** `isCertain`: `configuration` is known to begin with the main file that nginx reads. */
 export async function findUses(
   files: readonly FileChange[],
   configuration: Configuration,
   snapshot: Snapshot,
   isCertain: boolean,
-): Promise<Required<Pick<FileUses, 'unused' | 'uncompiled' | 'readDirectly'>>> {
+): Promise<Required<Pick<FileUses, 'unused' | 'unverified' | 'uncompiled' | 'readDirectly'>>> {
+  const { leftOut } = configuration;
+  const unverified = new Map<string, string>();
+  const doubt = (dest: string, question: string) =>
+    unverified.set(dest, `it isn't known ${question}, because confetd can't examine ${leftOut}`);
   const others = files.filter(({ dest }) => !configuration.included.has(dest));
   const [unused, uncompiled] = [new Set<string>(), new Set<string>()];
   let namedBy: Awaited<ReturnType<typeof findNames>> | undefined;
@@ -26,24 +34,48 @@ export async function findUses(
     namedBy ??= await findNames(configuration, snapshot);
     const directives = namedBy(dest);
     if (isUncompiled(dest, directives)) uncompiled.add(dest);
-    else if (isCertain && directives.length === 0 && (await isConfiguration(dest, after, snapshot)))
-      unused.add(dest);
+    else if (isCertain && directives.length === 0 && (await isConfiguration(dest, after, snapshot))) {
+      if (leftOut === undefined) unused.add(dest);
+      else doubt(dest, 'whether it includes this file');
+    }
   }
+  if (isCertain && leftOut !== undefined)
+    for (const dest of await findUnpaired(others, configuration, snapshot))
+      doubt(dest, 'whether this file is used with a matching key or certificate');
   const readDirectly = new Set(others.flatMap(({ dest, role }) => (role === 'passwords' ? [] : dest)));
   // Only a reload reads a certificate with a fixed path, and nginx doesn't keep the passwords that it reads.
   if (others.some(({ role }) => role === 'certificate'))
     for (const path of namedPaths(configuration.statements, configuration.directory))
       readDirectly.delete(path);
-  return { unused, uncompiled, readDirectly };
+  return { unused, unverified, uncompiled, readDirectly };
 }
 
-/** Leaves out data, and the files that `configuration` includes by their own path or through a link. */
-export async function findPossiblyUnused(
-  files: readonly FileRole[],
-  { paths }: Configuration,
+/** The certificates and keys for which `configuration` shows neither the other half nor another purpose. */
+async function findUnpaired(
+  files: readonly FileChange[],
+  configuration: Configuration,
   snapshot: Snapshot,
 ): Promise<readonly string[]> {
-  const others = files.filter(({ dest, role }) => !isData(role) && !paths.has(dest)).map(({ dest }) => dest);
+  const dests = files.flatMap(({ dest, role, after }) =>
+    role === 'certificate' && HALF_OF_PAIR.test(after?.toString() ?? '') ? dest : [],
+  );
+  if (dests.length === 0) return [];
+  const pairs = await findKeyPairs(configuration, dests, snapshot, async () => undefined).catch(() => []);
+  const known = new Set(pairs.flatMap(({ certificate, key }) => [certificate, key]));
+  for (const path of namedPaths(configuration.statements, configuration.directory, OTHER_PURPOSE))
+    known.add(await snapshot.destinationAt(path).catch(() => undefined));
+  return dests.filter((dest) => !known.has(dest));
+}
+
+/** Leaves out data, unless a part of `configuration` is missing, and the files that `configuration` includes by their own path or through a link. */
+export async function findPossiblyUnused(
+  files: readonly FileRole[],
+  { paths, isComplete }: Configuration,
+  snapshot: Snapshot,
+): Promise<readonly string[]> {
+  const others = files
+    .filter(({ dest, role }) => !(isComplete && isData(role)) && !paths.has(dest))
+    .map(({ dest }) => dest);
   if (others.length === 0) return [];
   for (const dest of others) await snapshot.addDestination(dest);
   const linked = new Set<string | undefined>();

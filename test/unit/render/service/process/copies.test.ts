@@ -23,7 +23,14 @@ describe('a service with mounts of its own', () => {
     expect(await stale()).toEqual([]);
     sees(DEST, 'old');
     expect(await stale()).toEqual([DEST]);
+  });
+
+  test('lacks a file if it sees another one that can’t be compared, but not if it sees the same one', async () => {
+    sees(DEST, 'old');
     host.files.read = () => Promise.reject(systemError('EACCES'));
+    expect(await stale()).toEqual([DEST]);
+    const identity = await host.files.identify(DEST);
+    host.files.identify = async () => identity;
     expect(await stale()).toEqual([]);
   });
 

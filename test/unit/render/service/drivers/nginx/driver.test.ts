@@ -176,6 +176,31 @@ test.each([
   });
 });
 
+test('a file that is left out is named for the files that it may include, or pair with a key', async () => {
+  const main = startMaster();
+  const http = 'ssl_certificate /all.crt; ssl_certificate_key /all.key; ssl_client_certificate /ca.crt;';
+  host.texts.set(MAIN, `http { ${http} include sites/*; include absent/*.conf; server { } }`);
+  const site = 'server { ssl_certificate /a.crt; ssl_certificate_key /a.key; }';
+  const files = [
+    change(SITE, '', site),
+    change('/etc/nginx/gzip.conf', '', 'gzip on;'),
+    change('/etc/nginx/style.css', '', 'a { color: red; }'),
+    change('/dh.pem', '', '-----BEGIN DH PARAMETERS-----', 'certificate'),
+    ...['/a.crt', '/a.key', '/ca.crt', '/all.crt'].map((dest) =>
+      change(dest, '', '-----BEGIN CERTIFICATE-----', 'certificate'),
+    ),
+  ];
+  expect((await analyze(files, main)).unverified).toEqual(new Map());
+  host.texts.set('/etc/nginx/sites/other', 'content_by_php_block { }');
+  const cause = expect.stringContaining('/etc/nginx/sites/other');
+  expect([...((await analyze(files, main)).unverified ?? [])]).toEqual([
+    ['/etc/nginx/gzip.conf', cause],
+    ['/all.crt', cause],
+  ]);
+  const found = driver.findPossiblyUnused?.({ spec: SPEC, main }, files.slice(-1), forever);
+  expect(await host.finish(Promise.resolve(found))).toEqual(['/all.crt']);
+});
+
 test('neither an included file nor a known certificate is possibly unused', async () => {
   const files = [
     { dest: SITE },
