@@ -11,6 +11,8 @@ export function previousFileOf(
 ): PreviousFile | undefined {
   if ((file.reloadFailure ?? dueReload) !== undefined || health?.status === 'crashed') return 'unconfirmed';
   if (file.reason === undefined) return undefined;
+  // The record is saved last, so the file and the record in memory may both be the new ones.
+  if (file.reason.code === 'StateFailed') return 'unconfirmed';
   const { disk, isOverdue } = file.destination;
   const { applied, service: activation } = file.record.value;
   if (disk === undefined || isOverdue) return 'unconfirmed';

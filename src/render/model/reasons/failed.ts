@@ -112,7 +112,6 @@ export const FAILED = {
 
   StateFailed: entry<{ detail: string }>({
     summary: "its record in the state directory can't be read or saved",
-    keepsOldFile: always,
     quotes: 'ownFile',
     message: detailOf,
     steps: (_, situation) => [retryAfterCorrection(situation)],
