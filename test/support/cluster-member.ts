@@ -19,6 +19,7 @@ export interface MemberSpec {
   readonly peerUrl: string;
   readonly cwd: string;
   readonly dataDir: string;
+  readonly env: Readonly<Record<string, string>>;
   /** Returns the current value for `--initial-cluster`. */
   readonly initialCluster: () => string;
   readonly flags: () => readonly string[];
@@ -84,10 +85,10 @@ export class ClusterMember {
       ...['--initial-cluster', this.#initialCluster, '--initial-cluster-state', state],
       ...this.#spec.flags(),
     ];
-    const { cwd, kind } = this.#spec;
+    const { cwd, env, kind } = this.#spec;
     this.#child =
       kind === 'confetd'
-        ? spawnConfetd(argv, { cwd })
+        ? spawnConfetd(argv, { cwd, env })
         : new Child(peer('etcd') ?? 'etcd', ['--logger', 'zap', '--log-level', 'error', ...argv], { cwd });
     return this.#child;
   }

@@ -32,6 +32,8 @@ export interface ClusterOptions {
   readonly args?: (name: string) => readonly string[];
   /** A member's data directory; by default a new temporary one. */
   readonly dataDir?: (name: string) => string | undefined;
+  /** Additional environment variables of each confetd. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** A cluster of confetd or etcd processes on the loopback interface. */
@@ -212,6 +214,7 @@ export class Cluster {
       peerUrl: `http://127.0.0.1:${advertised}`,
       cwd,
       dataDir: this.#options.dataDir?.(name) ?? join(cwd, 'data'),
+      env: this.#options.env ?? {},
       initialCluster: () => this.initialCluster,
       flags: () => [
         ...['--initial-cluster-token', this.#options.token ?? 'cluster-of-a-test'],

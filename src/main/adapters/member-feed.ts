@@ -10,6 +10,7 @@ export type FeedMember = Pick<
   | 'term'
   | 'leader'
   | 'isCorrupt'
+  | 'stallCause'
   | 'nameOf'
   | 'grantedTtl'
   | 'caughtUp'
@@ -33,6 +34,9 @@ export function memberFeed(member: FeedMember): EmbeddedFeed {
     },
     get isCorrupt() {
       return member.isCorrupt;
+    },
+    get stallCause() {
+      return member.stallCause;
     },
     onHealthChange: (listener) => member.onHealthChange(listener),
     nameOf: (id) => member.nameOf(id),

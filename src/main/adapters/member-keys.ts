@@ -1,5 +1,5 @@
 import type { KeyChange, LocalMember } from '../../fleet/index.js';
-import { byteStringToUtf8, etcdMessage, toByteString } from '../../lib/index.js';
+import { byteStringToUtf8, ConfetdError, etcdMessage, toByteString } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
 import { MemberListRequest } from '../../proto/generated/etcd_rpc.js';
 import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
@@ -18,7 +18,11 @@ export function memberKeys(member: MemberService): LocalMember {
     txn: async (request) => await member.txn(request, INTERNAL_PRINCIPAL),
     leaseGrant: (request) => member.leaseGrant(request, INTERNAL_PRINCIPAL),
     leaseRevoke: (request) => member.leaseRevoke(request, INTERNAL_PRINCIPAL),
-    leaseKeepAlive: (id) => member.leaseKeepAlive(id),
+    leaseKeepAlive: async (id) => {
+      // A host that receives no changes must not look alive to the others, nor keep its locks.
+      if (member.stallCause !== undefined) throw new ConfetdError('unavailable', member.stallCause);
+      return await member.leaseKeepAlive(id);
+    },
     watch({ key, rangeEnd }, { revision }, listener) {
       const range = { key: toByteString(key), end: toByteString(rangeEnd) };
       let isClosed = false;

@@ -25,6 +25,10 @@ export interface ClusterViewResponse {
   certificateExpiry: number;
   /** Why the responding member's scheduled snapshots fail; empty if they don't, and while there is no leader. */
   snapshotError: string;
+  /** Names the responding member's disk if it is full or hangs; otherwise empty, and while there is no leader. */
+  diskError: string;
+  /** Whether the responding member can't apply changes because of `disk_error`. */
+  isStalled: boolean;
 }
 
 export interface MemberState {
@@ -78,7 +82,7 @@ export const ClusterViewRequest: MessageFns<ClusterViewRequest> = {
 };
 
 function createBaseClusterViewResponse(): ClusterViewResponse {
-  return { name: "", members: [], certificateExpiry: 0, snapshotError: "" };
+  return { name: "", members: [], certificateExpiry: 0, snapshotError: "", diskError: "", isStalled: false };
 }
 
 export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
@@ -94,6 +98,12 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     }
     if (message.snapshotError !== "") {
       writer.uint32(34).string(message.snapshotError);
+    }
+    if (message.diskError !== "") {
+      writer.uint32(66).string(message.diskError);
+    }
+    if (message.isStalled !== false) {
+      writer.uint32(72).bool(message.isStalled);
     }
     return writer;
   },
@@ -135,6 +145,18 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
             message.snapshotError = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) throw wrongWireType(tag);
+
+            message.diskError = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) throw wrongWireType(tag);
+
+            message.isStalled = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -154,6 +176,8 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     message.members = object.members?.map((e) => MemberState.fromPartial(e)) || [];
     message.certificateExpiry = object.certificateExpiry ?? 0;
     message.snapshotError = object.snapshotError ?? "";
+    message.diskError = object.diskError ?? "";
+    message.isStalled = object.isStalled ?? false;
     return message;
   },
 };

@@ -14,7 +14,12 @@ export function clusterViewMethods(
 ): ServiceMethods<typeof ClusterViewService> {
   const learner = () => true;
   const run = async () => await viewCluster(member, await certificateExpiries?.());
-  const runWithError = async () => ({ ...(await run()), snapshotError: snapshotError?.() ?? '' });
+  const runWithError = async () => ({
+    ...(await run()),
+    snapshotError: snapshotError?.() ?? '',
+    diskError: member.stallCause ?? member.fullDisk ?? '',
+    isStalled: member.stallCause !== undefined,
+  });
   const forUsers = gate.method({ learner, permission: 'user', run: runWithError });
   const forRoot = gate.method({ learner, permission: 'none', run: runWithError });
   const forAll = gate.method({ learner, permission: 'none', run });
@@ -42,5 +47,7 @@ async function viewCluster(
     })),
     certificateExpiry: certificateExpiries.length === 0 ? 0 : Math.min(...certificateExpiries),
     snapshotError: '',
+    diskError: '',
+    isStalled: false,
   };
 }

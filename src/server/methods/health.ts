@@ -96,8 +96,8 @@ export function checkPaths(member: MemberService, clock: Clock) {
 }
 
 /**
- * etcd's `/health`. A member is unhealthy with an active alarm, without a leader, or if no quorum responds. `?exclude=`
- * ignores an alarm, and `?serializable=true` checks only this member.
+ * etcd's `/health`. A member is unhealthy with an active alarm, in a stall, without a leader, or if no quorum responds.
+ * `?exclude=` ignores an alarm, and `?serializable=true` checks only this member.
  */
 export function memberHealth(
   member: MemberService,
@@ -120,6 +120,7 @@ async function checkHealth(member: MemberService, clock: Clock, query: URLSearch
   const alarm = (await activeAlarms(member)).find((active) => !excluded.includes(active));
   if (alarm !== undefined) return { healthy: false, reason: `ALARM ${alarm}` };
   const isLocal = query.get('serializable') === 'true';
+  if (!isLocal && member.stallCause !== undefined) return { healthy: false, reason: member.stallCause };
   if (!isLocal && member.leader === 0n) return { healthy: false, reason: 'RAFT NO LEADER' };
   const { failure } = await runCheck(isLocal ? 'serializable_read' : 'linearizable_read', member, clock);
   return failure === undefined ? { healthy: true } : { healthy: false, reason: `RANGE ERROR:${failure}` };
@@ -135,6 +136,7 @@ async function runCheck(name: CheckName, member: MemberService, clock: Clock): P
 }
 
 async function linearizableRead(member: MemberService, clock: Clock): Promise<void> {
+  if (member.stallCause !== undefined) throw new ConfetdError('unavailable', member.stallCause);
   if (member.leader === 0n) throw etcdError('noLeader');
   const responded = member.linearizable().then(() => true);
   if ((await withTimeout(clock, READ_INDEX_TIMEOUT_MS, responded)) === undefined)

@@ -45,9 +45,13 @@ export interface MemberService {
   /** Users, roles and permissions, as far as this member has applied the log. */
   readonly authRules: AuthRules;
   readonly authenticator: Authenticator;
+  /** Why this member can't apply entries: its disk is full, or a write hangs. Undefined if it can. */
+  readonly stallCause: string | undefined;
+  /** Names the disk that is full, also while entries can still be applied in memory. Undefined if none is. */
+  readonly fullDisk: string | undefined;
   /**
-   * Calls `listener` when the leader, the membership or the CORRUPT alarm may have changed, until the returned function
-   * is called.
+   * Calls `listener` when the leader, the membership, the CORRUPT alarm or {@link stallCause} may have changed, until the
+   * returned function is called.
    */
   onHealthChange(listener: () => void): () => void;
   status(): MemberStatus;

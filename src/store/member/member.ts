@@ -47,6 +47,7 @@ import type { RaftLoop } from './consensus/raft-loop.js';
 import type { ResponseHeaders } from './consensus/response-headers.js';
 import type { MemberStatistics, Statistics } from './consensus/statistics.js';
 import type { Defragmenter } from './directory/defragmenter.js';
+import type { DiskMonitor } from './directory/disk-monitor.js';
 import type { DirectoryIdentity, MemberIdentity } from './directory/identity.js';
 import type { LocalState } from './directory/local-state.js';
 import type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.js';
@@ -59,6 +60,7 @@ import type { UserService } from './services/users.js';
 import type { CatchUp } from './tasks/catch-up.js';
 import { hashKv } from './tasks/corruption-checker.js';
 import type { HealthNotifier } from './tasks/health-notifier.js';
+import type { StallMonitor } from './tasks/stall-monitor.js';
 
 /** Rows converted into a response in one iteration of the event loop. */
 const RESPONSE_SLICE_ROWS = 500;
@@ -73,6 +75,8 @@ export interface MemberDeps {
   readonly localState: Pick<LocalState, 'caughtUp'>;
   readonly catchUp: Pick<CatchUp, 'done'>;
   readonly healthNotifier: Pick<HealthNotifier, 'subscribe'>;
+  readonly stall: Pick<StallMonitor, 'cause'>;
+  readonly diskMonitor: Pick<DiskMonitor, 'describeFull'>;
   readonly store: Store;
   readonly alarms: Pick<Alarms, 'isRaised' | 'matching' | 'raised' | 'rejectIfCorrupt'>;
   readonly auth: AuthRules;
@@ -138,6 +142,14 @@ export class Member implements MemberService {
   /** Whether the CORRUPT alarm is raised, for any member. */
   get isCorrupt(): boolean {
     return this.#deps.alarms.isRaised(AlarmType.Corrupt);
+  }
+
+  get stallCause(): string | undefined {
+    return this.#deps.stall.cause;
+  }
+
+  get fullDisk(): string | undefined {
+    return this.#deps.diskMonitor.describeFull();
   }
 
   onHealthChange(listener: () => void): () => void {

@@ -31,7 +31,7 @@ export interface MemberStorage {
  */
 export async function openStorage(options: MemberOptions, deps: StartMemberDeps): Promise<MemberStorage> {
   const { clock, log, disk } = deps;
-  const diskMonitor = new DiskMonitor(options.directory, log);
+  const diskMonitor = new DiskMonitor(options.directory, log, options.walDirectory);
   const walOptions: WalOptions = {
     clock,
     ...(options.walSegmentBytes === undefined ? {} : { segmentBytes: options.walSegmentBytes }),

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, etcdError, messageOf, unreachable } from '../../lib/index.js';
+import { ConfetdError, codeOf, etcdError, isOutOfSpace, messageOf, unreachable } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import {
   type Description,
@@ -13,6 +13,7 @@ import type { Store } from '../mvcc/index.js';
 import type { OutgoingSnapshot, PeerHandler } from '../transport/index.js';
 import type { Leadership } from './consensus/leadership.js';
 import type { RaftLoop } from './consensus/raft-loop.js';
+import type { DiskMonitor } from './directory/disk-monitor.js';
 import { replacementAdvice, staleDirectoryError } from './directory/errors.js';
 import type { LocalState } from './directory/local-state.js';
 import type { SnapshotInstaller } from './directory/snapshot-installer.js';
@@ -36,6 +37,7 @@ export interface MemberPeerHandlerDeps {
   readonly loop: Pick<RaftLoop, 'receive' | 'withRaft'>;
   readonly retention: Pick<LogRetention, 'snapshotFinished'>;
   readonly installer: Pick<SnapshotInstaller, 'stage'>;
+  readonly diskMonitor: Pick<DiskMonitor, 'onSnapshotFull'>;
   readonly leadership: Pick<Leadership, 'isLeader'>;
   readonly admission: Pick<PeerAdmission, 'admit' | 'hello'>;
   readonly membership: Pick<Membership, 'change'>;
@@ -108,11 +110,17 @@ export class MemberPeerHandler implements PeerHandler {
   }
 
   async receiveSnapshot(message: Message, chunks: AsyncIterable<Buffer>): Promise<void> {
-    const { installer, loop, log } = this.#deps;
+    const { installer, loop, log, diskMonitor } = this.#deps;
     log.info({ peer: this.memberName(message.from) }, 'receiving the state from the leader');
-    await installer.stage(chunks, (metadata) => {
-      loop.receive([{ ...message, snapshot: { data: Buffer.alloc(0), metadata } }]);
-    });
+    try {
+      await installer.stage(chunks, (metadata) => {
+        diskMonitor.onSnapshotFull(false);
+        loop.receive([{ ...message, snapshot: { data: Buffer.alloc(0), metadata } }]);
+      });
+    } catch (error) {
+      if (isOutOfSpace(error)) diskMonitor.onSnapshotFull(true);
+      throw error;
+    }
   }
 
   async handleCall(request: PeerRequest): Promise<PeerResponse> {

@@ -46,6 +46,7 @@ import { ElectionMonitor } from './tasks/election-monitor.js';
 import { HealthNotifier } from './tasks/health-notifier.js';
 import { LeaseExpiry } from './tasks/lease-expiry.js';
 import { MembershipLogger, PeerUpdater } from './tasks/membership-changes.js';
+import { StallMonitor } from './tasks/stall-monitor.js';
 import { StorageMonitor } from './tasks/storage-monitor.js';
 
 const KiB = 1024;
@@ -262,6 +263,7 @@ function createConsensus(base: BaseComponents) {
   const installer = new SnapshotInstaller(base);
   const loop = new RaftLoop({ ...base, proposals, headers, statistics, retention, applier, installer });
   const quota = new Quota({ limitBytes: options.quotaBytes, clock, log, store });
+  const stall = new StallMonitor({ ...base, proposals, loop });
   return {
     ...base,
     proposals,
@@ -271,7 +273,8 @@ function createConsensus(base: BaseComponents) {
     installer,
     loop,
     quota,
-    proposer: new Proposer({ ...base, proposals, loop, quota }),
+    stall,
+    proposer: new Proposer({ ...base, proposals, loop, quota, stall }),
     leadership: new Leadership({ ...base, loop }),
     peerClient: new PeerClient(base),
   };
@@ -280,6 +283,7 @@ function createConsensus(base: BaseComponents) {
 /** The tasks receive each event in this order. */
 function createTasks(components: Components): readonly BackgroundTask[] {
   return [
+    components.stall,
     new ElectionMonitor(components),
     new PeerUpdater(components),
     new AttributePublisher(components),

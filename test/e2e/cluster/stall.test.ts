@@ -79,11 +79,11 @@ describe.skipIf(isEtcd)(
         }).toThrow('ENOSPC');
         const write = (key: string) =>
           stalled.member('m1').call(KVService.put, put(key, 'x'.repeat(1e6)), STALL_MS);
-        // Write until one request blocks for the whole duration of a stall.
         await expect(async () => {
           for (let number = 0; number < 200; number++) await write(`k${number}`);
         }).rejects.toThrow();
         expect(stalled.member('m1').process?.output).toContain(DISK_FULL);
+        await sleep(STALL_MS);
         rmSync(filler);
       }),
     );

@@ -48,6 +48,8 @@ export class FakeMember implements MemberService {
   /** The author of the last put. */
   principal: Principal | undefined;
   errors: string[] = [];
+  stallCause: string | undefined;
+  fullDisk: string | undefined;
   revision = 1;
   compacted = 0;
   /** Thrown by the next call of the named method. */

@@ -130,7 +130,8 @@ class FeedSubscription implements FeedSink {
   /** Why the snapshot failed; empty if it hasn't. */
   #failure = '';
   #loaded = false;
-  #reported: 'connected' | 'disconnected' | 'corrupt' | undefined;
+  /** What was last reported: `connected`, `disconnected`, `corrupt`, or the cause of a stall. */
+  #reported: string | undefined;
   #closed = false;
 
   constructor(
@@ -156,9 +157,11 @@ class FeedSubscription implements FeedSink {
     if (this.#closed) return;
     const { state, sinceMs = clock.wallMs() } = this.#leader;
     const isCorrupt = state === 'corrupt';
-    const reason = isCorrupt ? CORRUPT_REASON : state === 'partitioned' ? PARTITIONED_REASON : this.#failure;
+    const { stallCause } = this.#feed;
+    const otherReason = stallCause ?? (state === 'partitioned' ? PARTITIONED_REASON : this.#failure);
+    const reason = isCorrupt ? CORRUPT_REASON : otherReason;
     if (reason !== '') {
-      const outage = isCorrupt ? 'corrupt' : 'disconnected';
+      const outage = isCorrupt ? 'corrupt' : (stallCause ?? 'disconnected');
       if (this.#reported === outage) return;
       this.#reported = outage;
       post({ type: 'disconnected', id, reason, sinceMs, isCorrupt });

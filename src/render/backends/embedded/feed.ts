@@ -62,7 +62,9 @@ export interface EmbeddedFeed {
   readonly leaderKnown: boolean;
   /** Whether the CORRUPT alarm is raised. It is uncertain which member's keys are right, so none are trusted. */
   readonly isCorrupt: boolean;
-  /** Calls `listener` when `leaderKnown` or `isCorrupt` may have changed, until the returned function is called. */
+  /** Why the member can't apply changes, such as a full disk; undefined if it can. */
+  readonly stallCause: string | undefined;
+  /** Calls `listener` when one of the three above may have changed, until the returned function is called. */
   onHealthChange(listener: () => void): () => void;
   /** The name of a member of the cluster; its ID in hex if it has none. */
   nameOf(member: bigint): string;
@@ -119,7 +121,7 @@ export type FeedMessage =
   | { readonly type: 'changes'; readonly id: number; readonly batch: ChangeBatch }
   /** The member is connected to its cluster, again or for the first time. */
   | { readonly type: 'connected'; readonly id: number }
-  /** The member has no leader, can't be read, or is corrupt. `sinceMs` is a Clock.wallMs(). */
+  /** The member has no leader, is stalled, can't be read, or is corrupt. `sinceMs` is a Clock.wallMs(). */
   | {
       readonly type: 'disconnected';
       readonly id: number;

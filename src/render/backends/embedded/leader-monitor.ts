@@ -3,17 +3,18 @@ import type { EmbeddedFeed } from './feed.js';
 
 /**
  * Whether a member knows its leader: `unknown` during an election or just after the start, `partitioned` when that
- * lasts longer. `corrupt`, while the CORRUPT alarm is raised, takes precedence.
+ * lasts longer. `stalled`, while it can't apply changes, takes precedence, and `corrupt`, while the CORRUPT alarm is
+ * raised, over that.
  */
-type LeaderState = 'known' | 'unknown' | 'partitioned' | 'corrupt';
+type LeaderState = 'known' | 'unknown' | 'partitioned' | 'stalled' | 'corrupt';
 
 /** Time without a leader after which a member counts as partitioned; an election among connected members takes less. */
 export const PARTITIONED_AFTER_MS = 3_000;
 
 interface LeaderMonitorOptions {
   readonly clock: Clock;
-  readonly feed: Pick<EmbeddedFeed, 'isCorrupt' | 'leaderKnown' | 'onHealthChange'>;
-  /** Called when the state changes. */
+  readonly feed: Pick<EmbeddedFeed, 'isCorrupt' | 'leaderKnown' | 'onHealthChange' | 'stallCause'>;
+  /** Called when the state may have changed. */
   readonly onChange: () => void;
 }
 
@@ -66,7 +67,9 @@ export class LeaderMonitor {
       this.#state = remainingMs > 0 ? 'unknown' : 'partitioned';
       if (remainingMs > 0) this.#timer = clock.schedule(remainingMs, () => this.#check());
     }
+    if (feed.stallCause !== undefined) this.#state = 'stalled';
     if (feed.isCorrupt) this.#state = 'corrupt';
-    if (this.#state !== before) onChange();
+    // The cause of a stall may have changed.
+    if (this.#state !== before || before === 'stalled') onChange();
   }
 }

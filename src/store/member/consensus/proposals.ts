@@ -253,7 +253,7 @@ export class PendingProposals {
     if (expired) this.requeue([]);
   }
 
-  /** Fails all proposals, because the member stops or halts. */
+  /** Fails all proposals, because the member stops, halts or is stalled. */
   failAll(error: ConfetdError): void {
     this.#queue = [];
     for (const proposal of this.#all()) if (this.#delete(proposal)) proposal.reject(error);

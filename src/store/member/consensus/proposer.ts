@@ -38,6 +38,8 @@ export interface ProposerDeps {
   readonly proposals: PendingProposals;
   readonly quota: Pick<Quota, 'admits'>;
   readonly alarms: Pick<Alarms, 'raised'>;
+  /** Why the member can't apply entries; undefined if it can. */
+  readonly stall: { readonly cause: string | undefined };
 }
 
 /** The entry point for writes: checks a request against the limits and the quota, and proposes it to raft. */
@@ -87,8 +89,11 @@ export class Proposer {
   }
 
   #submit<T>(kind: RequestKind, principal: Principal, requiredTerm: number): Thenable<T> {
-    const { proposals, loop, quota, clock, options } = this.#deps;
+    const { proposals, loop, quota, clock, options, stall } = this.#deps;
     if (this.#stopped) return Promise.reject(etcdError('stopped'));
+    // The member's own tasks may wait: they would repeat a rejected request at once.
+    if (stall.cause !== undefined && principal !== INTERNAL_PRINCIPAL)
+      return Promise.reject(new ConfetdError('unavailable', stall.cause));
     if (
       loop.backlog > MAX_APPLY_BACKLOG ||
       proposals.size >= MAX_PROPOSALS ||

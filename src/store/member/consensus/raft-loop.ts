@@ -49,6 +49,11 @@ export interface RaftLoopDeps {
   readonly onFatalError: (error: unknown) => void;
 }
 
+/** A write that keeps entries from being applied. Each write has its own object. */
+export interface DiskWait {
+  readonly part: 'wal' | 'state';
+}
+
 /**
  * Drives raft: writes its entries to the WAL, passes its messages to the transport, and applies committed entries. One
  * batch is written at a time; entries that arrive meanwhile form the next one. All input that arrives in one iteration
@@ -71,6 +76,7 @@ export class RaftLoop {
   #isStopped = false;
   #tickTimer: Timer | undefined;
   #writing: Promise<void> = Promise.resolve();
+  readonly #diskWaits: Record<DiskWait['part'], DiskWait | undefined> = { wal: undefined, state: undefined };
 
   constructor(deps: RaftLoopDeps) {
     this.#deps = deps;
@@ -79,7 +85,7 @@ export class RaftLoop {
       {
         clock,
         apply: (entry) => applier.apply(entry),
-        backpressure: () => store.backpressure(),
+        backpressure: () => this.#track('state', store.backpressure()),
         onApplied: (entry, result) => this.#onApplied(entry, result),
         isAwaited: () => this.#isLeader || proposals.size > 0,
         wake: () => this.wake(),
@@ -109,6 +115,11 @@ export class RaftLoop {
   /** Number of entries that are committed but not yet applied. */
   get backlog(): number {
     return this.#applyQueue.length;
+  }
+
+  /** The write for which entries are waiting now, if any. */
+  get diskWait(): DiskWait | undefined {
+    return this.#diskWaits.state ?? this.#diskWaits.wal;
   }
 
   get slowApplies(): number {
@@ -152,6 +163,11 @@ export class RaftLoop {
     const read = this.#reads.add(this.#deps.clock.monotonicMs());
     this.wake();
     return read;
+  }
+
+  /** Rejects the reads that are waiting in {@link readIndex}. */
+  failReads(reason: Error): void {
+    this.#reads.failAll(reason);
   }
 
   /** Handles messages from another member. */
@@ -246,7 +262,7 @@ export class RaftLoop {
 
   /** Reads don't count: a quiescent member responds to them at once. */
   get #hasWork(): boolean {
-    return this.#deps.proposals.size > 0 || !this.#deps.raft.isQuiescent;
+    return this.#deps.proposals.size > 0 || this.diskWait !== undefined || !this.#deps.raft.isQuiescent;
   }
 
   #resumeTicks(nowMs: number): void {
@@ -353,7 +369,7 @@ export class RaftLoop {
   #persist({ snapshot, entries, hardState }: LogAppend): Promise<void> | undefined {
     if (snapshot === undefined) {
       const isEmpty = entries.length === 0 && hardState === undefined;
-      return isEmpty ? undefined : this.#deps.wal.append(entries, hardState);
+      return isEmpty ? undefined : this.#track('wal', this.#deps.wal.append(entries, hardState));
     }
     assert(snapshot.metadata !== undefined, 'a snapshot without metadata');
     this.#applyQueue.clear();
@@ -371,14 +387,28 @@ export class RaftLoop {
   ): Promise<void> {
     const { wal, logStorage, installer, proposals } = this.#deps;
     // The entries after the snapshot aren't written yet, so none of them may count as committed.
-    await wal.saveSnapshot(metadata, hardState && { ...hardState, commit: metadata.index });
+    await this.#track(
+      'wal',
+      wal.saveSnapshot(metadata, hardState && { ...hardState, commit: metadata.index }),
+    );
     await installer.install(metadata);
     proposals.snapshotInstalled(metadata.term);
     this.#emit({ type: 'members' });
     await installer.removePrevious();
     logStorage.applySnapshot(metadata);
     this.#applyQueue.skipTo(metadata.index);
-    if (entries.length > 0) await wal.append(entries, hardState);
+    if (entries.length > 0) await this.#track('wal', wal.append(entries, hardState));
+  }
+
+  /** Returns `write`, which is the {@link diskWait} until it settles. */
+  #track(part: DiskWait['part'], write: Promise<void> | undefined): Promise<void> | undefined {
+    if (write === undefined) return undefined;
+    this.#diskWaits[part] = { part };
+    const end = (): void => {
+      this.#diskWaits[part] = undefined;
+    };
+    write.then(end, end);
+    return write;
   }
 
   #onDurable(append: LogAppend): void {

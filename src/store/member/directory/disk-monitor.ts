@@ -1,31 +1,55 @@
 import type { Log } from '../../../lib/io/index.js';
 
-/** Tracks whether the WAL or the state is waiting for disk space, and logs it. */
+/** What a member writes: its log, its state, and a snapshot that the leader sends. */
+type Part = 'wal' | 'state' | 'snapshot';
+
+const SUBJECTS: Readonly<Record<Part, string>> = {
+  wal: 'the next WAL segment',
+  state: 'the state',
+  snapshot: "the leader's snapshot",
+};
+
+/** Tracks what is waiting for disk space, and logs it. */
 export class DiskMonitor {
   readonly #directory: string;
+  #walDirectory: string;
   readonly #log: Log;
-  #isWalFull = false;
-  #isStateFull = false;
+  readonly #full = new Set<Part>();
 
-  constructor(directory: string, log: Log) {
+  constructor(directory: string, log: Log, walDirectory = directory) {
     this.#directory = directory;
+    this.#walDirectory = walDirectory;
     this.#log = log;
   }
 
   get isFull(): boolean {
-    return this.#isWalFull || this.#isStateFull;
+    return this.#full.size > 0;
+  }
+
+  directoryOf(part: Part): string {
+    return part === 'wal' ? this.#walDirectory : this.#directory;
+  }
+
+  /** Names the disk that has no space for `part`, or by default for any part. Undefined if there is space. */
+  describeFull(part = [...this.#full][0]): string | undefined {
+    if (part === undefined || !this.#full.has(part)) return undefined;
+    return `the disk of ${this.directoryOf(part)} is full, or its quota is exceeded`;
   }
 
   /** Called when there is no disk space for the next WAL segment, and when there is again. */
   onWalFull(full: boolean, walDirectory: string): void {
-    this.#isWalFull = full;
-    this.#report(full, 'the next WAL segment', walDirectory);
+    this.#walDirectory = walDirectory;
+    this.#set('wal', full);
   }
 
   /** Called when the state can't be written for lack of disk space, and when it can be again. */
   onStateFull(full: boolean): void {
-    this.#isStateFull = full;
-    this.#report(full, 'the state', this.#directory);
+    this.#set('state', full);
+  }
+
+  /** Called when a snapshot from the leader doesn't fit on the disk, and when none is needed any more. */
+  onSnapshotFull(full: boolean): void {
+    this.#set('snapshot', full);
   }
 
   /** Called when a write of the state has been in progress for `seconds`. */
@@ -36,14 +60,18 @@ export class DiskMonitor {
     );
   }
 
-  #report(full: boolean, subject: string, directory: string): void {
-    const fields = { directory };
+  #set(part: Part, full: boolean): void {
+    if (full === this.#full.has(part)) return;
+    const fields = { directory: this.directoryOf(part) };
+    const subject = SUBJECTS[part];
     if (full) {
+      this.#full.add(part);
       this.#log.error(
         fields,
         `the disk is too full for ${subject}: writes wait until there is space (nothing acknowledged is lost)`,
       );
     } else {
+      this.#full.delete(part);
       this.#log.info(fields, `there is space for ${subject} again`);
     }
   }

@@ -1,16 +1,19 @@
 import { AlarmType } from '../../../proto/generated/etcd_rpc.js';
 import type { Alarms } from '../apply/alarms.js';
 import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
+import type { StallMonitor } from './stall-monitor.js';
 
 export interface HealthNotifierDeps {
   readonly alarms: Pick<Alarms, 'isRaised'>;
+  readonly stall: Pick<StallMonitor, 'cause'>;
 }
 
-/** Calls its listeners when the leader, the membership or the CORRUPT alarm changes, so that they needn't poll. */
+/** Calls its listeners when the leader, the membership, the CORRUPT alarm or the cause of a stall changes. */
 export class HealthNotifier implements BackgroundTask {
   readonly #deps: HealthNotifierDeps;
   readonly #listeners = new Set<() => void>();
   #wasCorrupt: boolean;
+  #stallCause: string | undefined;
 
   constructor(deps: HealthNotifierDeps) {
     this.#deps = deps;
@@ -26,7 +29,10 @@ export class HealthNotifier implements BackgroundTask {
   /** An alarm is noticed at the tick that follows its entry. */
   onEvent(event: MemberEvent): void {
     const isCorrupt = this.#deps.alarms.isRaised(AlarmType.Corrupt);
-    if (event.type !== 'leader' && event.type !== 'members' && isCorrupt === this.#wasCorrupt) return;
+    const { cause } = this.#deps.stall;
+    const isSame = isCorrupt === this.#wasCorrupt && cause === this.#stallCause;
+    if (event.type !== 'leader' && event.type !== 'members' && isSame) return;
+    this.#stallCause = cause;
     this.#wasCorrupt = isCorrupt;
     for (const listener of this.#listeners) listener();
   }

@@ -5,6 +5,7 @@ import type { Leadership } from '../consensus/leadership.js';
 import type { Quota } from '../consensus/quota.js';
 import type { DiskMonitor } from '../directory/disk-monitor.js';
 import type { AutoCompactor } from './auto-compactor.js';
+import type { StallMonitor } from './stall-monitor.js';
 
 const MEASURE_INTERVAL_MS = 1_000;
 /**
@@ -19,11 +20,12 @@ export interface StorageMonitorDeps {
   readonly store: Pick<Store, 'applied' | 'flushedIndex' | 'isCompacting' | 'pendingBytes'>;
   readonly quota: Pick<Quota, 'isOutdated' | 'measure'>;
   readonly diskMonitor: Pick<DiskMonitor, 'isFull'>;
+  readonly stall: Pick<StallMonitor, 'cause'>;
   readonly autoCompactor: Pick<AutoCompactor, 'check' | 'isRunning' | 'nextCheckMs'>;
   readonly leadership: Pick<Leadership, 'stepDown'>;
 }
 
-/** Measures the size of the database, and triggers compactions. Transfers leadership while the disk is full. */
+/** Measures the size of the database, and triggers compactions. Transfers leadership while the disk is full or hangs. */
 export class StorageMonitor implements BackgroundTask {
   readonly #deps: StorageMonitorDeps;
   #isLeader = false;
@@ -43,11 +45,15 @@ export class StorageMonitor implements BackgroundTask {
   }
 
   onEvent(event: MemberEvent): void {
-    const { self, store, quota, diskMonitor, autoCompactor } = this.#deps;
+    const { self, store, quota, diskMonitor, stall, autoCompactor } = this.#deps;
     if (event.type === 'leader') this.#isLeader = event.state.leader === self;
     if (event.type !== 'tick') return;
     const { nowMs } = event;
-    if (this.#isLeader && nowMs >= this.#nextStepDownMs && diskMonitor.isFull) {
+    if (
+      this.#isLeader &&
+      nowMs >= this.#nextStepDownMs &&
+      (diskMonitor.isFull || stall.cause !== undefined)
+    ) {
       this.#nextStepDownMs = nowMs + STEP_DOWN_INTERVAL_MS;
       this.#stepDown();
     }
@@ -62,7 +68,7 @@ export class StorageMonitor implements BackgroundTask {
   /** A leader that can't write to its disk would block the cluster. */
   #stepDown(): void {
     const { log, leadership } = this.#deps;
-    log.debug({}, 'the disk is full: this member transfers leadership to another, if there is one');
+    log.debug({}, 'the disk is full or hangs: this member transfers leadership to another, if there is one');
     void leadership.stepDown();
   }
 }

@@ -26,6 +26,7 @@ function fakeMember(store: Store, more: Partial<FeedMember> = {}): FeedMember {
     leader: 1n,
     term: 2,
     isCorrupt: false,
+    stallCause: undefined,
     onHealthChange: () => () => {},
     caughtUp: true,
     nameOf: (id) => (id === 1n ? 'm' : formatId(id)),

@@ -79,12 +79,12 @@ test('a suspension right after the first grant of an idle member does not count 
   expect(await clock.until(member.leaseKeepAlive(ID))).toBe(5);
 });
 
-test('a write to an idle member times out if the disk is full', async () => {
+test('a write to an idle member fails if the disk is full', async () => {
   const { clock, host, member } = await started();
   await clock.advance(MINUTE_MS);
   host.disk.setCapacity(host.disk.used);
   const large = member.put(put('/large', 'x'.repeat(100_000)));
-  await expect(clock.until(large, 8_000)).rejects.toThrow('timed out');
+  await expect(clock.until(large, 8_000)).rejects.toThrow('is full');
 });
 
 test('it ticks while it has a learner, also after a restart, and stops when that is removed', async () => {

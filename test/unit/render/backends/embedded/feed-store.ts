@@ -15,6 +15,7 @@ export class FeedStore implements EmbeddedFeed {
   #leaderKnown = true;
   readonly #healthListeners = new Set<() => void>();
   isCorrupt = false;
+  stallCause: string | undefined;
   /** Why the applied state may not be rendered yet. */
   unready = '';
 

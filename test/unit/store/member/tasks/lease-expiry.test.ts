@@ -56,7 +56,7 @@ test('a renewal that is handled before the first timer after a suspension succee
 test('the time for which writes wait for a full disk does not count', async () => {
   const { clock, host, member, values } = await withLeases();
   host.disk.setCapacity(host.disk.used);
-  await expect(clock.until(member.put(put('/large', 'x'.repeat(100_000))))).rejects.toThrow('timed out');
+  await expect(clock.until(member.put(put('/large', 'x'.repeat(100_000))))).rejects.toThrow('is full');
   await clock.advance(60_000);
   host.disk.setCapacity(Number.POSITIVE_INFINITY);
   await clock.advance(9_000);

@@ -1,4 +1,4 @@
-// The troubles of the store's members: a lost majority, members that are down, expiring certificates, and failing backups.
+// The troubles of the store's members: a lost majority, members that are down, expiring certificates, failing disks and backups.
 
 import type { Client } from '../../../../../client/index.js';
 import {
@@ -87,16 +87,34 @@ export function memberTroubles({ view, others, listed }: Members, context: Conte
       ? [...membersDown(view, listed, context), ...unstarted.map((member) => notStarted(member, context))]
       : [noMajority(lost, context)];
   const views = [view, ...others];
-  return [...absent, ...failingBackups(views, 'error'), ...expiringCertificates(views, context.nowMs)];
+  return [
+    ...absent,
+    ...failingDisks(views, 'error'),
+    ...failingBackups(views, 'error'),
+    ...expiringCertificates(views, context.nowMs),
+  ];
 }
 
 /** The troubles of the one member that a daemon is, or forwards to, as warnings: they fail no health check. Never rejects. */
 export async function readOwnTroubles(client: Client): Promise<readonly Trouble[]> {
   const view = client.withTimeout(TIMEOUT_MS).call(ClusterViewService.get, {}, 'read');
   return await view.then(
-    (one) => failingBackups([one], 'warning'),
+    (one) => [...failingDisks([one], 'warning'), ...failingBackups([one], 'warning')],
     () => [],
   );
+}
+
+/** A member with a full disk applies changes in memory for a while, and gets only a warning until that ends. */
+function failingDisks(views: readonly ClusterViewResponse[], level: Trouble['level']): readonly Trouble[] {
+  return views
+    .filter(({ diskError }) => diskError !== '')
+    .sort((a, b) => a.name.localeCompare(b.name))
+    .map(({ name, diskError, isStalled }) => ({
+      level: isStalled ? level : 'warning',
+      code: isStalled ? 'MemberStalled' : 'MemberDiskFull',
+      message: `member ${name}: ${diskError}${isStalled ? '' : ', so this member will soon stop applying changes'}`,
+      steps: [{ text: 'Free space on that disk, or repair it. The member then continues by itself' }],
+    }));
 }
 
 function failingBackups(views: readonly ClusterViewResponse[], level: Trouble['level']): readonly Trouble[] {
