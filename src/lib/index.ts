@@ -93,6 +93,7 @@ export { compileGlob, doubleStarMistake, type Glob } from './path-match.js';
 export { runInSlices, runToCompletion, SliceBudget, type Sliced } from './sliced.js';
 export {
   clusterOf,
+  firstForcedTerm,
   firstTermAfter,
   HOOKS_FILE,
   isRestoredTerm,

@@ -4,10 +4,13 @@ import { RESERVED_DIRECTORY } from './keyspace.js';
 /**
  * A restored cluster keeps its ID, and its revisions soon exceed those of the lost one. Raft's term tells every client
  * that the history was replaced: each restore starts in its own range of terms. A history is the sequence of revisions
- * between two restores.
+ * between two restores. A cluster that --force-new-cluster has rebuilt from one member counts as restored, because it
+ * reuses the revisions that this member had missed.
  */
 const TERMS_PER_HISTORY = 1_000_000_000;
 const HISTORIES = 1_000_000;
+/** Small enough that terms remain safe integers after 800 forced clusters in a row. */
+const MAX_FORCED_STEP = 10_000;
 
 /** The last log entry that a snapshot contains. */
 export interface LastEntry {
@@ -17,8 +20,20 @@ export interface LastEntry {
 
 /** The first term of a restored cluster: the same for all of its members, and different for each snapshot. */
 export function firstTermAfter({ index, term }: LastEntry): number {
-  const digest = crc32c(0, Buffer.from(`${index} ${term}`)) >>> 0;
-  return (1 + (digest % HISTORIES)) * TERMS_PER_HISTORY + 1;
+  return (1 + (digest(`${index} ${term}`) % HISTORIES)) * TERMS_PER_HISTORY + 1;
+}
+
+/**
+ * The first term of a cluster that a member continues alone. The member keeps its log, so the term must be higher than
+ * the present one. The step depends on the member and its log, so that two survivors begin different histories.
+ */
+export function firstForcedTerm(memberId: bigint, lastIndex: number, presentTerm: number): number {
+  const step = 1 + (digest(`${memberId} ${lastIndex} ${presentTerm}`) % MAX_FORCED_STEP);
+  return (historyOf(presentTerm) + step) * TERMS_PER_HISTORY + 1;
+}
+
+function digest(text: string): number {
+  return crc32c(0, Buffer.from(text)) >>> 0;
 }
 
 /** The number of a term's history: 0 for a cluster that was never restored, or restored by another program. */
@@ -42,7 +57,7 @@ export function clusterOf(origin: string): string {
   return origin.replace(/-\d+$/, '');
 }
 
-/** Whether confetd has restored the cluster from a snapshot. */
+/** Whether confetd has restored the cluster from a snapshot, or has rebuilt it with --force-new-cluster. */
 export function isRestoredTerm(raftTerm: number): boolean {
   return historyOf(raftTerm) > 0;
 }

@@ -25,6 +25,11 @@ export interface ClusterViewResponse {
   certificateExpiry: number;
   /** Why the responding member's scheduled snapshots fail; empty if they don't, and while there is no leader. */
   snapshotError: string;
+  /**
+   * The address of a member of another cluster that takes the responding sole member for one of its own; empty if there is
+   * none, and while there is no leader.
+   */
+  claimedBy: string;
   /** Names the responding member's disk if it is full or hangs; otherwise empty, and while there is no leader. */
   diskError: string;
   /** Whether the responding member can't apply changes because of `disk_error`. */
@@ -82,7 +87,15 @@ export const ClusterViewRequest: MessageFns<ClusterViewRequest> = {
 };
 
 function createBaseClusterViewResponse(): ClusterViewResponse {
-  return { name: "", members: [], certificateExpiry: 0, snapshotError: "", diskError: "", isStalled: false };
+  return {
+    name: "",
+    members: [],
+    certificateExpiry: 0,
+    snapshotError: "",
+    claimedBy: "",
+    diskError: "",
+    isStalled: false,
+  };
 }
 
 export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
@@ -98,6 +111,9 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     }
     if (message.snapshotError !== "") {
       writer.uint32(34).string(message.snapshotError);
+    }
+    if (message.claimedBy !== "") {
+      writer.uint32(42).string(message.claimedBy);
     }
     if (message.diskError !== "") {
       writer.uint32(66).string(message.diskError);
@@ -145,6 +161,12 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
             message.snapshotError = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) throw wrongWireType(tag);
+
+            message.claimedBy = reader.string();
+            continue;
+          }
           case 8: {
             if (tag !== 66) throw wrongWireType(tag);
 
@@ -176,6 +198,7 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     message.members = object.members?.map((e) => MemberState.fromPartial(e)) || [];
     message.certificateExpiry = object.certificateExpiry ?? 0;
     message.snapshotError = object.snapshotError ?? "";
+    message.claimedBy = object.claimedBy ?? "";
     message.diskError = object.diskError ?? "";
     message.isStalled = object.isStalled ?? false;
     return message;

@@ -22,6 +22,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"members","number":2,"type":"message","typeName":"confetdpb.MemberState","repeated":true},
     {"name":"certificate_expiry","jsonName":"certificateExpiry","number":3,"type":"int64"},
     {"name":"snapshot_error","jsonName":"snapshotError","number":4,"type":"string"},
+    {"name":"claimed_by","jsonName":"claimedBy","number":5,"type":"string"},
     {"name":"disk_error","jsonName":"diskError","number":8,"type":"string"},
     {"name":"is_stalled","jsonName":"isStalled","number":9,"type":"bool"},
   ],

@@ -19,6 +19,7 @@ export function clusterViewMethods(
     snapshotError: snapshotError?.() ?? '',
     diskError: member.stallCause ?? member.fullDisk ?? '',
     isStalled: member.stallCause !== undefined,
+    claimedBy: member.claimedBy ?? '',
   });
   const forUsers = gate.method({ learner, permission: 'user', run: runWithError });
   const forRoot = gate.method({ learner, permission: 'none', run: runWithError });
@@ -49,5 +50,6 @@ async function viewCluster(
     snapshotError: '',
     diskError: '',
     isStalled: false,
+    claimedBy: '',
   };
 }

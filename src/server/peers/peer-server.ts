@@ -147,6 +147,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     const localMember = this.#localMember;
     if (localMember === undefined) return HandshakeResult.STARTING;
     if (hello === undefined) return HandshakeResult.OTHER_PROTOCOL;
+    localMember.onCalled(hello);
     if (to !== 0n && to !== localMember.hello.memberId) return HandshakeResult.OTHER_MEMBER;
     const handshake = await localMember.admit(hello);
     return handshake === HandshakeResult.ADMITTED ? { localMember, hello } : handshake;

@@ -113,6 +113,8 @@ export interface MemberService {
   isConnectedTo(id: bigint): boolean;
   /** This member's client URLs if it is the only member of its cluster; otherwise undefined. */
   readonly singleMemberClientUrls: readonly string[] | undefined;
+  /** The address of a member of another cluster that takes this sole member for one of its own; otherwise undefined. */
+  readonly claimedBy: string | undefined;
   memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse>;
   alarm(request: rpc.AlarmRequest, principal?: Principal): Promise<rpc.AlarmResponse>;
   /**
@@ -140,6 +142,6 @@ export interface StoredCluster {
   readonly members: readonly StoredMember[];
   /** Number of members that have ever been removed. */
   readonly removed: number;
-  /** Whether the cluster was created from a snapshot. */
+  /** Whether the cluster was created from a snapshot, or by --force-new-cluster. */
   readonly isRestored: boolean;
 }

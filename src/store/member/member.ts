@@ -52,6 +52,7 @@ import type { DirectoryIdentity, MemberIdentity } from './directory/identity.js'
 import type { LocalState } from './directory/local-state.js';
 import type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.js';
 import type { MemberOptions } from './options.js';
+import type { ForeignClaims } from './peers/foreign-claims.js';
 import { readKeyHistory } from './services/history.js';
 import type { Leases } from './services/leases.js';
 import { type Membership, toRpcMember } from './services/membership.js';
@@ -72,6 +73,7 @@ export interface MemberDeps {
   readonly clock: Pick<Clock, 'yield'>;
   readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members'>;
   readonly transport: Pick<Transport, 'activeSince'>;
+  readonly foreignClaims: Pick<ForeignClaims, 'claimedBy'>;
   readonly localState: Pick<LocalState, 'caughtUp'>;
   readonly catchUp: Pick<CatchUp, 'done'>;
   readonly healthNotifier: Pick<HealthNotifier, 'subscribe'>;
@@ -385,6 +387,10 @@ export class Member implements MemberService {
 
   get singleMemberClientUrls(): readonly string[] | undefined {
     return this.#deps.cluster.isSingleMember() ? this.#deps.options.clientUrls : undefined;
+  }
+
+  get claimedBy(): string | undefined {
+    return this.#deps.foreignClaims.claimedBy;
   }
 
   async memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {

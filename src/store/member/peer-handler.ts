@@ -20,6 +20,7 @@ import type { SnapshotInstaller } from './directory/snapshot-installer.js';
 import type { Halt } from './halt.js';
 import type { LogRetention } from './log/log-retention.js';
 import type { PeerAdmission } from './peers/admission.js';
+import type { ForeignClaims } from './peers/foreign-claims.js';
 import type { Leases } from './services/leases.js';
 import type { Membership } from './services/membership.js';
 import { hashKv } from './tasks/corruption-checker.js';
@@ -40,6 +41,7 @@ export interface MemberPeerHandlerDeps {
   readonly diskMonitor: Pick<DiskMonitor, 'onSnapshotFull'>;
   readonly leadership: Pick<Leadership, 'isLeader'>;
   readonly admission: Pick<PeerAdmission, 'admit' | 'hello'>;
+  readonly foreignClaims: Pick<ForeignClaims, 'onCalled'>;
   readonly membership: Pick<Membership, 'change'>;
   readonly leases: Pick<Leases, 'keepAlive' | 'timeToLive'>;
   readonly departure: Pick<Departure, 'onRejected'>;
@@ -75,6 +77,10 @@ export class MemberPeerHandler implements PeerHandler {
         );
       return HandshakeResult.STARTING;
     }
+  }
+
+  onCalled(caller: Hello): void {
+    this.#deps.foreignClaims.onCalled(caller);
   }
 
   onRejected(by: bigint, handshake: HandshakeResult): void {

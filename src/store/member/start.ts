@@ -32,6 +32,7 @@ import { type MemberStorage, openStorage } from './open-storage.js';
 import type { MemberOptions, StartMemberDeps } from './options.js';
 import { MemberPeerHandler } from './peer-handler.js';
 import { LOG_VERSION, PEER_PROTOCOL, PeerAdmission } from './peers/admission.js';
+import { ForeignClaims } from './peers/foreign-claims.js';
 import { PeerClient } from './peers/peer-client.js';
 import { Leases } from './services/leases.js';
 import { Membership } from './services/membership.js';
@@ -277,6 +278,7 @@ function createConsensus(base: BaseComponents) {
     proposer: new Proposer({ ...base, proposals, loop, quota, stall }),
     leadership: new Leadership({ ...base, loop }),
     peerClient: new PeerClient(base),
+    foreignClaims: new ForeignClaims(base),
   };
 }
 

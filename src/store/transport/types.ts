@@ -101,6 +101,8 @@ export interface PeerHandler {
    * durably.
    */
   admit(hello: Hello): Promise<HandshakeResult>;
+  /** A caller expects a member of its cluster at this address. It may be rejected afterwards. */
+  onCalled(caller: Hello): void;
   /**
    * A peer has rejected this member's hello. The member stops if the reason is that its data directory can't be used;
    * otherwise the transport retries.

@@ -18,10 +18,11 @@ import { memberId } from '../../../src/store/cluster/identity.js';
 import { parseMembers } from '../../../src/store/cluster/initial-cluster.js';
 import { dial } from '../../../src/store/transport/calls/dial.js';
 import { DEFAULT_PEER_LIMITS } from '../../../src/store/transport/limits.js';
-import { killChildren } from '../../support/child.js';
+import { killChildren, run } from '../../support/child.js';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
+import { foreignCall } from '../../support/foreign-call.js';
 
 const LEARNER_URL = 'http://127.0.0.1:1';
 const WARNING = 'the peer port does not require a certificate';
@@ -226,5 +227,23 @@ describe('with the certificates of `certs init`', { timeout: CLUSTER_TEST_TIMEOU
     for (const name of ['admin/client', 'alice/client', 'a/client', 'a/server'])
       expect(await statusWith(name), name).toBe('no connection');
     expect(await statusWith('a/peer')).toBe(403);
+
+    // Only a caller that TLS admits can make the status report a second cluster.
+    const tlsFlags = (name: string) => [
+      ...['--cacert', join(directory, 'a/ca.crt')],
+      ...['--cert', join(directory, `${name}.crt`), '--key', join(directory, `${name}.key`)],
+    ];
+    const statusAfterCall = async (name: string) => {
+      await run('curl', [
+        '-qs',
+        '--noproxy',
+        '*',
+        ...tlsFlags(name),
+        ...foreignCall(peer, 'caller:2380', scratch()),
+      ]);
+      return (await runConfetctl(['--endpoints', client, ...tlsFlags('admin/client'), 'status'])).stdout;
+    };
+    expect(await statusAfterCall('alice/client')).not.toContain('caller:2380');
+    expect(await statusAfterCall('a/peer')).toContain('caller:2380');
   });
 });

@@ -82,5 +82,11 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
       /^\w+, started, a.*\n\w+, started, c|^\w+, started, c.*\n\w+, started, a/,
     );
     await lan.expectOutput('c', 'cat /etc/app.conf', 'kept ');
+
+    await lan.run('a', 'confetctl forget b; confetctl put /app/a later');
+    await lan.expectOutput('a', 'confetctl status --local || true', /^BLOCKED +\/etc\/app\.conf/m);
+    expect(await lan.run('a', 'cat /etc/app.conf')).toBe('kept ');
+    await lan.run('a', page.block('accept'));
+    for (const host of ['a', 'c']) await lan.expectOutput(host, 'cat /etc/app.conf', 'later ');
   });
 });

@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { RenderService } from '../../../src/proto/generated/render.js';
 import type { Child } from '../../support/child.js';
 import { Daemon, eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.js';
+import { foreignCall } from '../../support/foreign-call.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 import { CONFETCTL, CONFETD } from '../../support/programs.js';
@@ -188,6 +189,17 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
   test('the peer port closes the connections of an ordinary account', async () => {
     expect(await curl(EVE, 'http://127.0.0.1:2380/version')).toBe(' 000');
     expect(await curl(ROOT, 'http://127.0.0.1:2380/version')).not.toBe(' 000');
+  });
+
+  test('an ordinary account can’t make the status report a second cluster', async () => {
+    const [url, peerUrl] = ['http://127.0.0.1:2679', 'http://127.0.0.1:2680'];
+    await startOther(url, '--advertise-client-urls', url, '--listen-peer-urls', peerUrl);
+    const statusAfterCall = async (uid: number) => {
+      await curl(uid, ...foreignCall(peerUrl, 'caller:2380', writable()));
+      return (await host.run(ROOT, ...CONFETCTL, '--endpoints', url, 'status')).stdout;
+    };
+    expect(await statusAfterCall(EVE)).not.toContain('caller:2380');
+    expect(await statusAfterCall(PRIMARY)).toContain('caller:2380');
   });
 
   /** Enables authentication, watches as an ordinary account, and disables it again. */

@@ -157,6 +157,7 @@ function admitEveryone(host: PeerHandler): PeerHandler {
     },
     memberName: (id) => host.memberName(id),
     admit: () => Promise.resolve(HandshakeResult.ADMITTED),
+    onCalled: (caller) => host.onCalled(caller),
     onRejected: (by, handshake) => host.onRejected(by, handshake),
     receive: (messages) => host.receive(messages),
     unreachable: (id) => host.unreachable(id),

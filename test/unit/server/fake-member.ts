@@ -263,6 +263,7 @@ export class FakeMember implements MemberService {
   }
 
   singleMemberClientUrls: readonly string[] | undefined;
+  claimedBy: string | undefined;
 
   async memberList(_request: rpc.MemberListRequest): Promise<rpc.MemberListResponse> {
     this.#maybeFail('memberList');

@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../../lib/index.js';
+import { ConfetdError, firstForcedTerm } from '../../../lib/index.js';
 import { MemberChange_Kind } from '../../../proto/generated/member.js';
 import { ConfChange, type Entry, EntryType, type HardState } from '../../../proto/generated/raft.js';
 import { formatId, isRemoved, listMembers, type Member, samePeerUrls } from '../../cluster/index.js';
@@ -25,6 +25,8 @@ export interface ForceNewClusterOptions {
  * committed: any entry may have been acknowledged, and no other member is left to contradict it. Returns the resulting
  * log, which is durable.
  *
+ * The removed members may have had later revisions, which this member will use again, so a new history begins.
+ *
  * @throws `data_dir` if the directory can't be used for this.
  */
 export async function forceNewCluster(options: ForceNewClusterOptions): Promise<WalContents> {
@@ -47,18 +49,20 @@ export async function forceNewCluster(options: ForceNewClusterOptions): Promise<
   }
   const changes = planChanges(self, members, peerUrls ?? self.peerUrls);
   if (changes.length === 0) return contents;
-  const { index, term } = logEnd(contents, store.applied);
+  const { index, term: presentTerm } = logEnd(contents, store.applied);
+  // A sole member that only gets new URLs has missed nothing.
+  const term = members.length > 1 ? firstForcedTerm(memberId, index, presentTerm) : presentTerm + 1;
   const entries = changes.map(
     (change, at): Entry => ({
       type: EntryType.CONF_CHANGE,
-      term: term + 1,
+      term,
       index: index + 1 + at,
       data: ConfChange.encode(change).finish(),
     }),
   );
   // A new term in which this member has voted for itself: no other member's entries can have these indexes and this
   // term.
-  const hardState: HardState = { term: term + 1, vote: memberId, commit: index + entries.length };
+  const hardState: HardState = { term, vote: memberId, commit: index + entries.length };
   await wal.append(entries, hardState);
   return { ...contents, entries: [...contents.entries, ...entries], hardState };
 }

@@ -76,6 +76,8 @@ export class FakeHost implements PeerHandler {
     return `m${id}`;
   }
 
+  onCalled(): void {}
+
   async admit(hello: Hello): Promise<HandshakeResult> {
     return await this.admission(hello);
   }

@@ -1,4 +1,5 @@
-// The troubles of the store's members: a lost majority, members that are down, expiring certificates, failing disks and backups.
+// The troubles of the store's members: a second cluster, a lost majority, members that are down, expiring certificates,
+// and failing disks and backups.
 
 import type { Client } from '../../../../../client/index.js';
 import {
@@ -88,6 +89,7 @@ export function memberTroubles({ view, others, listed }: Members, context: Conte
       : [noMajority(lost, context)];
   const views = [view, ...others];
   return [
+    ...secondCluster(view),
     ...absent,
     ...failingDisks(views, 'error'),
     ...failingBackups(views, 'error'),
@@ -95,13 +97,36 @@ export function memberTroubles({ view, others, listed }: Members, context: Conte
   ];
 }
 
-/** The troubles of the one member that a daemon is, or forwards to, as warnings: they fail no health check. Never rejects. */
+/** The troubles of the one member that a daemon is, or forwards to. A backup fails no health check. Never rejects. */
 export async function readOwnTroubles(client: Client): Promise<readonly Trouble[]> {
   const view = client.withTimeout(TIMEOUT_MS).call(ClusterViewService.get, {}, 'read');
   return await view.then(
-    (one) => [...failingDisks([one], 'warning'), ...failingBackups([one], 'warning')],
+    (one) => [...secondCluster(one), ...failingDisks([one], 'warning'), ...failingBackups([one], 'warning')],
     () => [],
   );
+}
+
+function secondCluster({ name, claimedBy }: ClusterViewResponse): readonly Trouble[] {
+  if (claimedBy === '') return [];
+  return [
+    {
+      level: 'error',
+      code: 'SecondCluster',
+      message: `${name} is a cluster of its own, but another cluster, with a member at ${claimedBy}, takes it for one of its members. Was ${name} reinstalled? Changes in one cluster don't reach the other`,
+      steps: [
+        {
+          text: 'First check which cluster has the right keys. Run this on a member of each',
+          command: "confetctl get --prefix ''",
+        },
+        {
+          text: `If the other cluster has them, let ${name} join it, which discards the keys of ${name}: run \`confetctl member remove\` and \`confetctl member add\` there, and follow "Replace one member" in docs/how-to/recover.md`,
+        },
+        {
+          text: `If ${name} has them, stop confetd on the other members, and add them as new ones: see docs/how-to/add-a-host.md`,
+        },
+      ],
+    },
+  ];
 }
 
 /** A member with a full disk applies changes in memory for a while, and gets only a warning until that ends. */
