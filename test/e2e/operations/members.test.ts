@@ -84,8 +84,10 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
     await lan.expectOutput('c', 'cat /etc/app.conf', 'kept ');
 
     await lan.run('a', 'confetctl forget b; confetctl put /app/a later');
-    await lan.expectOutput('a', 'confetctl status --local || true', /^BLOCKED +\/etc\/app\.conf/m);
-    expect(await lan.run('a', 'cat /etc/app.conf')).toBe('kept ');
+    // Each host has reported its block to the other.
+    await lan.expectOutput('a', 'confetctl status || true', /^BLOCKED +c\b/m);
+    await lan.expectOutput('c', 'confetctl status || true', /^BLOCKED +a\b/m);
+    expect(await lan.runOnAll(['a', 'c'], 'cat /etc/app.conf')).toEqual(['kept \n', 'kept \n']);
     await lan.run('a', page.block('accept'));
     for (const host of ['a', 'c']) await lan.expectOutput(host, 'cat /etc/app.conf', 'later ');
   });
