@@ -4,6 +4,7 @@ import {
   backoffMs,
   ConfetdError,
   etcdMessage,
+  firstTermOf,
   isSameHistory,
   messageOf,
 } from '../lib/index.js';
@@ -264,6 +265,10 @@ export class ResumingWatch implements WatchHandle {
 
   #onCreated(response: WatchResponse, endpoint: string): void {
     this.#isLost = false;
+    // No read precedes the first stream. Its term may be that of a partitioned member, so only its history is kept.
+    const raftTerm = response.header?.raftTerm ?? 0;
+    if (this.#seen.raftTerm === 0 && raftTerm > 0)
+      this.#seen = { ...this.#seen, raftTerm: firstTermOf(raftTerm) };
     // The watch started at the current revision; after a reconnect it must resume from there.
     if (this.#nextRevision === 0) this.#nextRevision = (response.header?.revision ?? 0) + 1;
     if (this.#progressRequested) {

@@ -95,6 +95,7 @@ export {
   clusterOf,
   firstForcedTerm,
   firstTermAfter,
+  firstTermOf,
   HOOKS_FILE,
   isRestoredTerm,
   isSameHistory,

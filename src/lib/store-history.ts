@@ -41,6 +41,11 @@ function historyOf(raftTerm: number): number {
   return Math.floor(raftTerm / TERMS_PER_HISTORY);
 }
 
+/** The lowest term of the history that a term belongs to. */
+export function firstTermOf(raftTerm: number): number {
+  return historyOf(raftTerm) * TERMS_PER_HISTORY + 1;
+}
+
 /** Whether no restore lies between two terms of a cluster. */
 export function isSameHistory(oneTerm: number, otherTerm: number): boolean {
   return historyOf(oneTerm) === historyOf(otherTerm);
