@@ -14,6 +14,8 @@ const timeout = CLUSTER_TEST_TIMEOUT_MS;
 const SLOWLY = { timeoutMs: 30_000 };
 
 let cluster: Cluster;
+/** Has a directory for each host. */
+let hosts: string;
 /** Flags for the next start of any member. */
 let flags: readonly string[] = [];
 
@@ -28,8 +30,9 @@ const ctl = ({ endpoint }: ClusterMember, ...args: readonly string[]) =>
 
 /** Starts a cluster of one member. Each host has the file `list`, and a hook that appends to `events`. */
 async function found(): Promise<ClusterMember> {
+  hosts = scratch();
   const confdir = (name: string): string => {
-    const { cwd } = cluster.member(name);
+    const cwd = join(hosts, name);
     writeFiles(cwd, {
       'conf.d/app.toml': `[template]\nsrc = "list"\ndest = "${cwd}/list"\nkeys = ["/app"]\n`,
       'conf.d/hook.toml': `[[hook]]\nkeys = ["/app"]\ncommand = 'echo "$CONFETD_GAP$CONFETD_KEY" >>${cwd}/events'\n`,
@@ -57,7 +60,7 @@ async function force(member: ClusterMember): Promise<void> {
   flags = [];
 }
 
-const read = ({ cwd }: ClusterMember, name: string) => readFileSync(join(cwd, name), 'utf8');
+const read = ({ name }: ClusterMember, file: string) => readFileSync(join(hosts, name, file), 'utf8');
 
 test('--force-new-cluster blocks every host, and hooks and exec-watch notice it', { timeout }, async () => {
   const a = await found();
