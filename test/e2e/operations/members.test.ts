@@ -84,10 +84,9 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
     await lan.expectOutput('c', 'cat /etc/app.conf', 'kept ');
 
     await lan.run('a', 'confetctl forget b; confetctl put /app/a later');
-    // Each host has reported its block to the other.
-    await lan.expectOutput('a', 'confetctl status || true', /^BLOCKED +c\b/m);
+    // Only `a` is blocked, because `c` has also lost its state directory.
     await lan.expectOutput('c', 'confetctl status || true', /^BLOCKED +a\b/m);
-    expect(await lan.runOnAll(['a', 'c'], 'cat /etc/app.conf')).toEqual(['kept \n', 'kept \n']);
+    expect(await lan.run('a', 'cat /etc/app.conf')).toBe('kept \n');
     await lan.run('a', page.block('accept'));
     for (const host of ['a', 'c']) await lan.expectOutput(host, 'cat /etc/app.conf', 'later ');
   });
