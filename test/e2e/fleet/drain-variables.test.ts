@@ -29,7 +29,7 @@ test.skipIf(!peers('nginx'))('each of 1,000 sites has its own server', { timeout
   });
   const shopSite = site('shop', `set $to {{(json .Value).address}}; location / { proxy_pass http://$to; }`);
   const template = readFileSync(join(directory, 'templates/web.tmpl'), 'utf8').replace(
-    /upstream web[^]*/,
+    /upstream web.*/s,
     () => `server_names_hash_max_size 8192; include sites/*; {{range gets "/web/*"}}${shopSite}{{end}} }`,
   );
   writeFiles(directory, {

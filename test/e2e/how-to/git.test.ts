@@ -91,7 +91,9 @@ test.skipIf(!peers('nginx'))(
       );
     const answers = new Set<string>();
     let isDone = false;
-    onTestFinished(() => void (isDone = true));
+    onTestFinished(() => {
+      isDone = true;
+    });
     const requests = (async () => {
       while (!isDone)
         for (const path of ['/', '/api', '/note']) answers.add(`${path} ${await get(path).catch(String)}`);

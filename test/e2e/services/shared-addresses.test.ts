@@ -54,7 +54,7 @@ async function start(more = '') {
     ],
     once: (env: Record<string, string>) =>
       runConfetd(['--onetime', '--backend', 'env', '--confdir', directory], { cwd: directory, env }),
-    async startDaemon() {
+    startDaemon: async () => {
       const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
       onTestFinished(async () => void (await daemon.stop()));
       await daemon.confetctl('wait', '--local');
@@ -63,7 +63,7 @@ async function start(more = '') {
         put: (key: string, value: string, flag = '--strict') =>
           daemon.confetctl('put', '--wait', flag, key, value),
         /** Writes the keys in one transaction. */
-        apply(keys: Record<string, string>, flag = '--strict') {
+        apply: (keys: Record<string, string>, flag = '--strict') => {
           writeFiles(directory, { 'keys.json': JSON.stringify(keys) });
           return daemon.confetctl('apply', '--wait', flag, join(directory, 'keys.json'));
         },

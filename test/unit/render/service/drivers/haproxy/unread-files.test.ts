@@ -25,16 +25,17 @@ beforeEach(() => {
   denied = new Set();
   state = '1 0 0';
   host.texts.set('/other.cfg', '').set('/conf.d', '');
-  const { read, list, identify } = host.files;
+  const original = { ...host.files };
   host.files.read = async (path, maxBytes = 0) => {
     if (denied.has(path)) throw systemError('EACCES');
     if ((host.texts.get(path)?.length ?? 0) > maxBytes) throw new Error('too large');
-    return read(path);
+    return original.read(path);
   };
   host.files.expand = async () => [];
-  host.files.list = (path) => (denied.has(path) ? Promise.reject(systemError('EACCES')) : list(path));
+  host.files.list = (path) =>
+    denied.has(path) ? Promise.reject(systemError('EACCES')) : original.list(path);
   host.files.identify = async (path) => {
-    const identity = await identify(path);
+    const identity = await original.identify(path);
     return identity && { ...identity, isDirectory: path === '/conf.d' };
   };
   host.unixSockets.set(STATS, (command) => {
@@ -166,10 +167,11 @@ test.each(['file', 'directory'])(
     const { subjectAltName, subject, publicKey, fingerprint } = new X509Certificate(crt);
     host.texts.set('/b.pem', crt).set('/main.cfg', 'frontend f\nbind :443 ssl crt /private/a.pem crt /b.pem');
     denied.add('/private/a.pem');
-    const { status } = host.files;
+    const original = { ...host.files };
     if (kind === 'file') host.texts.set('/private/a.pem', 'secret');
     else
-      host.files.status = (path) => (denied.has(path) ? Promise.reject(systemError('EACCES')) : status(path));
+      host.files.status = (path) =>
+        denied.has(path) ? Promise.reject(systemError('EACCES')) : original.status(path);
     const find = async (description: string) => {
       const algorithm = publicKey.asymmetricKeyType === 'rsa' ? 'RSA2048' : 'EC256';
       host.unixSockets.set(STATS, (command) =>
