@@ -1,0 +1,5 @@
+# Adapts the links in a line of Markdown to the package, which has no tests or benchmarks, and has Debian's names for
+# the licence and the changelog. Run by the file rules, with perl -p.
+s{\[([^\]]*)\]\((?:\.\./)*((?:test|bench|findings)/[^)#]*)[^)]*\)}{$1 (`$2` in the repository)}g;
+s{\]\(LICENSE\)}{](copyright)}g;
+s{(\]\((?:\.\./)*)CHANGELOG\.md[^)]*}{$1changelog.gz}g;
