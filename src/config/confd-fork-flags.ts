@@ -30,9 +30,12 @@ export const CONFD_FORK_FLAGS = {
     'preflight-timeout': flag.seconds('how long --preflight waits for the backend', 10),
   }),
   ...under('Logs and monitoring', {
-    'log-format': flag.string('text (confd’s format) or json; default: json with a member, text without', {
-      oneOf: ['', 'text', 'json'],
-    }),
+    'log-format': flag.string(
+      'text (confd’s format) or json; default: text, but json for a member, except in the journal',
+      {
+        oneOf: ['', 'text', 'json'],
+      },
+    ),
     'watchdog-interval': flag.seconds(
       'interval between keep-alives to systemd’s watchdog; at most, and by default (0), half of WatchdogSec',
     ),

@@ -12,8 +12,13 @@ export function journalFormat(
   fd: number,
   journalStream = process.env.JOURNAL_STREAM,
 ): (text: string, level: keyof Log) => string {
-  if (journalStream === undefined || journalStream !== streamId(fd)) return (text) => text;
+  if (!isJournal(fd, journalStream)) return (text) => text;
   return (text, level) => text.replace(/[^\n]+/g, `<${PRIORITIES[level]}>$&`);
+}
+
+/** Whether a file descriptor leads to systemd's journal. */
+export function isJournal(fd: number, journalStream = process.env.JOURNAL_STREAM): boolean {
+  return journalStream !== undefined && journalStream === streamId(fd);
 }
 
 /** The variable is inherited even if the output is redirected, so it names the stream that it applies to. */

@@ -2,12 +2,14 @@ import { openSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { ConfetdError, messageOf } from '../errors.js';
 import type { Log } from '../io/log.js';
-import { journalFormat } from './journal.js';
+import { isJournal, journalFormat } from './journal.js';
 import { LineWriter } from './line-writer.js';
 import { writeStderr } from './stdio.js';
 import { terminalWriter } from './terminal.js';
 
 export interface LogDestination {
+  /** Whether all outputs lead to systemd's journal. */
+  readonly isJournal: boolean;
   write(line: string, level: keyof Log): void;
 }
 
@@ -16,8 +18,8 @@ export interface LogDestination {
  * fails, see {@link LineWriter}. Fails with `config` if a file can't be opened.
  */
 export function logDestination(outputs: readonly string[]): LogDestination {
-  const writers = outputs.map((output) => {
-    const fd = descriptorOf(output);
+  const opened = outputs.map((output) => ({ output, fd: descriptorOf(output) }));
+  const writers = opened.map(({ output, fd }) => {
     const format = journalFormat(fd);
     if (isatty(fd)) return { writer: terminalWriter(fd), format };
     const onError = (error: Error): void => {
@@ -28,6 +30,7 @@ export function logDestination(outputs: readonly string[]): LogDestination {
     return { writer, format };
   });
   return {
+    isJournal: opened.every(({ fd }) => isJournal(fd)),
     write: (line, level) => {
       for (const { writer, format } of writers) writer.write(format(line, level));
     },

@@ -7,19 +7,20 @@ const LEVEL_NAMES = { debug: 'DEBUG', info: 'INFO', warn: 'WARNING', error: 'ERR
 /**
  * Writes confd's log format: `TIME HOST confetd[PID]: LEVEL message`. Fields that the message doesn't mention follow as
  * `name=value`, such as the file that failed or the command that ran. A daemon writes a line break in an entry as `\n`,
- * so that searches find whole entries.
+ * so that searches find whole entries. In systemd's journal, which adds the rest itself, a line begins with the level.
  */
 export function textLog(
   level: LogLevel,
   write: (line: string, level: keyof Log) => void,
-  { isDaemon = false }: { readonly isDaemon?: boolean } = {},
+  { isDaemon = false, isJournal = false }: { readonly isDaemon?: boolean; readonly isJournal?: boolean } = {},
 ): Log {
   const source = `${hostname()} confetd[${process.pid}]`;
   return logTo((entryLevel, fields, message) => {
     const [first = '', ...rest] = messageLines(fields, message);
     const suffix = formatFields(fields, message, isDaemon ? OMITTED_FIELDS : OMITTED_FIELDS_ONETIME);
     const text = isDaemon ? [first, ...rest].join('\\n') + suffix : [first + suffix, ...rest].join('\n');
-    write(`${rfc3339(new Date())} ${source}: ${LEVEL_NAMES[entryLevel]} ${printable(text)}\n`, entryLevel);
+    const prefix = isJournal ? '' : `${rfc3339(new Date())} ${source}: `;
+    write(`${prefix}${LEVEL_NAMES[entryLevel]} ${printable(text)}\n`, entryLevel);
   }, level);
 }
 

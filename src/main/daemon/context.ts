@@ -105,6 +105,9 @@ async function openLog(flags: DaemonFlags, level: LogLevel): Promise<Log> {
   }
   const destination = logDestination(outputs);
   const write = (line: string, lineLevel: keyof Log): void => destination.write(line, lineLevel);
-  const format = flags['log-format'] || (usesBackend(flags, 'embedded') ? 'json' : 'text');
+  const hasMember = usesBackend(flags, 'embedded');
+  if (hasMember && destination.isJournal && flags['log-format'] === '')
+    return textLog(level, write, { isDaemon: true, isJournal: true });
+  const format = flags['log-format'] || (hasMember ? 'json' : 'text');
   return format === 'json' ? await pinoLog(level, write) : textLog(level, write, { isDaemon: true });
 }

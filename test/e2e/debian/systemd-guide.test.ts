@@ -67,7 +67,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
     expectShown(await host.sh(page.block('status')), page.outputOf('status'));
     const shown = await host.sh(page.block('journal'));
     expectShown(shown, page.outputOf('journal'));
-    expect(shown).not.toContain('"level":"info"');
+    expect(shown).not.toContain(': INFO ');
     await host.sh('rm /etc/confetd/conf.d/*.toml /etc/nginx/conf.d/site.conf; systemctl disable app');
   });
 });

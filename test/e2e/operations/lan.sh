@@ -11,7 +11,8 @@ ip link set lan up
 mkdir -p "$here/bin"
 install -m 755 "$repo/test/e2e/operations/systemctl" "$here/bin"
 install -m 755 "$repo/test/support/notify-socket.pl" "$here/bin"
-printf '#!/bin/sh\nexec cat /var/log/confetd.log\n' >"$here/bin/journalctl"
+# Like journald, this removes the priority at the start of each line.
+printf '#!/bin/sh\nexec sed "s/^<[0-7]>//" /var/log/confetd.log\n' >"$here/bin/journalctl"
 for program in confetd confetctl; do
   printf '#!/bin/sh\nexec %s "$@"\n' "$1" >"$here/bin/$program"
   shift
