@@ -41,14 +41,17 @@ export const snapshotFiles: SnapshotFiles = {
       const lock = await lockDirectory(directory);
       try {
         const deps = { ...sqliteStateDeps(disk), clock: new NodeClock(), log: silentLog };
-        if ((await findUnusedMember(directory, deps)) !== undefined)
+        const date = new Date().toISOString().replace(/:|\.\d+/g, '');
+        const movesMember = options.moveOldData && (await disk.exists(`${directory}/member`));
+        const oldMemberPath = movesMember ? `${directory}/member.${date}` : undefined;
+        if (!movesMember && (await findUnusedMember(directory, deps)) !== undefined)
           await archiveUnusedMember(directory, deps);
         const revision = await restoreMember(
           file.database,
-          { directory, cluster, clusterToken, bumpRevision, dropAuth },
+          { directory, cluster, clusterToken, bumpRevision, dropAuth, oldMemberPath },
           { ...deps, random: new NodeRandom() },
         );
-        return { directory, revision };
+        return { directory, revision, oldMemberPath };
       } finally {
         await lock.release();
       }

@@ -27,6 +27,7 @@ export {
   stagingDirectory,
 } from './directory/data-directory.js';
 export type { DirectoryIdentity } from './directory/identity.js';
+export { moveMember } from './directory/move-member.js';
 export type { StateDirectoryDeps } from './directory/state-directory.js';
 export { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from './directory/unused-member.js';
 export { Member } from './member.js';

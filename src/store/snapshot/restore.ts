@@ -1,10 +1,11 @@
 import { ConfetdError, firstTermAfter } from '../../lib/index.js';
-import type { Clock, Random } from '../../lib/io/index.js';
+import { type Clock, type Random, silentLog } from '../../lib/io/index.js';
 import { ConfChange, ConfState } from '../../proto/generated/raft.js';
 import { bootstrapEntries, hashClusterToken, type InitialCluster } from '../cluster/index.js';
 import {
   applyMemberChange,
   createMember,
+  moveMember,
   type NewMemberDeps,
   prepareDirectory,
   randomId,
@@ -26,6 +27,8 @@ export interface RestoreOptions {
   readonly bumpRevision: number;
   /** Restore the snapshot without its users and roles. */
   readonly dropAuth: boolean;
+  /** The path to which the directory's present member is moved, once the new one is complete. */
+  readonly oldMemberPath?: string | undefined;
 }
 
 export interface RestoreDeps extends Omit<NewMemberDeps, 'walOptions'> {
@@ -37,19 +40,20 @@ export interface RestoreDeps extends Omit<NewMemberDeps, 'walOptions'> {
  * Creates one member of a new cluster that starts with the keys of a snapshot; the other members are created from the
  * same file. Returns the revision. After a failure no member is left behind.
  *
- * @throws `data_dir` if the directory already contains a member, and whatever {@link importState} throws.
+ * @throws `data_dir` if the directory already contains a member and `oldMemberPath` isn't set, and whatever
+ * {@link importState} throws.
  */
 export async function restoreMember(
   database: BoltReader,
   options: RestoreOptions,
   deps: RestoreDeps,
 ): Promise<number> {
-  const { directory, cluster, clusterToken } = options;
+  const { directory, cluster, clusterToken, oldMemberPath } = options;
   const { disk, clock, random } = deps;
-  if (await disk.exists(`${directory}/member`)) {
+  if (oldMemberPath === undefined && (await disk.exists(`${directory}/member`))) {
     throw new ConfetdError(
       'data_dir',
-      `${directory}/member exists: move it away, or set --data-dir to another directory`,
+      `${directory}/member exists: move it away with --move-old-data, or set --data-dir to another directory`,
     );
   }
   await prepareDirectory(disk, directory);
@@ -109,6 +113,10 @@ export async function restoreMember(
         // for the restored keys.
         initLog: (wal) => wal.saveSnapshot({ index, term, confState }, { term, vote: 0n, commit: index }),
         initState,
+        beforeRename: async () => {
+          if (oldMemberPath !== undefined)
+            await moveMember(directory, oldMemberPath, { disk, log: silentLog });
+        },
       },
       { ...deps, walOptions: { clock } },
     );

@@ -167,7 +167,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     b = await install('b');
     await copy(a, 'certs/b', b);
     const stop = backup.block('stop on each host');
-    await Promise.all([a.sh(stop), c.sh(stop.replace('stop confetd', 'stop confetd-store'))]);
+    await Promise.all([a.sh(stop), b.sh(stop), c.sh(stop.replace('stop confetd', 'stop confetd-store'))]);
     for (const host of [a, b, c]) {
       await copy(a, 'saved.db', host);
       await host.sh(`install -D saved.db ${SNAPSHOT}`);
@@ -319,7 +319,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     // The settings of `b` don't list `c`.
     const refused = await b.run(restore);
     expect(refused.code).toBe(1);
-    await b.sh('test ! -e /var/lib/confetd/member; test "$(systemctl is-active confetd)" = inactive');
+    await b.sh('test -d /var/lib/confetd/member; test "$(systemctl is-active confetd)" = inactive');
     const restored = await Promise.all([
       a.sh(restore),
       b.sh(printed(refused.stderr, restore)),

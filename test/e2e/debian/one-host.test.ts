@@ -162,13 +162,10 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     await host.sh('! runuser -u nobody -- flock /run/confetd-setup.lock true');
   });
 
-  test('a restore does not replace a store with data', async () => {
+  test('a restore is refused while the daemon runs', async () => {
     const { code, stderr } = await host.run('confetctl snapshot save a.db; confetd-setup --restore a.db');
-    expect([code, stderr]).toEqual([
-      1,
-      expect.stringContaining('/var/lib/confetd/member exists: move it away'),
-    ]);
-    await expect.poll(() => host.sh('confetctl get --print-value-only /alice')).toBe('1\n');
+    expect([code, stderr]).toEqual([1, expect.stringContaining('systemctl stop confetd.service')]);
+    expect(await host.sh('confetctl get --print-value-only /alice')).toBe('1\n');
   });
 
   test('settings that contradict a store with data are reported at every start', async () => {

@@ -1,4 +1,4 @@
-import { chmodSync, readdirSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { run } from '../../support/child.js';
@@ -23,6 +23,7 @@ const STUBS = {
   'bin/confetctl': 'case "$*" in *restore*bad.db) echo "$CONFETD_SETUP_COMMAND"; exit 1 ;; esac',
   'bin/systemctl': `case "$*" in
     *is-enabled*) exit 1 ;;
+    *ActiveState*) for unit; do :; done; cat "$unit" 2>/dev/null || echo inactive ;;
     *SubState*) echo running ;;
     show*) echo 0 ;;
     start*) cp settings started ;;
@@ -50,6 +51,7 @@ function host(settings = '', members = ALONE) {
     cwd,
     setUp: (...args: readonly string[]) => run('sh', ['script', ...args], { cwd, env }),
     installed: () => readFileSync(join(cwd, 'certs/confetd.yml'), 'utf8'),
+    settings: () => readFileSync(join(cwd, 'settings'), 'utf8'),
     /** The settings with which the unit was last started. */
     started: () => readFileSync(join(cwd, 'started'), 'utf8'),
   };
@@ -86,20 +88,38 @@ describe.skipIf(process.platform !== 'linux')('confetd-setup', () => {
   });
 
   test('a host stays with etcd if nothing is restored, and without arguments', async () => {
-    const { setUp, started } = host();
+    const { setUp, started, settings } = host();
     await setUp(...ETCD);
     const before = started();
     expect((await setUp('--restore', 'bad.db')).stderr).toContain('nothing was restored');
-    expect(started()).toBe(before);
+    expect(settings()).toBe(before);
     expect(await setUp()).toMatchObject({ code: 0 });
     expect(started()).toBe(before);
   });
 
-  test('a failed restore installs nothing, and tells confetctl which command to suggest', async () => {
-    const { setUp, started, installed } = host('CONFETD_NAME=a\n');
+  test('a failed restore installs and starts nothing, and tells confetctl which command to suggest', async () => {
+    const { cwd, setUp, settings, installed } = host('CONFETD_NAME=a');
     const { stdout } = await setUp('--restore', "it's bad.db", '--unprivileged', 'a');
     expect(stdout).toBe("confetd-setup --restore 'it'\\''s bad.db' --unprivileged a\n");
-    expect([started(), installed()]).toEqual(['CONFETD_NAME=a\n', '']);
+    expect([settings(), installed(), existsSync(join(cwd, 'started'))]).toEqual([
+      'CONFETD_NAME=a',
+      '',
+      false,
+    ]);
+  });
+
+  test.each([
+    ['confetd.service', 'active'],
+    ['confetd.service', 'activating'],
+    ['confetd-store.service', 'active'],
+  ])('a restore is refused while %s is %s', async (unit, state) => {
+    const { cwd, setUp, settings } = host('CONFETD_BACKEND=etcdv3\n');
+    writeFiles(cwd, { [unit]: state });
+    expect(await setUp('--restore', 'good.db', 'a')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`systemctl stop ${unit}`),
+    });
+    expect([settings(), existsSync(join(cwd, 'started'))]).toEqual(['CONFETD_BACKEND=etcdv3\n', false]);
   });
 
   test('--initial-cluster replaces every list in the settings', async () => {

@@ -43,6 +43,7 @@ export interface SnapshotRestore extends MemberIdentity {
   readonly skipHashCheck: boolean;
   readonly bumpRevision: number;
   readonly dropAuth: boolean;
+  readonly moveOldData: boolean;
 }
 
 /** Access to snapshot files on this machine. Errors name the file. */
@@ -52,7 +53,10 @@ export interface SnapshotFiles {
   /** The members of the cluster when the snapshot was saved. */
   members(path: string, skipHashCheck: boolean): Promise<readonly Pick<Member, 'name' | 'peerURLs'>[]>;
   /** Returns the data directory and the revision of the restored member. */
-  restore(path: string, options: SnapshotRestore): Promise<{ directory: string; revision: number }>;
+  restore(
+    path: string,
+    options: SnapshotRestore,
+  ): Promise<{ directory: string; revision: number; oldMemberPath?: string | undefined }>;
   /** Reads the identity from the daemon's settings file, such as /etc/default/confetd or confetd.yml. */
   identity(settings: string): MemberIdentity;
 }

@@ -162,6 +162,8 @@ export interface NewMember {
   initLog(wal: Wal): Promise<void>;
   /** Writes the initial state, except for the identity. */
   initState?(backend: Backend): Promise<void>;
+  /** Called when the new member is complete, just before it gets the name `member`. */
+  readonly beforeRename?: () => Promise<void>;
 }
 
 /**
@@ -197,6 +199,7 @@ export async function createMember(directory: string, member: NewMember, deps: N
   await writeFormat(disk, `${staging}/snap`);
   await disk.syncDirectory(`${staging}/snap`);
   await disk.syncDirectory(staging);
+  await member.beforeRename?.();
   await disk.rename(staging, `${directory}/member`);
   await disk.syncDirectory(directory);
 }

@@ -8,6 +8,7 @@ import { Wal } from '../../wal/index.js';
 import { decodeRequest } from '../log/entry-codec.js';
 import { checkFormat } from './format.js';
 import { type DirectoryIdentity, readIdentity } from './identity.js';
+import { moveMember } from './move-member.js';
 import { StateDirectory, type StateDirectoryDeps } from './state-directory.js';
 import { resolveWalDirectory } from './wal-directory.js';
 
@@ -57,13 +58,9 @@ export async function archiveUnusedMember(
   directory: string,
   deps: Pick<UnusedMemberDeps, 'disk' | 'log'>,
 ): Promise<string> {
-  const { disk } = deps;
-  // The next member needs an empty --wal-dir.
-  await resolveWalDirectory(directory, `${directory}/member/wal`, deps);
   const target = `${directory}/member.unused`;
-  await disk.remove(target);
-  await disk.rename(`${directory}/member`, target);
-  await disk.syncDirectory(directory);
+  await deps.disk.remove(target);
+  await moveMember(directory, target, deps);
   return target;
 }
 

@@ -103,6 +103,7 @@ const RESTORE_FLAGS = {
   ),
   ...IDENTITY_FLAGS,
   'data-dir': flag.string('data directory to create; NAME.etcd if empty'),
+  'move-old-data': flag.boolean('if the restore succeeds, rename the present member to member.DATE'),
   'skip-hash-check': flag.boolean(
     'accept a file with no SHA-256, such as member/snap/db of a stopped etcd, or with a wrong one',
   ),
@@ -139,13 +140,15 @@ export const snapshotRestore = command({
         invocation.deps.env.CONFETD_SETUP_COMMAND ?? restoreCommand(path, flags),
       );
     }
-    const { directory, revision } = await files.restore(path, {
+    const { directory, revision, oldMemberPath } = await files.restore(path, {
       ...identity,
       dataDir: flags['data-dir'] || `${identity.name}.etcd`,
       skipHashCheck: flags['skip-hash-check'],
       bumpRevision,
       dropAuth: flags['drop-auth'],
+      moveOldData: flags['move-old-data'],
     });
+    if (oldMemberPath !== undefined) await invocation.print(`Moved the old data to ${oldMemberPath}\n`);
     await invocation.print(`Restored revision ${revision} to ${directory}\n`);
     if (hasSettings) await invocation.print(`Members: ${listedEntries(identity).join()}\n`);
   },
