@@ -8,6 +8,7 @@ import { srvConflicts } from '../srv-discovery.js';
 import { Invocation } from './invocation/command.js';
 import type { CliDeps } from './invocation/deps.js';
 import { GLOBAL_FLAGS, resolveEndpoints } from './invocation/globals.js';
+import { withLoginAdvice } from './invocation/login-advice.js';
 import { API_3, COMMANDS, DAEMON_COMMANDS } from './registry.js';
 
 /** Environment variables that etcdctl or a command reads and that don't correspond to a global flag. */
@@ -22,7 +23,7 @@ const KNOWN_VARIABLES = [
 
 /** Runs a command line and resolves with the exit code that etcdctl would have. Never rejects. */
 export async function runConfetctl(argv: readonly string[], rawDeps: CliDeps): Promise<number> {
-  const deps = withPrintableMessages(rawDeps);
+  const deps = withPrintableMessages({ ...rawDeps, stderr: withLoginAdvice(rawDeps.stderr) });
   try {
     if (isForApi2(argv, deps.env) || (await hasFlagOfApi2(argv)))
       return await (await import('../etcdctl-v2/run.js')).runApi2(argv, deps);

@@ -51,7 +51,7 @@ async function createAdminGroup(name: string, clock: Clock): Promise<AdminGroup>
   if (process.platform !== 'linux')
     throw new ConfetdError(
       'usage',
-      '--admin-group works only on Linux: remove it, and enable authentication',
+      '--admin-group works only on Linux: remove it, and enable authentication, after which scripts and backups by cron need a user',
     );
   const { socketOwner } = await importSocketOwner();
   return new AdminGroup(name, {

@@ -32,7 +32,7 @@ export function localAccessWarningListener(
       return;
     log.warn(
       {},
-      'confetd renders files as root, and every account of this host can change their keys: set --admin-group, or enable authentication',
+      'confetd renders files as root, and every account of this host can change their keys: set --admin-group, or enable authentication, after which scripts and backups by cron need a user',
     );
   };
 }

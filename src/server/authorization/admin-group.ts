@@ -73,6 +73,6 @@ export class AdminGroup {
 
   #denialMessage(reason: string): string {
     // Behind a reverse proxy, the account is the proxy's, so the message offers no command that would add it.
-    return `confetd: on this host, only root and members of the group ${this.#name} are served without authentication, and ${reason}: use sudo, or enable authentication and log in. Members can change all keys, so add only administrators to that group, never the account of a web server or a proxy`;
+    return `confetd: on this host, only root and members of the group ${this.#name} are served without authentication, and ${reason}: use sudo, or enable authentication and log in with --user or ETCDCTL_USER, as all scripts and backups by cron then must. Members can change all keys, so add only administrators to that group, never the account of a web server or a proxy`;
   }
 }

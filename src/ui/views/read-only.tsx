@@ -16,7 +16,10 @@ export function ReadOnlyHelp() {
     case 'needs users':
       return (
         <>
-          <p>To change keys here, create a user and sign in. From then on, every client has to sign in.</p>
+          <p>
+            To change keys here, create a user and sign in. From then on, every client needs a user, including
+            root’s scripts and backups by cron: give them <code>ETCDCTL_USER=NAME:PASSWORD</code>.
+          </p>
           <pre class="output setup">{CREATE_ROOT}</pre>
         </>
       );

@@ -6,6 +6,8 @@ import { CONFETCTL, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
 import { normalize } from './normalize.js';
 
+const LOGIN_ADVICE = 'The store requires a login: pass --user NAME, or set ETCDCTL_USER=NAME:PASSWORD.';
+
 /** Commands with their standard input. They run in this order. */
 const STEPS: readonly (readonly [string, string?])[] = [
   ['auth status'],
@@ -122,7 +124,10 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('users and roles, as etcdctl manages 
     for (const [line, input] of STEPS) {
       const args = line.split(' ');
       const [theirs, ours] = await Promise.all([run(0, args, input), run(1, args, input)]);
-      expect({ line, ...comparable(ours, 1) }).toEqual({ line, ...comparable(theirs, 0) });
+      const expected = comparable(theirs, 0);
+      // The only difference: confetctl says how to log in.
+      const stderr = expected.stderr.replace(/user name is empty.*\n/, `$&${LOGIN_ADVICE}\n`);
+      expect({ line, ...comparable(ours, 1) }).toEqual({ line, ...expected, stderr });
     }
   });
 
