@@ -8,9 +8,9 @@ app:
   options: cache=on;debug=off
   settings: '{"port":8080,"ratio":0.5,"tags":["a","b"],"owner":null}'
 nodes:
-  a: '{"host":"10.0.0.5","port":80,"weight":3}'
-  b: '{"host":"10.0.0.6","port":0}'
-  not a name: '{"host":"10.0.0.7","port":80}'
+  a: '{"address":"10.0.0.5:80","weight":3}'
+  b: '{"address":"10.0.0.6:0"}'
+  not a name: '{"address":"10.0.0.7:80"}'
 services:
   api:
     x: 10.0.0.9:9001

@@ -25,9 +25,9 @@ export const NAME: StringFormat = {
 const PORT = range(1, 65_535);
 
 const TYPES: ReadonlyMap<string, StringFormat> = new Map([
-  ['ip:port', { expected: 'IP:PORT, such as 10.0.0.1:80', accepts: withPort(isIp) }],
+  ['ip:port', { expected: 'IP:PORT, such as 10.0.0.1:80', accepts: withPort(isIpBeforePort) }],
   ['host:port', { expected: 'HOST:PORT, such as db.internal:80', accepts: withPort(isHost) }],
-  ['ip', { expected: 'an IP address, such as 10.0.0.1 or [fd00::1]', accepts: isIp }],
+  ['ip', { expected: 'an IP address, such as 10.0.0.1 or fd00::1', accepts: isIp }],
   ['host', { expected: 'a host name or an IP address, such as db.internal or [fd00::1]', accepts: isHost }],
   ['port', PORT],
   ['cidr', { expected: 'an address or a range, such as 10.0.0.1, 10.0.0.0/8 or fd00::/8', accepts: isCidr }],
@@ -153,7 +153,7 @@ function isDuration(text: string): boolean {
 
 function isCidr(text: string): boolean {
   const [, address = '', bits = '0'] = /^([^/]+)(?:\/(0|[1-9]\d{0,2}))?$/.exec(text) ?? [];
-  return isIPv4(address) ? Number(bits) <= 32 : isIp(`[${address}]`) && Number(bits) <= 128;
+  return isIPv4(address) ? Number(bits) <= 32 : isBareIPv6(address) && Number(bits) <= 128;
 }
 
 function withPort(isValidHost: (text: string) => boolean): (text: string) => boolean {
@@ -163,11 +163,19 @@ function withPort(isValidHost: (text: string) => boolean): (text: string) => boo
   };
 }
 
-/** IPv6 is in brackets, as in a URL, so that a template can append a port to any address. */
+/** A hosts file and nginx's `allow` need IPv6 without brackets. */
 function isIp(text: string): boolean {
-  if (!text.startsWith('[')) return isIPv4(text);
+  return isIpBeforePort(text) || isBareIPv6(text);
+}
+
+/** IPv6 is in brackets, as in a URL, because a port would otherwise be read as a part of the address. */
+function isIpBeforePort(text: string): boolean {
+  return text.startsWith('[') && text.endsWith(']') ? isBareIPv6(text.slice(1, -1)) : isIPv4(text);
+}
+
+function isBareIPv6(text: string): boolean {
   // Node accepts more than nginx: a zone, and an eighth colon, as in 1:2:3:4:5:6:7::.
-  return /^\[[\da-f:.]{2,45}\]$/i.test(text) && text.split(':').length <= 8 && isIPv6(text.slice(1, -1));
+  return /^[\da-f:.]{2,45}$/i.test(text) && text.split(':').length <= 8 && isIPv6(text);
 }
 
 const MAX_HOST_NAME = 253;
@@ -175,7 +183,7 @@ const MAX_HOST_NAME = 253;
 const LABEL = /^\w([\w-]{0,61}\w)?$/;
 
 function isHost(text: string): boolean {
-  if (isIp(text)) return true;
+  if (isIpBeforePort(text)) return true;
   // Resolvers read a name that ends with a number as an IPv4 address, and nginx reads `unix:80` as a socket.
   if (text.length > MAX_HOST_NAME || /(^|\.)(\d+|0x[\da-f]*)$|^unix$/i.test(text)) return false;
   return text.split('.').every((label) => LABEL.test(label));

@@ -25,7 +25,7 @@ export const addressFunctions = [
     if (port === undefined) throw new FunctionError(plain(NOT_AN_ADDRESS));
     return newMap(Object.entries({ host, port }));
   }),
-  // Unlike Go's net.JoinHostPort, this accepts a host that has its brackets already, as the type `ip` requires.
+  // Unlike Go's net.JoinHostPort, this accepts a host that has its brackets already, as the type `host` requires.
   /**
    * `joinHostPort HOST PORT`: Joins a host and a port, and puts an IPv6 address in brackets.
    * @example joinHostPort "fd00::7" 80

@@ -7,12 +7,14 @@ const node = (fields: object): string => JSON.stringify({ host: '10.0.0.1', port
 describe.each<[string, readonly string[], readonly string[]]>([
   [
     'ip',
-    ['10.0.0.1', '[::1]', '[FD00::7]', '[::ffff:10.0.0.1]', '[1:2:3:4:5:6:7:8]'],
+    ['10.0.0.1', '::1', 'fd00::5', '[::1]', '[FD00::7]', '[::ffff:10.0.0.1]', '[1:2:3:4:5:6:7:8]'],
     [
       '010.0.0.1',
       '10.1',
       '256.0.0.1',
-      '::1',
+      'fe80::1%eth0',
+      '1:2:3:4:5:6:7::',
+      'fd00::/8',
       '[10.0.0.1]',
       '[fe80::1%eth0]',
       '[1:2:3:4:5:6:7::]',
@@ -24,6 +26,7 @@ describe.each<[string, readonly string[], readonly string[]]>([
     'host',
     ['db', 'db-1.Internal', 'shop_web_1', '3com.example', '10.0.0.1', '[::1]', `${'a'.repeat(63)}.b`],
     [
+      '::1',
       '-db',
       'db-',
       'db.',
