@@ -186,7 +186,7 @@ function othersOf(
       answer === undefined
         ? 'not looked up yet'
         : 'failure' in answer
-          ? answer.failure
+          ? answer.failure.text
           : describeResult(answer.value);
     budget.add(others.list, name.length + state.length, () => ({ kind: lookup.type, name, state }));
   }

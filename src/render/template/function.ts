@@ -1,4 +1,5 @@
-import { messageOf } from '../../lib/index.js';
+import { getSystemErrorMap } from 'node:util';
+import { messageOf, systemCode } from '../../lib/index.js';
 import type { LookupTracker } from './lookups.js';
 import { type Phrase, phrase, plain } from './phrase.js';
 import type { SkippedKeys } from './skipped-keys.js';
@@ -55,11 +56,14 @@ export class FunctionError extends Error {
   }
 }
 
-/** The message of whatever a function has thrown. */
+/** The message of whatever a function has thrown. The summary of a system error has its reason, but not its path. */
 export function phraseOf(error: unknown): Phrase {
-  return error instanceof FunctionError
-    ? { text: error.message, summary: error.summary }
-    : phrase`${messageOf(error)}`;
+  if (error instanceof FunctionError) return { text: error.message, summary: error.summary };
+  const code = systemCode(error);
+  const known = [...getSystemErrorMap().values()].find(([name]) => name === code);
+  return known === undefined
+    ? phrase`${messageOf(error)}`
+    : { text: messageOf(error), summary: known.join(': ') };
 }
 
 /** Quotes an argument of the current call. The argument counts as a value unless the call has it as a literal. */

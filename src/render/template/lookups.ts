@@ -1,4 +1,5 @@
 import { printableLine } from '../../lib/text/index.js';
+import type { Phrase } from './phrase.js';
 import type { SrvRecord } from './values.js';
 
 /**
@@ -50,8 +51,8 @@ export interface Resolver {
   resolve(lookup: Lookup, signal: AbortSignal, last?: LookupResult): Promise<LookupResult>;
 }
 
-/** Has both fields if DNS hasn't answered, and the name's last answer is used instead. */
-export type LookupOutcome = { readonly value: LookupResult } | { readonly failure: string };
+/** Has both if DNS hasn't answered, and the name's last answer is used instead. */
+export type LookupOutcome = { readonly value: LookupResult } | { readonly failure: Phrase };
 
 /** A lookup of a name to which DNS has given no answer, not even that the name doesn't exist. */
 export interface Unanswered {
@@ -104,7 +105,7 @@ export class LookupCache {
     return lookups.filter(asksDns).flatMap((lookup) => {
       const outcome = this.get(lookup);
       if (outcome === undefined || !('failure' in outcome)) return [];
-      return { id: JSON.stringify(lookup), failure: outcome.failure, hasLastAnswer: 'value' in outcome };
+      return { id: JSON.stringify(lookup), failure: outcome.failure.text, hasLastAnswer: 'value' in outcome };
     });
   }
 }

@@ -1,5 +1,6 @@
-import { ConfetdError, messageOf } from '../../lib/index.js';
+import { ConfetdError } from '../../lib/index.js';
 import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.js';
+import { FunctionError, phraseOf } from './function.js';
 import {
   describeLookup,
   type LastAnswers,
@@ -9,6 +10,7 @@ import {
   MissingLookups,
   type Resolver,
 } from './lookups.js';
+import { phrase, plain } from './phrase.js';
 import type { RenderContext, RenderResult, Template } from './types.js';
 
 export interface LookupOptions {
@@ -72,12 +74,12 @@ export async function fetchLookup(
     const value = await withDeadline(clock, timeoutMs, signal, (deadline) =>
       unlessAborted(resolver.resolve(lookup, deadline, lastAnswers?.get(lookup)), deadline),
     );
-    if (value === undefined) throw new Error(`no response within ${timeoutMs} ms`);
+    if (value === undefined) throw new FunctionError(plain(`no response within ${timeoutMs} ms`));
     lastAnswers?.remember(lookup, value);
     return { value };
   } catch (error) {
     if (signal?.aborted) throw new ConfetdError('cancelled', 'the render was cancelled', { cause: error });
-    const failure = `${describeLookup(lookup)}: ${messageOf(error)}`;
+    const failure = phrase`${describeLookup(lookup)}: ${phraseOf(error)}`;
     const value = lastAnswers?.get(lookup);
     return value === undefined ? { failure } : { failure, value };
   }

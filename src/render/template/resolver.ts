@@ -3,10 +3,12 @@ import { closeSync, constants, readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import pLimit from 'p-limit';
 import { openFile, readToEnd, withEntry } from '../../lib/fs/index.js';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { ConfetdError, systemCode } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
+import { FunctionError } from './function.js';
 import { findAddresses, findServices, type NameSources } from './host-names.js';
 import { type Lookup, type LookupResult, type Resolver, serviceName } from './lookups.js';
+import { plain } from './phrase.js';
 import type { SrvRecord } from './values.js';
 
 /** Maximum size of a file that a template reads. */
@@ -89,7 +91,8 @@ async function ask<T>(signal: AbortSignal, query: () => Promise<readonly T[]>): 
   } catch (error) {
     const code = systemCode(error) ?? '';
     if (code === 'ENOTFOUND' || code === 'ENODATA') return [];
-    throw new Error(DNS_ERRORS[code] ?? messageOf(error), { cause: error });
+    const reason = DNS_ERRORS[code];
+    throw reason === undefined ? error : new FunctionError(plain(reason), { cause: error });
   }
 }
 

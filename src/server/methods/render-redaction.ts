@@ -27,7 +27,8 @@ const PRIVATE =
   '[redacted: the file may contain secrets of its host, so only root on that host, or a user, sees the reason]';
 const PRIVATE_OUTPUT =
   '[redacted: it may contain secrets of its host, so only root on that host, or a user, sees the output]';
-const SHARED = '[redacted, because it may quote a file that is hidden from this user]';
+const SHARED =
+  '[redacted, because it may quote a file that is hidden from this user: ask a user who may read all keys]';
 const HIDDEN_LIST = 'a list is stale, at a prefix that this user may not read';
 const HIDDEN_ITEM_ERROR = 'the items of a for_each would have an error, which this user may not see';
 /** Permission for a file's keys covers only what was made from them, not whatever else is found at its path. */

@@ -47,9 +47,15 @@ describe('the error of a sensitive file', () => {
     expect(errors).not.toMatch(/APP_X|redacted/);
   });
 
-  test("says why a file can't be read, unless its path is computed", async () => {
+  test("says why a file can't be read, and hides a computed path", async () => {
     expect(await errorsOf('{{file "/etc"}}', SENSITIVE)).toContain(NOT_REGULAR);
-    expect(await errorsOf('{{file app.x}}', SENSITIVE)).not.toContain('hunter2');
+    const errors = await errorsOf('{{file app.x}}', SENSITIVE);
+    expect(errors).toContain('no such file');
+    expect(errors).not.toContain('hunter2');
+  });
+
+  test.each(['{{ $labels.instance }}', '{{ $value | humanize }}'])('names the escape for %s', async (tag) => {
+    expect(await errorsOf(tag, SENSITIVE)).toMatch(/another program, write \\+\{\{/);
   });
 });
 

@@ -11,10 +11,13 @@ export type Redact = (text: string, summary?: string) => string;
 export const discard: Redact = (text, summary) =>
   text && summarized(summary, '[redacted: repeat this command with --reveal]');
 
-/** For a daemon's preview of proposed keys. The daemon keeps nothing of a preview, so no command can reveal the text. */
+/** For a daemon's preview of proposed keys. The daemon keeps nothing of a preview, so the check has to be repeated. */
 export const discardInPreview: Redact = (text, summary) =>
   text &&
-  summarized(summary, '[redacted, because it may quote a file that is sensitive, or hidden from this user]');
+  summarized(
+    summary,
+    '[redacted, because it may quote a file that is sensitive, or hidden from this user: to see it, write the keys into a file, and run confetd validate --mock FILE --reveal as root on that host]',
+  );
 
 const referenceTo = (id: string, dest: string): string =>
   `[redacted ${id}: see confetctl why --reveal ${shellQuote(dest)}]`;

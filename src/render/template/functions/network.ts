@@ -98,7 +98,7 @@ export function requestLookup<T extends Lookup['type']>(
   if (context.language === 'go' && !isRequired) return placeholder;
   // The failure names a file's path, but has nothing of its content.
   const isLiteral = 'path' in lookup && context.literals.includes(lookup.path);
-  throw new FunctionError(isLiteral ? plain(result.failure) : result.failure);
+  throw new FunctionError(isLiteral ? plain(result.failure.text) : result.failure);
 }
 
 /** Go's resolver ends a record's target with a dot, which templates for confd expect. */

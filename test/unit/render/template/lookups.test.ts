@@ -7,6 +7,7 @@ import {
   MissingLookups,
   type Resolver,
 } from '../../../../src/render/template/lookups.js';
+import { plain } from '../../../../src/render/template/phrase.js';
 import { renderWithLookups } from '../../../../src/render/template/render-with-lookups.js';
 import type { Template } from '../../../../src/render/template/types.js';
 import { ManualClock } from '../../../support/clocks.js';
@@ -188,7 +189,10 @@ test('a render without the results of its lookups throws MissingLookups', async 
 describe('files', () => {
   test("a file that can't be read is an error in both languages, so that a secret is never rendered empty", async () => {
     const lookupCache = new LookupCache();
-    lookupCache.set({ type: 'file', path: '/run/secret' }, { failure: 'the file /run/secret: ENOENT' });
+    lookupCache.set(
+      { type: 'file', path: '/run/secret' },
+      { failure: plain('the file /run/secret: ENOENT') },
+    );
     lookupCache.set({ type: 'file', path: '/run/there' }, { value: 's' });
     for (const language of ['handlebars', 'go'] as const) {
       const context = contextFor(language, { lookupCache });
@@ -209,7 +213,7 @@ describe('network functions', () => {
   });
   lookupCache.set({ type: 'interface', name: 'eth0' }, { value: ['fe80::1', '10.0.0.1'] });
   lookupCache.set({ type: 'interface', name: 'none' }, { value: [] });
-  lookupCache.set({ type: 'address', host: 'bad' }, { failure: 'the addresses of bad: SERVFAIL' });
+  lookupCache.set({ type: 'address', host: 'bad' }, { failure: plain('the addresses of bad: SERVFAIL') });
   const go = contextFor('go', { lookupCache });
 
   test('lookupSRV sorts, and its fields are own fields', async () => {

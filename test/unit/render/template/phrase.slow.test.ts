@@ -1,6 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/index.js';
 import { functions } from '../../../../src/render/template/functions/registry.js';
+import { renderWithLookups } from '../../../../src/render/template/render-with-lookups.js';
+import { nodeResolver } from '../../../../src/render/template/resolver.js';
+import { ManualClock } from '../../../support/clocks.js';
 import * as go from './engines/gotemplate/support.js';
 import * as handlebars from './support.js';
 
@@ -58,3 +61,19 @@ test('a warning suggests a field of a value only if the file isn’t sensitive',
   expect(warnings(false)).toContain('hunter2');
   expect(warnings(true)).not.toContain('hunter2');
 });
+
+test.each([
+  ['Handlebars', handlebars.compile],
+  ['Go', go.compile],
+])(
+  'the summary in %s has the reason why a file can’t be read, but not its computed path',
+  async (_, compile) => {
+    const template = await compile('{{file (getv "/s")}}');
+    const context = handlebars.renderContext({ keys: { '/s': '/missing/hunter2' } });
+    const options = { timeoutMs: 5000, clock: new ManualClock() };
+    const error = await renderWithLookups(template, context, nodeResolver, options).catch((thrown) => thrown);
+    expect(error.message).toContain('/missing/hunter2');
+    expect(error.summary).toContain('no such file or directory');
+    expect(error.summary).not.toContain('hunter2');
+  },
+);

@@ -16,6 +16,7 @@ import {
 import { callFunction, PARAM_DESCRIPTIONS, rejectAmbiguousName } from './calls.js';
 import { checkPrintedChoice } from './conditions.js';
 import { type Data, Scope } from './data.js';
+import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.js';
 import { callHelper } from './own-helpers.js';
 import { elseAdvice } from './parse.js';
 import { acceptsGroup, follow, isRequired, type Need, type Path } from './paths.js';
@@ -93,7 +94,7 @@ export class Expressions {
     const name = asPath(node.path);
     const fn = this.functionOf(name);
     if (fn === undefined && name.original === 'lookup') return this.#lookup(node, frame, need);
-    if (fn === undefined) return this.#sites.fail(name, this.#unknownFunction(name.original));
+    if (fn === undefined) return this.#sites.fail(name, this.#unknownFunction(name.original, node.params));
     if (fn.callPlain !== undefined)
       return this.#helper(fn.name, fn.callPlain, node, { ...frame, isLine: false });
     if (node.hash) this.#sites.fail(node.hash, `${fn.name} takes no name=value arguments`);
@@ -227,7 +228,7 @@ export class Expressions {
       frame.usage.add('field', id);
       if (id !== undefined) id += `/${field}`;
       const next = knownField(known, field);
-      known = typeof next === 'string' ? this.#sites.fail(name, next + outerHint(name, frame)) : next;
+      known = typeof next === 'string' ? this.#sites.fail(name, next + adviceForName(name, frame)) : next;
       key = known.key ?? key;
     }
     if (key && fields.length > 0) this.#sites.addKey(name, key);
@@ -298,14 +299,18 @@ export class Expressions {
     };
   }
 
-  #unknownFunction(name: string): string {
+  #unknownFunction(name: string, params: CallNode['params']): string {
     if (name === 'if' || name === 'unless')
       return `${name} is a block: write {{#${name} …}}, or (ternary whenTrue whenFalse condition)`;
     if (name === 'each' || name === 'with') return `${name} is a block: write {{#${name} …}}`;
     if (GO_WORD.test(name))
-      return `unknown function ${name}: this looks like a Go template: give it the extension .tmpl`;
+      return `unknown function ${name}: this looks like a Go template: give it the extension .tmpl${ESCAPE_ADVICE}`;
     const known = [...this.#functions.keys(), 'each', 'if', 'unless', 'with', 'lookup'];
-    return elseAdvice(name) ?? `unknown function ${name}${suggestFunction(name, known)}`;
+    const isForeign = params.some(
+      (one) => one.type === 'PathExpression' && isGoVariable(asPath(one).original),
+    );
+    const advice = suggestFunction(name, known) + (isForeign ? ESCAPE_ADVICE : '');
+    return elseAdvice(name) ?? `unknown function ${name}${advice}`;
   }
 }
 
@@ -368,9 +373,10 @@ function shellSyntaxIn(text: string): string | undefined {
   return `${text} is the syntax of a shell: write ${form}`;
 }
 
-/** Returns the advice for a name that only an enclosing block has, or ''. */
-function outerHint(name: hbs.AST.PathExpression, { contexts, params }: Frame): string {
+/** Returns the advice for a name that the current block lacks, such as where to find it, or ''. */
+function adviceForName(name: hbs.AST.PathExpression, { contexts, params }: Frame): string {
   const [first = ''] = name.parts;
+  if (isGoVariable(name.original)) return ESCAPE_ADVICE;
   if (isScoped(name) || params.has(first)) return '';
   const levels = contexts.findIndex(({ type }) => TRAITS[type]?.fields?.includes(first));
   if (levels > 0) return `: for that of the enclosing block write ${'../'.repeat(levels)}${name.original}`;

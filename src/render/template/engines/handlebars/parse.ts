@@ -1,5 +1,6 @@
 import { type ConfetdError, loadPackage, messageOf } from '../../../../lib/index.js';
 import { positionAt } from '../../../../lib/text/index.js';
+import { ESCAPE_ADVICE } from './foreign-tags.js';
 import { templateError } from './locations.js';
 
 /**
@@ -49,7 +50,7 @@ function toSyntaxError(error: unknown, source: string, file: string): ConfetdErr
   const path = /^(Invalid path: .+) - (\d+):(\d+)$/.exec(message);
   if (path !== null) {
     const [, description = '', line = '1', column = '0'] = path;
-    return errorAt(Number(line), Number(column) + 1, description);
+    return errorAt(Number(line), Number(column) + 1, description + ESCAPE_ADVICE);
   }
   const location = Handlebars.Parser?.lexer.yylloc;
   const line = Number(/on line (\d+)/.exec(message)?.[1] ?? location?.first_line ?? 1);
@@ -77,6 +78,11 @@ function describeSyntaxError(message: string, source: string, line: number, colu
   if (token === 'INVERSE' || token === 'OPEN_INVERSE_CHAIN')
     return '{{else}} without a block that could have one';
   if (/\w\.$/.test(before) && /^\d/.test(rest)) return 'put a number in brackets, as in list.[0]';
+  return describeUnknownSyntax(message, before, rest) + ESCAPE_ADVICE;
+}
+
+/** `before` and `rest` are the parts of the line around the error. */
+function describeUnknownSyntax(message: string, before: string, rest: string): string {
   const advice = operatorAdvice(before, rest);
   if (advice !== undefined) return advice;
   if (/^(\.|\$?\w+\s*:?=)/.test(rest) || /\{\{-?\s*(range|end|define|template)\b/.test(before)) {

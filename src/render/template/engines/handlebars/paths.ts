@@ -7,6 +7,7 @@ import { describeValue, isAbsent, isList } from '../../values.js';
 import { looksLikeVariable } from '../../variable-names.js';
 import { type Data, fieldNames, fieldOf, holderOf, type Scope, singleValue, WithArguments } from './data.js';
 import { Directory } from './directory.js';
+import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.js';
 import type { Name } from './misplaced-names.js';
 import type { HandlebarsRun } from './run.js';
 
@@ -106,6 +107,7 @@ function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directo
   // A single name in a partial may be an argument that this call leaves out.
   const mayBeArgument = run.isInPartial && path.fields.length === 1;
   if (!mayBeArgument && path.start !== 'lookup' && !keys.canExist(absent.path, 'directory')) {
+    if (isGoVariable(path.text)) throw absentError(run, start, path);
     const reason = phrase`can't match any key: ${key} lies outside the keys of this resource`;
     const meant = suggestion(run.scope, start, path);
     const advice =
@@ -141,6 +143,7 @@ function absentError(
   reason = plain(''),
   missingVariable?: Phrase,
 ): FunctionError {
+  if (isGoVariable(path.text)) return new FunctionError(plain(`${path.text} is absent${ESCAPE_ADVICE}`));
   const advice = variableAdvice(missingVariable);
   const meant = suggestion(run.scope, start, path);
   const joint = advice.text === '' ? ':' : ', or';

@@ -67,7 +67,7 @@ function wordOf(
     onLookup?.(lookup);
     const answer = lookupCache?.get(lookup);
     if (answer === undefined) throw new MissingLookups([lookup]);
-    return 'value' in answer ? JSON.stringify(answer.value) : answer.failure;
+    return 'value' in answer ? JSON.stringify(answer.value) : answer.failure.text;
   }
   if (!word.startsWith('$') && !word.startsWith('~')) return word;
   const pair = keys.get(word.startsWith('~') ? `${env.CONFETD_ITEM}/${rest}` : rest);

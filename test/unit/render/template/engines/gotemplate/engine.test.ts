@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { LookupCache } from '../../../../../../src/render/template/lookups.js';
+import { plain } from '../../../../../../src/render/template/phrase.js';
 import { UNKNOWN_TEMPLATE } from '../../../../../support/messages.js';
 import { renderContext } from '../../support.js';
 import { compile, render, renderError } from './support.js';
@@ -222,7 +223,7 @@ describe('data from outside the store', () => {
     const lookupCache = new LookupCache();
     lookupCache.set(
       { type: 'service', service: 'db', proto: 'tcp', domain: 'local' },
-      { failure: 'timed out' },
+      { failure: plain('timed out') },
     );
     expect(
       await render('{{range lookupSRV "db" "tcp" "local"}}{{.Target}}{{else}}none{{end}}', { lookupCache }),

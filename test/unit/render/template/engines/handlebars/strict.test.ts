@@ -402,6 +402,32 @@ describe('decorators and variables', () => {
   });
 });
 
+describe('a tag that is meant for another program', () => {
+  test.each([
+    '{{ $labels.instance }}',
+    '{{ $value }}',
+    '{{ $value | humanizePercentage }}',
+    '{{ printf "%.2f" $value }}',
+    '{{ humanize $value }}',
+    '{{ .CommonLabels.job }}',
+    '{{ template "slack.title" . }}',
+    '{{ name | upper }}',
+  ])('%s is answered with the escape, which works', async (tag) => {
+    const setups = [{ keys }, { origin: 'env' }, { keys, subtrees: ['/number'] }];
+    for (const setup of setups)
+      for (const source of [tag, `{{#each (gets "/number")}}${tag}{{else}}${tag}{{/each}}`]) {
+        const message = await renderError(source, setup);
+        expect(message).toContain('write \\{{');
+        expect(message).not.toContain('environment variable');
+      }
+    expect(await render(`\\${tag}`)).toBe(tag);
+  });
+
+  test('a field whose name begins with $ can be read', async () => {
+    expect(await render('{{#with (json a)}}{{$ref}}{{/with}}', { keys: { '/a': '{"$ref":"x"}' } })).toBe('x');
+  });
+});
+
 describe('syntax errors', () => {
   test.each([
     ['{"a":{{x}}}', 't.hbs:1:9: }}} where }} was expected: for a brace after a value write {{x~}} }'],
