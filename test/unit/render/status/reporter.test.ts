@@ -60,9 +60,7 @@ test('a change that fails its check is logged with its keys, a retry only if it 
         revision: Number(value),
         because: 'put /a',
         retryInMs: expect.toSatisfy(Number.isInteger),
-        message: expect.stringMatching(
-          new RegExp(`^${checkFailed('exit 1')}\\nCorrect .*\\n.*retry /out/x\\nUntil .*$`),
-        ),
+        message: expect.stringMatching(new RegExp(`^${checkFailed('exit 1')}\\. Correct .*\\. Until .*$`)),
       },
     ]);
   }
@@ -90,7 +88,7 @@ test('a failed reload is logged once for each change, and its success once', asy
     command: 'reload',
     dests: ['/out/x'],
     ms: 0,
-    message: expect.stringMatching(`^${reloadFailed(1, 'no such unit')}\n.*retry /out/x$`),
+    message: reloadFailed(1, 'no such unit'),
   };
   const updated = { level: 'info', message: 'Target config /out/x has been updated' };
   expect(rig.lines.splice(0)).toMatchObject([updated, failed, updated, failed]);
