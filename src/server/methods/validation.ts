@@ -56,8 +56,8 @@ export function checkChanges({ key, revision, since, limit, next }: ChangesReque
 export function checkRangeStream(request: RangeRequest): void {
   checkRange(request);
   const { sortOrder, sortTarget } = request;
-  const isByKey = sortTarget === SortTarget.Key && sortOrder === SortOrder.Ascend;
-  if (sortOrder !== SortOrder.None && !isByKey)
+  // A target without an order means the ascending one.
+  if (sortTarget !== SortTarget.Key || sortOrder === SortOrder.Descend)
     throw new ConfetdError('unimplemented', 'RangeStream does not support custom sort orders');
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   if (minModRevision !== 0 || maxModRevision !== 0 || minCreateRevision !== 0 || maxCreateRevision !== 0)

@@ -117,16 +117,6 @@ export async function findOverlappingSockets(
   return pairs.filter(({ key }) => open.has(key)).map(({ statements }) => statements);
 }
 
-/** nginx replaces a socket that loses `multipath`, and can't bind the new one while the old one is open. */
-export function findLostMultipath(before: Sockets, after: Sockets): readonly Incompatibility[] {
-  return [...after].flatMap(([key, { options, statement }]) => {
-    const old = before.get(key);
-    return old?.options.has('multipath') && !options.has('multipath')
-      ? [[old.statement, statement] as const]
-      : [];
-  });
-}
-
 /** nginx lets its UDP sockets overlap, with SO_REUSEADDR. */
 function overlap(a: Listen, b: Listen | undefined): boolean {
   if (b === undefined || a.port !== b.port || a.protocol !== 'tcp' || b.protocol !== 'tcp') return false;

@@ -198,6 +198,28 @@ export function inheritance(sources: readonly Source[]): ReadonlyMap<Section, re
   return chains;
 }
 
+/**
+ * Tells whether a proxy is `disabled`, also by its defaults. Such a proxy opens no sockets and gets no requests.
+ * `certainty` decides about lines in `.if` blocks, whose conditions confetd doesn't evaluate.
+ */
+export function disabledProxies(
+  sources: readonly Source[],
+  certainty: 'possibly' | 'certainly',
+): (section: Section) => boolean {
+  const states = new Map<Section, boolean>();
+  for (const { section, line, isConditional } of findDirectives(sources, ['disabled', 'enabled'])) {
+    const isDisabled = line.words[0] === 'disabled';
+    if (!isConditional || isDisabled === (certainty === 'possibly')) states.set(section, isDisabled);
+  }
+  if (states.size === 0) return () => false;
+  const chains = inheritance(sources);
+  return (section) => {
+    const defaults = ['frontend', 'listen', 'backend'].includes(section.kind) ? chains.get(section) : [];
+    const sections = [...(defaults ?? []).map((parent) => parent.section), section];
+    return states.get(sections.findLast((one) => states.has(one)) ?? section) === true;
+  };
+}
+
 /** Caches a function of a section or a line, which stay the same objects for as long as they don't change. */
 export function memoize<K extends object, V extends object>(compute: (key: K) => V): (key: K) => V {
   const values = new WeakMap<K, V>();

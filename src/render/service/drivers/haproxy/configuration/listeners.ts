@@ -1,13 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { canonicalIpv6, withoutBrackets } from '../../../../../lib/index.js';
-import {
-  findDirectives,
-  inheritance,
-  type Place,
-  type Section,
-  type Source,
-  type Statement,
-} from './document.js';
+import { disabledProxies, findDirectives, type Place, type Source, type Statement } from './document.js';
 import { argumentOf, decode, type Line, tokenize, type Variables } from './tokenizer.js';
 
 /** A TCP or UDP socket that HAProxy opens. */
@@ -62,7 +55,7 @@ export function listenersHaveVariables(sources: readonly Source[]): boolean {
 /** Returns the sockets that HAProxy is certain to open. That leaves out lines in `.if` blocks or with unknown variables. */
 export function findListeners(sources: readonly Source[], environment: Variables): Listeners {
   const variables = variablesOf(sources, environment);
-  const isDisabled = disabledProxies(sources);
+  const isDisabled = disabledProxies(sources, 'possibly');
   const settings = findDirectives(sources, ['no-quic', 'tune.quic.listen', 'unix-bind']).map(
     ({ line }) => line,
   );
@@ -149,20 +142,6 @@ function parseRange(
     protocol: isDatagram || type === 'udp' || type === 'quic' ? 'udp' : 'tcp',
     first: Number(first),
     last: Number(last),
-  };
-}
-
-/** A proxy that is `disabled`, also by its defaults, opens no sockets. */
-function disabledProxies(sources: readonly Source[]): (section: Section) => boolean {
-  const states = new Map<Section, boolean>();
-  for (const { section, line, isConditional } of findDirectives(sources, ['disabled', 'enabled']))
-    if (line.words[0] === 'disabled' || !isConditional) states.set(section, line.words[0] === 'disabled');
-  if (states.size === 0) return () => false;
-  const chains = inheritance(sources);
-  return (section) => {
-    const defaults = section.kind === 'frontend' || section.kind === 'listen' ? chains.get(section) : [];
-    const sections = [...(defaults ?? []).map((parent) => parent.section), section];
-    return states.get(sections.findLast((one) => states.has(one)) ?? section) === true;
   };
 }
 

@@ -265,7 +265,7 @@ describe('startup settings', () => {
     ]),
     [listen('1 so_keepalive=on'), listen('1 so_keepalive=9::'), 'same', 'different'],
     [listen('1 so_keepalive=9::'), listen('1 so_keepalive=off'), 'same', 'same'],
-    [listen('1'), listen('1 multipath'), 'same', 'incompatible'],
+    [listen('1'), listen('1 multipath'), 'same', 'same'],
     [listen('1 rcvbuf=8k'), listen('2'), 'same', 'same'],
     [listen('1'), listen('127.0.0.1:1'), 'incompatible', 'incompatible'],
     [listen('1'), listen('[::]:1 ipv6only=off'), 'incompatible', 'incompatible'],
