@@ -19,6 +19,8 @@ export interface Reload {
   readonly isInterrupted: boolean;
   /** What a service has logged while it loaded the files, if its driver reads that. Unlike `result`, it isn't redacted. */
   readonly warnings?: readonly FoundWarning[];
+  /** With `warnings`: the service may have printed more of them, before the part of its log that was read. */
+  readonly mayLackWarnings?: boolean;
   /** The start of the reload in terms of Clock.monotonicMs(), and its end in Unix milliseconds. */
   readonly beganAtMs: number;
   readonly at: number;

@@ -14,6 +14,8 @@ export interface FoundWarning {
   /** The file that the warning names, if any, and the words that it quotes. */
   readonly path: string | undefined;
   readonly quoted: readonly string[];
+  /** See `ServiceWarning.isOwn`. */
+  readonly isOwn: boolean;
 }
 
 /** A warning that a change of a file has brought. Its text is redacted. */
@@ -54,8 +56,8 @@ const MAX_FILES = 10;
 export const MAX_NEW_WARNINGS = 20;
 
 /**
- * The warnings that the service prints more often than in its `previous` output. Without a previous output, a warning
- * counts as new unless it names a file that hasn't changed.
+ * The warnings that the service prints more often than in its `previous` output. Without a previous output, the service
+ * may always have printed a warning, so only those count that name a changed file, and confetd's own.
  */
 export function newWarnings(
   found: readonly FoundWarning[],
@@ -65,7 +67,7 @@ export function newWarnings(
   if (changed.length === 0) return [];
   const isNew = (warning: FoundWarning): boolean =>
     previous === undefined
-      ? warning.path === undefined || filesNamedBy(warning, changed).length > 0
+      ? warning.isOwn || filesNamedBy(warning, changed).length > 0
       : warning.count > (previous.get(warning.id) ?? 0);
   return found.filter(isNew).slice(0, MAX_NEW_WARNINGS);
 }

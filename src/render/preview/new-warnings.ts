@@ -1,5 +1,5 @@
 import type { Resource } from '../confdir/index.js';
-import { causesOf, MAX_NEW_WARNINGS } from '../model/index.js';
+import { causesOf, countsOf, newWarnings } from '../model/index.js';
 import { findWarnings, isParse } from '../reconcile/index.js';
 import type { RenderDeps } from '../wiring.js';
 import type { SandboxCommand, SandboxResult } from './sandbox/types.js';
@@ -18,7 +18,7 @@ export interface PassedCheck {
 /**
  * Finds the warnings that services have with the proposed files, but not with the previous ones, and returns each with the
  * files that have caused it. The texts aren't redacted. `runBefore` runs commands on the previous files, and is only
- * called if there are warnings. If a command fails there, all of its warnings are new.
+ * called if there are warnings. If a command fails there, only the warnings that name one of the files are new.
  */
 export async function findNewWarnings(
   passed: readonly PassedCheck[],
@@ -46,13 +46,9 @@ export async function findNewWarnings(
   const results = await runBefore(warned.map(({ command }) => command));
   return warned.flatMap(({ changed, found, read }, index) => {
     const result = results[index];
-    const before = result?.type === 'ran' && result.ok ? read(result.output) : [];
-    const counts = new Map(before.map(({ id, count }) => [id, count]));
-    return found
-      .filter(({ id, count }) => count > (counts.get(id) ?? 0))
-      .slice(0, MAX_NEW_WARNINGS)
-      .flatMap((warning) =>
-        causesOf(warning, changed).map(({ resource }) => ({ resource, text: warning.text })),
-      );
+    const before = result?.type === 'ran' && result.ok ? countsOf(read(result.output)) : undefined;
+    return newWarnings(found, before, changed).flatMap((warning) =>
+      causesOf(warning, changed).map(({ resource }) => ({ resource, text: warning.text })),
+    );
   });
 }

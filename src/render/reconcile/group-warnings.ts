@@ -60,7 +60,9 @@ export class GroupWarnings {
       const last = [...managedFiles].find(
         ({ record }) => record.value.reload?.at === managedFiles.reloadedAt,
       );
-      if (last !== undefined) this.#previous.set('reload', countsOf(last.record.value.reloadWarnings));
+      // A record also has none if confetd has never seen the output of a successful reload.
+      const saved = last?.record.value.reloadWarnings ?? [];
+      if (saved.length > 0) this.#previous.set('reload', countsOf(saved));
     }
     const found = await checker.readWarningsInPlace(files);
     if (found !== undefined) this.#update('check', found, [], undefined);
@@ -86,7 +88,13 @@ export class GroupWarnings {
     // A reload repeats the warnings of the check.
     const logged = reloaded?.filter(({ id }) => !this.#previous.get('check')?.has(id));
     if (logged !== undefined) {
+      const before = this.#previous.get('reload');
       this.#update('reload', logged, written, batch.keys);
+      // A part of the output doesn't show that the service has been without a warning.
+      if (batch.reloads.at(-1)?.mayLackWarnings === true) {
+        if (before === undefined) this.#previous.delete('reload');
+        else this.#previous.set('reload', new Map([...before, ...countsOf(logged)]));
+      }
       const warnings = logged.slice(0, MAX_NEW_WARNINGS).map(({ id, count }) => ({ id, count }));
       for (const { dest, record } of filesOf(written))
         if (!isDeepStrictEqual(record.value.reloadWarnings, warnings))

@@ -38,6 +38,7 @@ export { importLinuxOs } from './lazy.js';
 export { errorLines, type Prerequisite, pathsIn, prerequisitesIn, reportsHostError } from './os/errors.js';
 export { linuxOs } from './os/linux/operating-system.js';
 export { linuxProcesses } from './os/linux/processes.js';
+export { mayBeCut } from './os/log-tail.js';
 export type { OperatingSystem, ProcessInfo } from './os/operating-system.js';
 export type { SupervisedProgram } from './os/supervised-program.js';
 export { findMainProcess, type ProcessLookup } from './process/find.js';

@@ -299,9 +299,11 @@ export interface ServiceResult {
   readonly notified: boolean;
   /**
    * With `rejected`: the service may accept the same files later. It lacks something on the host, such as a port or
-   * another file, or nothing says why it didn't load them.
+   * another file, it has taken too long, or nothing says why it didn't load them.
    */
   readonly mayHeal?: boolean;
+  /** With `rejected`: the reload or its proof has timed out, which says nothing about the files. */
+  readonly hasTimedOut?: boolean;
   /** With `rejected`: the service has got the files, and has then failed its probe. */
   readonly hasFailedProbe?: boolean;
   /** With `hasFailedProbe`: the same probe has passed just before the swap. */
@@ -377,6 +379,8 @@ export interface ServiceWarning {
   readonly path: string | undefined;
   /** Identifies the warning. It is the same in each run, also if the line has moved or a copy of the file was checked. */
   readonly fingerprint: string;
+  /** Set if confetd has found it in the change, and the service hasn't printed it. */
+  readonly isOwn?: boolean;
 }
 
 /** The account, variables, directory and arguments with which a recipe's check runs: those of the service. */

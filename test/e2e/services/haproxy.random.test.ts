@@ -178,8 +178,9 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const [good] = await change(`${configuration(['a', 1])}    retries 2\n`);
     expect(good).toMatchObject({ status: 'active' });
     const [bad, restored] = await change(`${configuration(['a', 2])}    nonsense\n`);
-    expect(bad).toMatchObject({ status: 'rejected', reason: 'no new worker process within 5 s' });
-    expect(bad.output).toContain('-S /run/haproxy-master.sock');
+    expect(bad).toMatchObject({ status: 'rejected', mayHeal: true });
+    expect(bad.reason).toMatch(/^no new worker process within 5 s .*-S \/run\/haproxy-master.sock/);
+    expect(bad.output).not.toContain('-S /run/haproxy-master.sock');
     expect(restored).toMatchObject({ status: 'active' });
     expect(await fetchPage()).toBe('1');
   });

@@ -86,6 +86,11 @@ export class SimulatedService extends Program {
     return this.#crashDelayMs < this.spec.healthyForMs;
   }
 
+  /** Whether confetd learns of a rejection only by the timeout of its proof, which a stall causes too. */
+  get rejectsByTimeout(): boolean {
+    return !this.isStrict && !this.#isFragile;
+  }
+
   /** Whether it has rejected the last reload by confetd, and has kept running. */
   get hasRejected(): boolean {
     return this.#hasRejected;
@@ -230,6 +235,7 @@ export class SimulatedService extends Program {
     const contents = this.read(request.named);
     const durationMs =
       this.fault === 'hanging' ? this.#dice.duration(2_000, 50_000) : this.#dice.duration(1, 500);
+    if (this.fault === 'hanging' && !this.isStrict) this.#log('[error] a timer has expired');
     const untilMs = clock.monotonicMs() + durationMs;
     Object.assign(this.#main ?? {}, { busyUntilMs: untilMs, blocksSignalsUntilMs: untilMs });
     const timer = clock.schedule(durationMs, () => {
@@ -273,11 +279,15 @@ export class SimulatedService extends Program {
   }
 
   #reject(contents: Contents, exits: boolean): void {
-    const { texts } = this.world.system;
     const lacksPort = [...contents.values()].some((text) => hasDefect(text, '!port'));
     const error = lacksPort ? 'Address already in use' : 'invalid';
-    texts.set(this.#logFile, `${texts.get(this.#logFile)}[emerg] ${error}\n`);
+    this.#log(`[emerg] ${error}`);
     if (exits) this.crash();
+  }
+
+  #log(line: string): void {
+    const { texts } = this.world.system;
+    texts.set(this.#logFile, `${texts.get(this.#logFile)}${line}\n`);
   }
 
   #spawn(process?: SimulatedProcess): void {

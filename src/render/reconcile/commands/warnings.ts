@@ -27,12 +27,12 @@ export function findWarnings(
   const warnings = service.readWarnings?.(output, source);
   if (warnings === undefined) return undefined;
   const found = new Map<string, FoundWarning>();
-  for (const { text, path, fingerprint } of warnings) {
+  for (const { text, path, fingerprint, isOwn = false } of warnings) {
     const id = hash('sha256', fingerprint).slice(0, 16);
     const count = (found.get(id)?.count ?? 0) + 1;
     const shown = text.slice(0, MAX_CHARACTERS);
     const quoted = [...shown.matchAll(QUOTED)].map(([, , word = '']) => word);
-    found.set(id, { id, count, text: shown, path, quoted });
+    found.set(id, { id, count, text: shown, path, quoted, isOwn });
   }
   return [...found.values()].slice(0, MAX_WARNINGS);
 }

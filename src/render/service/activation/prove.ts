@@ -52,10 +52,14 @@ async function runProof(
     const result = await prove(request, unproved.main, signal);
     return { ...result, ok: result.status !== 'rejected', text: result.reason };
   });
-  const { status, reason, main } = proof;
+  const { status, reason, main, hasTimedOut } = proof;
   if (status === 'active') state.oldWorkers.recordReload(unproved.oldChildren ?? []);
   state.reloadsInPlace = status === 'active' && main?.pid === state.pidBeforeChange;
-  const result = resultOf(task, status, reason, { output: unproved.output + proof.output, notified: true });
+  const result = resultOf(task, status, reason, {
+    output: unproved.output + proof.output,
+    notified: true,
+    ...(hasTimedOut && { hasTimedOut }),
+  });
   if (main === undefined) return { proof, result: rejectedOrStopped(state, await findCurrent(task), result) };
   state.lastMain = main;
   return { proof, result };

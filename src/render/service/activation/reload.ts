@@ -82,7 +82,7 @@ async function reloadOnce(task: Attempt, main: ProcessInfo, byUnit?: ReloadComma
   const oldChildren = await listChildren(task, main);
   const sent = await (byUnit === undefined ? send(task, main) : sendThroughUnit(task, main, byUnit));
   // A command that has timed out may have left a start hanging, which is then nobody else's.
-  let target = sent.hasTimedOut === true ? undefined : main;
+  let target = sent.hasTimedOut === true && isCommand(byUnit ?? spec.reload) ? undefined : main;
   if (!sent.ok) return { ...(await explainFailure(task, main, sent, target)), oldChildren };
   // A command may replace the main process itself. The old one may stay for its connections, as after `haproxy -sf`.
   if (isCommand(byUnit ?? spec.reload))
@@ -213,7 +213,10 @@ async function reloadByStrategy(task: Attempt, main: ProcessInfo): Promise<Reloa
   const text = `its reload didn't finish within ${formatSeconds(spec.reloadTimeoutMs)}`;
   return withDeadline(os.clock, spec.reloadTimeoutMs, signal, async (deadline) => {
     const answer = await strategy.reload?.(main, deadline);
-    return answer ?? (deadline.aborted ? { ok: false, text, output: '', notified: true } : undefined);
+    return (
+      answer ??
+      (deadline.aborted ? { ok: false, text, output: '', notified: true, hasTimedOut: true } : undefined)
+    );
   });
 }
 
@@ -221,14 +224,17 @@ async function reloadByStrategy(task: Attempt, main: ProcessInfo): Promise<Reloa
 async function explainFailure(
   task: Attempt,
   main: ProcessInfo,
-  { text, output, notified }: ReloadResult,
+  { text, output, notified, hasTimedOut }: ReloadResult,
   target: Outcome['target'],
 ): Promise<Sent> {
   const { change, state, signal } = task;
   if (signal.aborted) return { result: resultOf(task, 'unverified', STOPPING, { output, notified }), target };
   const current = await findAgain(task, main);
   if (!isNotRunning(current))
-    return { result: resultOf(task, 'rejected', text, { output, notified }), target };
+    return {
+      result: resultOf(task, 'rejected', text, { output, notified, ...(hasTimedOut && { hasTimedOut }) }),
+      target,
+    };
   const recovers = change.purpose === 'rollback' && current.state === 'crashed';
   if (!notified)
     return startUnlessStopped(

@@ -88,13 +88,15 @@ export async function withLog(task: Activation, result: ServiceResult): Promise<
 }
 
 /**
- * Whether a reload has been rejected, with this output, for something other than the files. A service that has exited
- * because of the files isn't given them again, and neither is one whose probe has failed.
+ * Whether a reload may have failed for something other than the files. After a timeout, the output doesn't count, because
+ * a service that stalls may log anything. A service that has exited because of the files isn't given them again, and
+ * neither is one whose probe has failed.
  */
-async function mayHeal(task: Activation, { status, notified, output }: ServiceResult): Promise<boolean> {
+async function mayHeal(task: Activation, result: ServiceResult): Promise<boolean> {
+  const { status, notified, output, hasTimedOut = false } = result;
   const last = task.steps.recorded.at(-1)?.type;
   if (status !== 'rejected' || !notified || (last !== 'reload' && last !== 'proof')) return false;
-  return (errorLines(output).length === 0 || reportsHostError(output)) && hasSurvived(task);
+  return (hasTimedOut || errorLines(output).length === 0 || reportsHostError(output)) && hasSurvived(task);
 }
 
 /** Whether the main process from before the change still runs. */

@@ -37,7 +37,7 @@ export interface ReloadResult {
   readonly output: string;
   /** Whether the service may have seen the reload. */
   readonly notified: boolean;
-  /** Whether a command was ended at its timeout. */
+  /** Whether confetd has stopped waiting for a command, or for the answer of the service. */
   readonly hasTimedOut?: boolean;
 }
 

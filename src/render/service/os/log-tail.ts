@@ -21,6 +21,11 @@ export async function markLogEnd(spec: ServiceSpec, os: OperatingSystem): Promis
     );
 }
 
+/** Whether the beginning of an output may be missing, because only the last lines of a log are kept. */
+export function mayBeCut(output: string): boolean {
+  return output.split('\n').length >= MAX_LINES;
+}
+
 /** Reads the journal of a service's unit since `sinceMs` (Unix time); '' without a unit or without systemd. */
 export async function readJournal(
   { unit }: ServiceSpec,

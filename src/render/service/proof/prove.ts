@@ -34,7 +34,7 @@ interface ProofTask {
   readonly healthyForMs: number;
 }
 
-export interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | 'output'> {
+export interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | 'output' | 'hasTimedOut'> {
   /** The main process after the proof; undefined if the service has exited. */
   readonly main: ProcessInfo | undefined;
   /** Whether the service has said that it rejects the files, without ever having seemed to load them. */
@@ -60,7 +60,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
     result = await pollFor(task.timeoutMs);
     waitedMs += task.timeoutMs;
   } while (result.isLoading === true && !monitor.hasExited && !signal.aborted);
-  const { state, reason, output = '', isInconclusive } = result;
+  const { state, reason, output = '', isInconclusive, hint } = result;
   const activeReason = `${reason} after ${formatSeconds(clock.monotonicMs() - start)}`;
   const endMs = clock.monotonicMs() + (state === 'active' || state === 'unverified' ? task.healthyForMs : 0);
   if (!monitor.hasExited) await monitor.checkUntil(endMs, signal);
@@ -79,8 +79,8 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   if (state !== 'pending')
     return { status: state, reason, output, main: monitor.main, isRejectedOutright: state === 'rejected' };
   if (isInconclusive === true) return { status: 'unverified', reason, output, main: monitor.main };
-  const timeoutReason = `${reason} within ${formatSeconds(waitedMs)}`;
-  return { status: 'rejected', reason: timeoutReason, output, main: monitor.main };
+  const timeoutReason = `${reason} within ${formatSeconds(waitedMs)}${hint === undefined ? '' : ` (${hint})`}`;
+  return { status: 'rejected', reason: timeoutReason, output, main: monitor.main, hasTimedOut: true };
 }
 
 /** Describes an error in observing a service. A lack of permission is the usual one, if confetd doesn't run as root. */

@@ -63,6 +63,8 @@ export interface PollResult {
   readonly reason: string;
   /** Text from the service or its files. The caller appends it to the reason, marked as a quote. */
   readonly quote?: string;
-  /** Details for the operator that aren't in the service's log file. */
+  /** With `pending`: confetd's own advice. The caller appends it to the reason at the timeout. */
+  readonly hint?: string;
+  /** What the service has said, if that isn't in its log file. */
   readonly output?: string;
 }

@@ -47,7 +47,10 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
     const reloaded = await steps.record('reload', () => reload(load, before, task));
     output += reloaded.output;
     notified ||= reloaded.notified;
-    if (!reloaded.ok) return result('rejected', reloaded.text);
+    if (reloaded.ok) continue;
+    const hasStalled =
+      reloaded.hasTimedOut === true && before.state === 'running' && os.processes.exists(before.pid);
+    return { ...result('rejected', reloaded.text), ...(hasStalled && { mayHeal: true }) };
   }
   const done = steps.recorded.map(({ text }) => text).join('; ');
   let judged = result('unverified', `${done}, but ${NO_PROC}`);

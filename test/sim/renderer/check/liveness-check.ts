@@ -50,6 +50,7 @@ export class LivenessCheck {
     }
     await this.#obstructOneFile();
     await this.#removeLeftover();
+    await this.#stallService();
     await this.#rotateLogs();
     await this.#restart();
     await this.#askAboutEdit();
@@ -236,6 +237,21 @@ export class LivenessCheck {
     await sleep(clock, this.#dice.duration(20_000, 300_000));
     setLeftover(undefined);
     await this.#converge('a failure ends with its cause', SCAN_MS + CHANGE_MS);
+  }
+
+  /** A service is too slow for the proof of a good change, and logs errors meanwhile. Then nobody does anything. */
+  async #stallService(): Promise<void> {
+    const { services, keys, clock, checks } = this.#world;
+    const file = services
+      .flatMap((service) => service.files())
+      .find(({ key, treatment }) => isMovable(treatment) && keys.value(key)?.includes(':') === false);
+    if (file?.program === undefined) return;
+    checks.rates.onStimulus();
+    file.program.fault = 'hanging';
+    keys.put({ [file.key]: String(keys.revision + 1) });
+    await sleep(clock, CHANGE_MS);
+    file.program.fault = undefined;
+    await this.#converge('a failure ends with its cause', RECOVERY_MS);
   }
 
   /** See "Limits" in life-of-a-file.md: if a retry of the old content crashes the service just then, a backoff follows. */

@@ -15,6 +15,7 @@ const warning = (id: string, more: Partial<FoundWarning> = {}): FoundWarning => 
   text: id,
   path: undefined,
   quoted: [],
+  isOwn: false,
   ...more,
 });
 const a = { dest: '/a', content: Buffer.from('x') };
@@ -28,9 +29,11 @@ describe('newWarnings', () => {
     expect(newWarnings(found, previous, [a])).toEqual(fresh);
   });
 
-  it('without a previous output, leaves out only the warnings about other files', () => {
-    const fresh = [warning('own', { path: '/enabled/a' }), warning('any')];
-    expect(newWarnings([warning('other', { path: '/other' }), ...fresh], undefined, [a])).toEqual(fresh);
+  it('without a previous output, returns only the warnings that name a changed file, and those of confetd', () => {
+    const fresh = [warning('named', { path: '/enabled/a' }), warning('own', { isOwn: true })];
+    expect(
+      newWarnings([warning('other', { path: '/other' }), warning('any'), ...fresh], undefined, [a]),
+    ).toEqual(fresh);
   });
 
   it('returns none if no file has changed', () => {

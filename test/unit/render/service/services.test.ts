@@ -514,13 +514,23 @@ describe('an error in confetd', () => {
 });
 
 test.each([
-  ['it names an error in the file', 'broken', webSpec.logFile, undefined],
-  ['a port is in use', 'broken: Address already in use', webSpec.logFile, true],
+  ['its proof times out, whatever it logs', 'broken', webSpec.logFile, true],
   ['nothing says why', 'broken', undefined, true],
   ['it has exited', 'deadly', undefined, undefined],
 ])('whether a rejection may heal if %s', async (_case, text, logFile, mayHeal) => {
   setSpec({ ...webSpec, logFile });
   const result = await apply(text);
+  expect([result.status, result.mayHeal]).toEqual(['rejected', mayHeal]);
+});
+
+test.each([
+  ['names an error in the file', { type: 'exited', code: 1 }, 'line 3: what?', undefined],
+  ['lacks a port', { type: 'exited', code: 1 }, 'Address already in use', true],
+  ['times out, whatever it prints', { type: 'timedOut', timeoutMs: 1 }, 'line 3: what?', true],
+] as const)('whether a rejection may heal if the reload command %s', async (_case, exit, output, mayHeal) => {
+  setSpec({ ...webSpec, reload: { command: 'web reload' } });
+  host.commands.set('web reload', () => ({ ok: false, exit, output }));
+  const result = await apply('second');
   expect([result.status, result.mayHeal]).toEqual(['rejected', mayHeal]);
 });
 

@@ -12,7 +12,11 @@ const ABOUT_SAVED_STATE =
 
 /** See `Driver.readWarnings`. At a reload, HAProxy also warns about servers that are down and workers that exit. */
 export function readHaproxyWarnings(output: string, masterPid?: number): readonly ServiceWarning[] {
-  return [...output.matchAll(WARNING)].flatMap(([, config, text = '']) => {
+  const matches = [...output.matchAll(WARNING)];
+  // The log has a warning twice if the unit's ExecReload= checks the files first, so only distinct lines count there.
+  const counted =
+    masterPid === undefined ? matches : [...new Map(matches.map((match) => [match[2], match])).values()];
+  return counted.flatMap(([, config, text = '']) => {
     if (masterPid !== undefined && config === undefined && !WHILE_LOADING.test(text)) return [];
     if (ABOUT_SAVED_STATE.test(text)) return [];
     const [first] = text.matchAll(POSITION);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { WarningSource } from '../../../../../src/render/service/types.js';
 import { started } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -6,7 +6,7 @@ import { SPEC } from '../support/simulated-service.js';
 const CHECK = 'web -t';
 
 /** A service that warns of a file that contains `odd` when it is checked, and of one with `late` only when it reloads. */
-async function warningService() {
+async function warningService(hasBeenSeen = true) {
   const rig = await started(
     {},
     { service: { ...SPEC, deferrableCheck: CHECK }, verifyCmd: CHECK, checkUser: '' },
@@ -19,6 +19,10 @@ async function warningService() {
         .filter((word, index) => (index === 0 || source === 'reload') && rig.out('x')?.includes(word))
         .map((text) => ({ text, path: undefined, fingerprint: text })),
   });
+  if (hasBeenSeen) {
+    await rig.put({ '/a': 'plain' });
+    await rig.advance(60_000);
+  }
   rig.ran.length = 0;
   const warningsOf = async (keys: Record<string, string>) =>
     (await rig.wait(await rig.put(keys), 1)).warnings;
@@ -62,6 +66,25 @@ describe('the warnings of a service', () => {
       expect(await warningsOf({ '/a': 'good' })).toEqual([]);
     },
   );
+
+  it('of the first reload that confetd sees are blamed on no change, then or later', async () => {
+    const { rig, warningsOf } = await warningService(false);
+    expect(await warningsOf({ '/a': 'late' })).toEqual([]);
+    await rig.advance(60_000);
+    expect(await warningsOf({ '/a': 'late 2' })).toEqual([]);
+  });
+
+  it('are not new because they were beyond the end of a long log before', async () => {
+    const { rig, warningsOf } = await warningService(false);
+    const activate = rig.service.activate.bind(rig.service);
+    vi.spyOn(rig.service, 'activate').mockImplementationOnce(async (...args) => ({
+      ...(await activate(...args)),
+      output: 'a proxy has stopped\n'.repeat(20),
+    }));
+    await warningsOf({ '/a': 'plain' });
+    await rig.advance(60_000);
+    expect(await warningsOf({ '/a': 'late' })).toEqual([]);
+  });
 
   it('of a change that is rolled back are dropped', async () => {
     const { rig } = await warningService();

@@ -70,3 +70,8 @@ it.each([
 ])('HAProxy’s saved state is no warning about a file: %s', (text) => {
   expect(readHaproxyWarnings(`[WARNING]  (7) : config : ${text}\n`)).toEqual([]);
 });
+
+it("a warning of HAProxy counts once at a reload, although the unit's check has logged it too", () => {
+  const line = (pid: number) => `[WARNING]  (${pid}) : config : 'daemon' is not compatible with -Ws\n`;
+  expect(readHaproxyWarnings(line(471) + line(53), 53)).toHaveLength(1);
+});

@@ -31,6 +31,12 @@ describe('without /proc', () => {
     expect(await apply('late')).toMatchObject({ status: 'rejected', notified: true });
   });
 
+  test('a reload command that times out says nothing about the files', async () => {
+    setSpec({ ...webSpec, reload: { command: 'web reload' } });
+    host.commands.set('web reload', () => new Promise(() => {}));
+    expect(await apply('second')).toMatchObject({ status: 'rejected', notified: true, mayHeal: true });
+  });
+
   test('files that make the probe fail are rejected', async () => {
     const probe = { http: 'http://a/', tcp: undefined, command: undefined, timeoutMs: 1_000 };
     setSpec({ ...webSpec, probe });

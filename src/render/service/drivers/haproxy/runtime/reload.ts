@@ -34,7 +34,7 @@ const OLD_WORKER_LISTENS = {
 const NO_MASTER =
   "it runs without a master process, so it can't reload: start it with haproxy -W -S /run/haproxy-master.sock";
 const NO_SOCKET =
-  'Started with -S /run/haproxy-master.sock, HAProxy says at once whether a reload has failed, and its servers can be changed without a reload.';
+  'if you start it with -S /run/haproxy-master.sock, it says at once whether a reload has failed';
 
 /**
  * Whether the master process is in the middle of a reload. It accepts SIGUSR2 again only when the new worker has
@@ -94,6 +94,8 @@ export function pollMaster(ask: AskMaster, before: ProcessList, os: OperatingSys
 export async function pollWorkers(before: ProcessInfo, os: OperatingSystem): Promise<ProofPoll> {
   const old = await listWorkers(before, os);
   if (old.length === 0) return () => Promise.resolve({ state: 'rejected', reason: NO_MASTER });
+  // A master that has a socket gets here too, if it doesn't answer or if confetd may not use the socket.
+  const { masterSocket } = parseCommandLine(await os.processes.commandLine(before.pid));
   return async (main) => {
     const added = (await listWorkers(main, os)).filter((pid) => !old.includes(pid));
     if (await isReloading(main, os)) return LOADING;
@@ -101,7 +103,7 @@ export async function pollWorkers(before: ProcessInfo, os: OperatingSystem): Pro
     const workers = await listWorkers(main, os);
     return workers.some((pid) => added.includes(pid))
       ? ACTIVE
-      : { state: 'pending', reason: NO_WORKER, output: NO_SOCKET };
+      : { state: 'pending', reason: NO_WORKER, ...(masterSocket === undefined && { hint: NO_SOCKET }) };
   };
 }
 

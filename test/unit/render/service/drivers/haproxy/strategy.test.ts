@@ -227,7 +227,7 @@ test('without a master socket, a new worker has to outlive the loading', async (
   const old = host.start('haproxy', { parent: main.pid });
   host.listen(old, 80);
   const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
-  const failed = { state: 'pending', output: expect.stringContaining('-S /run/') };
+  const failed = { state: 'pending', hint: expect.stringContaining('-S /run/') };
   expect(await poll(main, forever)).toMatchObject(failed);
 
   main.blocksSignalsUntilMs = 1_000;
@@ -249,6 +249,16 @@ test('a reload without a new worker doesn’t count as loaded because confetd ma
   const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   await host.clock.advance(2_000);
   expect(await poll(main, forever)).toMatchObject({ state: 'pending', reason: 'no new worker process' });
+});
+
+test.each([
+  [`-S ${MASTER}`, undefined],
+  ['', expect.stringContaining('-S')],
+])('a master socket is suggested only if there is none, and not as output: %j', async (option, hint) => {
+  main.title = `/usr/sbin/haproxy -Ws -f /etc/haproxy/haproxy.cfg ${option}`;
+  host.start('haproxy', { parent: main.pid });
+  const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
+  expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'no new worker process', hint });
 });
 
 test('a process of another user can name only that user’s socket', async () => {
