@@ -11,7 +11,7 @@ export function renderDeps(clock: Clock, log: Log): RenderDeps {
 /** The services of this host. `command` says whether confetd runs one itself. */
 export function hostServices(
   clock: Clock,
-  command: Pick<OperatingSystem, 'startsCommand' | 'supervised'> = {},
+  command: Pick<OperatingSystem, 'command' | 'supervised'> = {},
 ): Services {
-  return createServices({ ...linuxOs(clock), ...command });
+  return createServices({ ...linuxOs(clock), ...command, startsCommand: command.command !== undefined });
 }

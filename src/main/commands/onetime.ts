@@ -63,7 +63,7 @@ async function renderAll(config: Config): Promise<number> {
     if (store.type === 'etcdv3' && configuration.resources.some(({ rollout }) => rollout !== undefined))
       rollouts = await (await import('./onetime-rollouts.js')).openRollouts(store, clock, log);
     const deps = {
-      ...(await depsFor(configuration.resources, hasCommand, clock, log)),
+      ...(await depsFor(configuration.resources, config.command, clock, log)),
       slots: rollouts?.slots,
     };
     const settings: OnceSettings = {

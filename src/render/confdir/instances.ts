@@ -1,7 +1,9 @@
 // An instance of a service, such as one of several nginx on a host, is described by all resources that write its files.
+import { dirname } from 'node:path';
+import { isWithin } from '../../lib/index.js';
 import type { SettingValues } from './recipes/placeholders.js';
-import { fillService } from './recipes/service.js';
-import { MAIN_ROLE } from './recipes/types.js';
+import { fillService, lacksInstance } from './recipes/service.js';
+import { MAIN_ROLE, type ServiceDeclaration } from './recipes/types.js';
 import type { Resource, ServiceUse } from './types.js';
 
 /**
@@ -53,13 +55,43 @@ export function withService(resource: Resource, use: ServiceUse, settings?: Sett
 /** Gives each resource the settings that any resource has for the same instance. */
 export function mergeInstances(resources: readonly Resource[]): readonly Resource[] {
   const instances = new Map<string, Map<string, string>>();
-  for (const { id, setting, value } of resources.flatMap(assignmentsOf))
+  for (const { id, setting, value } of assignmentsOf(resources))
     instances.set(id, (instances.get(id) ?? new Map<string, string>()).set(setting, value));
-  return resources.map(({ serviceUse, ...resource }) =>
-    serviceUse === undefined
-      ? resource
-      : withService(resource, serviceUse, instances.get(serviceUse.declaration.id)),
+  const mainFiles = mainFilesOf(resources);
+  return resources.map(({ serviceUse, ...resource }) => {
+    if (serviceUse === undefined) return resource;
+    const id = instanceOf(resource.dest, serviceUse, mainFiles);
+    const declaration = { ...serviceUse.declaration, id };
+    return withService(resource, { ...serviceUse, declaration }, instances.get(id));
+  });
+}
+
+interface MainFile {
+  readonly directory: string;
+  readonly declaration: ServiceDeclaration;
+}
+
+/** The main files that the resources write for other instances than the default ones, deepest directory first. */
+function mainFilesOf(resources: readonly Resource[]): readonly MainFile[] {
+  return resources
+    .flatMap(({ dest, serviceUse }) =>
+      serviceUse?.declaration.settings.get('config') === dest
+        ? [{ directory: dirname(dest), declaration: serviceUse.declaration }]
+        : [],
+    )
+    .sort((a, b) => b.directory.length - a.directory.length);
+}
+
+/**
+ * Returns the ID of a file's instance. If its resource leaves that open, it is the instance of the nearest main file
+ * beside or above it, unless two are equally near.
+ */
+function instanceOf(dest: string, { declaration, role }: ServiceUse, mainFiles: readonly MainFile[]): string {
+  const [nearest, next] = mainFiles.filter(
+    (main) => main.declaration.recipe.name === declaration.recipe.name && isWithin(main.directory, dest),
   );
+  if (nearest === undefined || nearest.directory === next?.directory) return declaration.id;
+  return role !== MAIN_ROLE && lacksInstance(dest, declaration) ? nearest.declaration.id : declaration.id;
 }
 
 /**
@@ -71,14 +103,14 @@ export function findSettingConflicts(
   resources: readonly Resource[],
   previous: readonly Resource[],
 ): ReadonlyMap<Resource, string> {
-  const assignments = resources.flatMap(assignmentsOf);
+  const assignments = assignmentsOf(resources);
   // For each setting of each instance, the first resource with each value.
   const values = new Map<string, Map<string, Resource>>();
   for (const { key, value, resource } of assignments) {
     const known = values.get(key) ?? new Map<string, Resource>();
     if (!known.has(value)) values.set(key, known.set(value, resource));
   }
-  const established = new Map(previous.flatMap(assignmentsOf).map(({ key, value }) => [key, value]));
+  const established = new Map(assignmentsOf(previous).map(({ key, value }) => [key, value]));
   const conflicts = new Map<Resource, string>();
   for (const { key, setting, value, resource } of assignments) {
     const [, other] = [...(values.get(key) ?? [])].find(([otherValue]) => otherValue !== value) ?? [];
@@ -103,8 +135,19 @@ interface Assignment {
   readonly value: string;
 }
 
-function assignmentsOf(resource: Resource): readonly Assignment[] {
-  if (resource.serviceUse === undefined) return [];
-  const { id, settings } = resource.serviceUse.declaration;
-  return [...settings].map(([setting, value]) => ({ resource, id, setting, key: `${setting} ${id}`, value }));
+function assignmentsOf(resources: readonly Resource[]): readonly Assignment[] {
+  const mainFiles = mainFilesOf(resources);
+  return resources.flatMap((resource) => {
+    const { dest, serviceUse } = resource;
+    if (serviceUse === undefined) return [];
+    const id = instanceOf(dest, serviceUse, mainFiles);
+    const { settings } = serviceUse.declaration;
+    return [...settings].map(([setting, value]) => ({
+      resource,
+      id,
+      setting,
+      key: `${setting} ${id}`,
+      value,
+    }));
+  });
 }

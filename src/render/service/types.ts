@@ -58,6 +58,8 @@ export interface ServiceSpec {
   readonly checkUser?: string;
   /** The options of the service's command line that its checks get too: see `selectArguments`. */
   readonly checkArgs?: readonly string[];
+  /** Takes the place of those options while neither a unit nor a process shows them. Set by the driver. */
+  readonly expectedOptions?: Pick<CheckContext, 'args' | 'wrongGuessSign'> | undefined;
   /** Undoes what the checks of a refused change have done to the running service. */
   readonly cleanupCmd?: CommandSpec | undefined;
   /** Like `listen`, for the addresses that the service can bind only if the host has them. */
@@ -387,6 +389,8 @@ export interface ServiceWarning {
 export interface CheckContext extends CommandContext {
   /** The variables that not every account can read. Their values are hidden in the output. */
   readonly secrets: Readonly<Record<string, string>>;
+  /** Set if `args` are a guess. A command that fails with this text in its output is run again without them. */
+  readonly wrongGuessSign?: string;
 }
 
 /** The changed file that is responsible for a setting. */

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { chmodSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
@@ -205,3 +205,31 @@ describe.skipIf(peer('nginx') === undefined)('an nginx whose resource states no 
     expect(await render(top, 'old')).toMatchObject({ code });
   });
 });
+
+const MODULE = 'modules/ndk_http_module.so';
+
+test.skipIf(peer('nginx') === undefined || !existsSync(`/usr/share/nginx/${MODULE}`))(
+  'an nginx without -p finds a relative module, before its first start and while it runs',
+  async () => {
+    const cwd = scratch();
+    const port = await claimPort();
+    const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+      (name) => `${name}_temp_path ${cwd}/tmp;`,
+    );
+    const template = `load_module ${MODULE}; pid ${cwd}/a.pid; error_log ${cwd}/a.log; events {}
+      http { access_log off; ${paths.join(' ')} ${server(`127.0.0.1:${port}`, '{{getenv "TEXT"}}')} }`;
+    writeFiles(cwd, resourceFiles(cwd, 'nginx.conf', template, ['/'], 'service = "nginx"'));
+    const render = (TEXT: string) =>
+      runConfetd(['env', '--onetime', '--confdir', cwd], { cwd, env: { TEXT } });
+    const page = async () =>
+      (await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } })).text();
+    expect(await render('old')).toMatchObject({ code: 0 });
+    const master = new Child(peer('nginx') ?? 'nginx', ['-c', `${cwd}/nginx.conf`, '-g', 'daemon off;'], {
+      cwd,
+    });
+    onTestFinished(async () => void (await master.end('SIGTERM')));
+    await eventually(page, { what: () => master.output });
+    expect(await render('new')).toMatchObject({ code: 0 });
+    await expect.poll(page).toBe('new');
+  },
+);

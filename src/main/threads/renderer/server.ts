@@ -93,7 +93,9 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       restart: () => rpc.call('restartCommand'),
       signal: (signal) => rpc.call('signalCommand', signal),
     };
-    const services = settings.exec ? hostServices(clock, { startsCommand: true, supervised }) : deps.services;
+    const services = settings.exec
+      ? hostServices(clock, { command: settings.exec.command, supervised })
+      : deps.services;
     const coordinator: HookCoordinator = {
       position: (id) => rpc.call('hookPosition', id),
       advance: (id, position) => rpc.call('advanceHook', id, position),

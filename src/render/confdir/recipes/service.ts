@@ -1,10 +1,9 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin } from '../../../lib/index.js';
-import { commandText } from '../../../lib/subprocess/index.js';
 import { type Environment, expandVariables } from '../environment.js';
 import type { Fields } from '../toml/fields.js';
 import { type FilledRecipe, fillRecipe, instanceId } from './fill.js';
-import { fillCommand, fillText, type SettingValues } from './placeholders.js';
+import { fillText, type SettingValues } from './placeholders.js';
 import { environmentReader, readProbe, requireSiteName } from './probe.js';
 import type { Recipes } from './recipes.js';
 import type { Recipe, ServiceDeclaration } from './types.js';
@@ -92,6 +91,18 @@ export function fillService(declaration: ServiceDeclaration, given = declaration
 }
 
 /**
+ * Whether a file of nginx or HAProxy leaves its instance open: its resource names none, and the file isn't in the
+ * directory of the default instance.
+ */
+export function lacksInstance(dest: string, { recipe, settings, cwd }: ServiceDeclaration): boolean {
+  return (
+    recipe.driver !== undefined &&
+    !['config', 'pid_file', 'unit'].some((setting) => settings.get(setting)) &&
+    !isWithin(dirname(findDefaultConfig(recipe, settings, cwd)), dest)
+  );
+}
+
+/**
  * Several versions can be installed side by side, as after an upgrade of the distribution. Files in the configuration
  * directory of an older one belong to that version, not to the highest.
  */
@@ -160,12 +171,8 @@ function separateInstanceSettings(
   const siblingFiles = [...defaults]
     .filter(([setting, path]) => path !== '' && /^(?:pid_file|log_file|socket)$/.test(setting))
     .map(([setting, path]) => [setting, join(directory, basename(path))] as const);
-  // Where programs are built from source, the main file is in PREFIX/conf.
-  const prefix = basename(directory) === 'conf' ? dirname(directory) : directory;
   const relocated = [...settings].flatMap(([setting, { elsewhere }]) =>
-    elsewhere === undefined
-      ? []
-      : [[setting, commandText(fillCommand(elsewhere, new Map([['directory', prefix]])))] as const],
+    elsewhere === undefined ? [] : [[setting, elsewhere] as const],
   );
   return new Map([['unit', ''], ...siblingFiles, ...relocated, ...given]);
 }

@@ -89,10 +89,7 @@ export type RecipeOrError = Recipe | { readonly error: string };
 export interface Setting {
   /** The default value; undefined if every resource has to set one. */
   readonly fallback: string | undefined;
-  /**
-   * The TOML key `elsewhere`: the default to use if the service's main configuration file is not in its default
-   * directory but in `{{directory}}`.
-   */
+  /** The default to use if the service's main configuration file is not in its default directory. */
   readonly elsewhere?: string | undefined;
   /** An absolute path with `*` in place of a version. The highest version that it finds replaces the default. */
   readonly find?: string | undefined;

@@ -1,4 +1,4 @@
-import { normalize } from 'node:path';
+import { normalize, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { makeTemporaryDirectory } from '../../../lib/fs/index.js';
 import {
@@ -8,7 +8,7 @@ import {
   type RunCommand,
 } from '../../../lib/subprocess/index.js';
 import { missingProgram } from '../../reconcile/index.js';
-import { runForFiles } from '../../service/index.js';
+import { type CheckContext, runForFiles } from '../../service/index.js';
 import type { RenderDeps } from '../../wiring.js';
 import { CopyTree, pathsIn } from './copy-tree.js';
 import { wasDenied, wasNotExecutable } from './privileges.js';
@@ -64,7 +64,13 @@ export async function runOnCopies(
     if (staged === undefined && isDeepStrictEqual(command, planned.command)) return skip(READS_DESTINATIONS);
     if (dests.every((dest) => omitted.has(dest))) return skip('it is sensitive');
     const reads = new ReadWatch(staged === undefined ? dests.map((dest) => root + dest) : []);
-    const result = await runForFiles(run, command, { dests, revision, staged }, { timeoutMs, signal });
+    const context = planned.context && prefixContext(planned.context, tree);
+    const result = await runForFiles(
+      run,
+      command,
+      { dests, revision, staged, context },
+      { timeoutMs, signal },
+    );
     if (signal.aborted) return { type: 'unfinished', reason: OUT_OF_TIME };
     if (!result.ok && [...omitted].some((path) => result.output.includes(path)))
       return skip('its check needs a sensitive file');
@@ -95,9 +101,20 @@ function asNobody(run: RunCommand): RunCommand {
   return async (spec, options) => {
     const result = await run(spec, { ...options, ...NOBODY });
     if (!wasDenied(result)) return result;
-    const second = await run(spec, { ...options, context: NOBODY_WITH_PORTS });
+    const second = await run(spec, {
+      ...options,
+      context: { ...NOBODY_WITH_PORTS, args: options.context?.args ?? [] },
+    });
     return second.ok ? second : result;
   };
+}
+
+/** Of the service's options, a check on copies gets only nginx's `-p`, the directory of its relative paths. */
+function prefixContext(context: CheckContext, tree: CopyTree): CheckContext | undefined {
+  const prefix = context.args.findLast((_value, at) => context.args[at - 1] === '-p');
+  if (prefix === undefined) return undefined;
+  const args = ['-p', commandText(tree.relocate(resolve(context.directory ?? '.', prefix)))];
+  return { ...context, ...NOBODY_WITH_PORTS, credentials: undefined, args };
 }
 
 function takesCopy({ kind, command }: SandboxCommand): boolean {

@@ -70,8 +70,17 @@ export async function contextOfProcess(
   const login = await loginVariables(account?.user, os);
   // confetd's own variables may contain the passwords of its backends.
   const inheritsVariables = credentials === undefined;
-  if (start === undefined || !isTrusted(start, credentials, os))
-    return { credentials, inheritsVariables, variables: login, secrets: {}, directory: undefined, args: [] };
+  if (start === undefined || !isTrusted(start, credentials, os)) {
+    const options = spec.expectedOptions ?? { args: [] };
+    return {
+      credentials,
+      inheritsVariables,
+      variables: login,
+      secrets: {},
+      directory: undefined,
+      ...options,
+    };
+  }
 
   const inherited = Object.entries(parseAssignments(start.environment)).filter(
     ([name]) => !PROCESS_STATE.test(name),

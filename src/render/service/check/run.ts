@@ -39,8 +39,11 @@ export async function runForFiles(
   // One per line, since a variable can't hold thousands of them.
   const input = staged === undefined && { input: `${list}\n` };
   const filled = substitute(command, { src, dest });
-  const result = await run(filled, { ...limits, env, ...input, ...(context && { context }) });
-  if (context === undefined) return result;
+  const options = { ...limits, env, ...input };
+  if (context === undefined) return run(filled, options);
+  let result = await run(filled, { ...options, context });
+  if (!result.ok && context.wrongGuessSign !== undefined && result.output.includes(context.wrongGuessSign))
+    result = await run(filled, { ...options, context: { ...context, args: [] } });
   return {
     ...result,
     output: hideSecrets(result.output, context.secrets, `${commandText(filled)}\n${list}`),

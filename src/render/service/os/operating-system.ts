@@ -17,7 +17,9 @@ export interface OperatingSystem {
   readonly accounts: OsAccounts;
   /** Whether confetd runs a command once the files are there, which may be any of the services. */
   readonly startsCommand?: boolean;
-  /** That command, if confetd stays to supervise it. */
+  /** That command. */
+  readonly command?: CommandSpec | undefined;
+  /** The same command, if confetd stays to supervise it. */
   readonly supervised?: SupervisedProgram;
   /** Whether systemd manages the services of this host. */
   hasSystemd(): Promise<boolean>;
@@ -276,7 +278,7 @@ export interface OsFiles {
     owner: Pick<Credentials, 'uid' | 'gid'> | undefined,
     use: (path: string) => Promise<T>,
   ): Promise<T>;
-  /** Whether a program is in the search path of commands. */
+  /** Whether a program exists at its path, or else in the search path of commands. */
   hasProgram(name: string): Promise<boolean>;
 }
 

@@ -30,7 +30,7 @@ test('config alone identifies an instance', async () => {
     unit: undefined,
   });
   expect([alone?.service, certificate?.service]).toEqual([main?.service, main?.service]);
-  expect(certificate?.verifyCmd).toBe(`nginx -p /srv/web -t -c ${MAIN} "$@"`);
+  expect(certificate?.verifyCmd).toBe(`nginx -t -c ${MAIN} "$@"`);
 });
 
 test('the settings of an instance are merged across files, and its commands follow', async () => {
@@ -52,6 +52,35 @@ test('the settings of an instance are merged across files, and its commands foll
   expect(certificate?.service).toEqual(main?.service);
   expect(certificate?.probe).toBeUndefined();
   expect(system?.service).toMatchObject({ id: 'nginx', pidFile: '/run/nginx.pid' });
+});
+
+test.each([
+  ['/srv/lb/banned.acl', '"haproxy"', '/srv/lb/haproxy.cfg'],
+  ['/srv/lb/maps/a.map', '{ name = "haproxy", socket = "/a" }', '/srv/lb/haproxy.cfg'],
+  ['/srv/lb/inner/maps/a.map', '"haproxy"', '/srv/lb/inner/lb.cfg'],
+  ['/srv/lb/other/haproxy.cfg', '"haproxy"', '/srv/lb/other/haproxy.cfg'],
+  ['/srv/lb/a.acl', '{ name = "haproxy", config = "/b.cfg" }', '/b.cfg'],
+  ['/srv/lb/a.acl', '{ name = "haproxy", unit = "b.service" }', '/etc/haproxy/haproxy.cfg'],
+  ['/srv/lb/a.conf', '"nginx"', '/etc/nginx/nginx.conf'],
+  ['/srv/lb2/a.acl', '"haproxy"', '/etc/haproxy/haproxy.cfg'],
+  ['/srv/lb/two/a.acl', '"haproxy"', '/etc/haproxy/haproxy.cfg'],
+  ['/etc/haproxy/a.acl', '"haproxy"', '/etc/haproxy/haproxy.cfg'],
+])('%s with service = %s belongs to %s', async (dest, service, config) => {
+  await declare('a', dest, service);
+  await declare('main', '/srv/lb/haproxy.cfg', '"haproxy"');
+  const mains = ['/srv/lb/inner/lb.cfg', '/srv/lb/two/1.cfg', '/srv/lb/two/2.cfg', '/etc/lb.cfg'];
+  for (const [index, main] of mains.entries())
+    await declare(`main${index}`, main, `{ name = "haproxy", config = "${main}" }`);
+  const { resources, problems } = await load(root);
+  expect([problems, resources[0]?.service?.config]).toEqual([[], config]);
+  const main = resources.find((resource) => resource.dest === config) ?? resources[0];
+  expect(resources[0]?.service).toEqual(main?.service);
+});
+
+test('a file beside a main file must agree with its settings', async () => {
+  await declare('site', '/srv/web/site.conf', '{ name = "nginx", log_file = "/a" }');
+  await declareMain(', log_file = "/b"');
+  expect((await load(root)).problems).toHaveLength(2);
 });
 
 test('an instance without a main file is identified by its unit', async () => {

@@ -1,18 +1,22 @@
 import { basename, dirname, resolve } from 'node:path';
-import { runToCompletion } from '../../../../lib/index.js';
-import { commandText } from '../../../../lib/subprocess/index.js';
+import { isWithin, runToCompletion } from '../../../../lib/index.js';
+import { type CommandSpec, commandText } from '../../../../lib/subprocess/index.js';
 import { selectArguments } from '../../check/arguments.js';
+import { UNIT_USER } from '../../check/context.js';
+import type { StartInspector } from '../../check/inspector.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
 import { runsProgram } from '../../process/search.js';
 import { ifAlive } from '../../process/tree.js';
 import type { ServiceSpec } from '../../types.js';
+import { type Build, parseBuild } from './build.js';
 import { readTopLevel } from './configuration.js';
 import { type FileCache, Snapshot } from './files.js';
 import { isMasterTitle } from './processes.js';
 import { type Directive, parseFile } from './syntax.js';
 
-/** The main file that is compiled into the packages of distributions. */
+/** The main file of the distributions' packages, for an nginx whose build isn't known. */
 const PACKAGED_CONFIG = '/etc/nginx/nginx.conf';
+const VERSION_TIMEOUT_MS = 5_000;
 const MAX_COMMAND_LINE = 16 * 1024;
 /** Values of `error_log` that aren't regular files. */
 const NO_FILE = /^(?:stderr$|syslog:|memory:|\/dev\/|\/proc\/)/;
@@ -23,11 +27,13 @@ export interface Invocation {
   readonly config: string;
   /** Whether nginx is known to read that file, and to find the same files as confetd at the paths in it. */
   readonly isCertain: boolean;
-  /** The directory of relative PID files and logs. Undefined if it is the one that was compiled in. */
+  /** The directory of relative PID files and logs. Undefined if it isn't known. */
   readonly prefix: string | undefined;
   /** The directives of `-g`. */
   readonly globals: readonly Directive[];
-  /** The value of `-e`, which is the default of `error_log`. */
+  /** The default of `pid`, which is compiled in. */
+  readonly defaultPidFile: string | undefined;
+  /** The default of `error_log`: the value of `-e`, or the one that is compiled in. */
   readonly defaultLog: string | undefined;
 }
 
@@ -35,13 +41,17 @@ export interface Invocation {
 export class Instance {
   readonly #os: OperatingSystem;
   readonly #cache: FileCache;
+  readonly #inspector: StartInspector;
+  /** Holds while the same master runs, because the program may be replaced before a restart. */
+  #lastBuild: { readonly key: string; readonly build: Promise<Build | undefined> } | undefined;
   /** The master process that was last seen. A new configuration doesn't apply to it until it is reloaded. */
   #master: ProcessInfo | undefined;
   #pidFile: string | undefined;
 
-  constructor(os: OperatingSystem, cache: FileCache) {
+  constructor(os: OperatingSystem, cache: FileCache, inspector: StartInspector) {
     this.#os = os;
     this.#cache = cache;
+    this.#inspector = inspector;
   }
 
   remember(master: ProcessInfo): void {
@@ -49,18 +59,20 @@ export class Instance {
   }
 
   /** See `Driver.locate`. */
-  async locate(spec: ServiceSpec, lastMain: ProcessInfo | undefined): Promise<ServiceSpec> {
+  async locate(given: ServiceSpec, lastMain: ProcessInfo | undefined): Promise<ServiceSpec> {
+    this.#master =
+      (await ifAlive(this.#master, this.#os.processes)) ?? (await ifAlive(lastMain, this.#os.processes));
+    const expectedOptions = await this.#expectedOptions(given);
+    const spec = expectedOptions === undefined ? given : { ...given, expectedOptions };
     const [hasPidFile, hasLogFile] = [isGiven(spec, 'pid_file'), isGiven(spec, 'log_file')];
     if (spec.config === undefined || (hasPidFile && hasLogFile)) return spec;
-    const master =
-      (await ifAlive(this.#master, this.#os.processes)) ??
-      (await ifAlive(lastMain, this.#os.processes)) ??
-      (await this.#search(spec));
+    const master = this.#master ?? (await this.#search(spec));
     const { directives, invocation } = await this.#readTopLevel(spec, master);
     const stated = await this.#statedPidFile(spec, pidFileOf(directives, invocation), master);
     const pidFile = hasPidFile ? spec.pidFile : await this.#choosePidFile(spec, stated, master);
     // A process is also recognized by its log, which a separate instance may share with the system's nginx.
-    const keepsLog = hasLogFile || (master === undefined && spec.id !== spec.name);
+    const keepsLog =
+      hasLogFile || (master === undefined && spec.id !== spec.name && !(await this.#isBuiltIn(spec)));
     const logFile = keepsLog
       ? spec.logFile
       : await this.#chooseLog(logOf(directives, invocation, spec), master);
@@ -81,27 +93,93 @@ export class Instance {
     return worker && (await processes.untrustedUid(worker.pid))?.toString();
   }
 
-  /** Reads the options from the title of the master process, or else from the start command. */
+  /** Reads the options from the title of the master process, or else from the command that would start it. */
   async invocation(spec: ServiceSpec, master: ProcessInfo | undefined): Promise<Invocation> {
     const { processes } = this.#os;
-    const { config = '', startCmd } = spec;
-    const configured = parseOptions(
-      startCmd === undefined ? '' : commandText(startCmd).replace(/['"]/g, ''),
-      '/',
-    );
-    const fallback = { ...configured, config, isCertain: master === undefined };
+    const { config = '' } = spec;
+    const build = await this.#build(spec);
+    const fallback = async () => ({
+      ...(await this.#nextStart(spec, build)),
+      config,
+      isCertain: master === undefined,
+    });
     const title = master === undefined ? '' : await processes.commandLine(master.pid);
-    if (master === undefined || !isMasterTitle(title)) return fallback;
+    if (master === undefined || !isMasterTitle(title)) return fallback();
     // A unit may have mounts of its own, but those rarely hide its configuration.
     const isInContainer =
       (await processes.namespacePids(master.pid)).length > 1 ||
       ((await processes.hasOtherMounts(master.pid)) && !(await this.#os.hasSystemd()));
-    if (isInContainer) return fallback;
-    const { file, ...options } = parseOptions(title, await processes.workingDirectory(master.pid));
+    if (isInContainer) return fallback();
+    const { file, ...options } = parseOptions(title, await processes.workingDirectory(master.pid), build);
     if (file === undefined || file === config) return { ...options, config, isCertain: true };
     // Any account can choose its title, and must not have root read a file of its choice.
     const isKnown = file.startsWith('/') && (await processes.untrustedUid(master.pid)) === undefined;
     return { ...options, config: isKnown ? file : config, isCertain: isKnown };
+  }
+
+  /** The options that the unit has, or else the last master, or else those that are expected. */
+  async #nextStart(spec: ServiceSpec, build: Build | undefined) {
+    const { args = [], directory = '.' } = await this.#inspector
+      .context(spec, UNIT_USER, undefined)
+      .catch(() => ({ args: [], directory: undefined }));
+    const startCmd = commandText(spec.startCmd ?? '').replace(/['"]/g, '');
+    return parseOptions(
+      ['nginx', ...args, ...startCmd.split(/\s+(?=-)/).slice(1)].join(' '),
+      resolve(directory),
+      build,
+    );
+  }
+
+  /** See `ServiceSpec.expectedOptions`: those of the command that confetd is about to run, or else a guess of `-p`. */
+  async #expectedOptions(spec: ServiceSpec): Promise<ServiceSpec['expectedOptions']> {
+    const { config, checkArgs = [] } = spec;
+    if (config === undefined) return undefined;
+    const own = plainCommandLine(this.#os.command ?? '');
+    if (spec.programs.includes(basename(own.split(' ')[0] ?? '')) || own.startsWith(`${spec.programs[0]} `)) {
+      const build = await this.#build(spec);
+      if (mainFileOf(parseOptions(own, resolve(), build), build) === config)
+        return { args: selectArguments(checkArgs, own, resolve()) };
+    }
+    if (
+      !checkArgs.includes('-p') ||
+      isWithin(dirname(PACKAGED_CONFIG), config) ||
+      (await this.#isBuiltIn(spec))
+    )
+      return undefined;
+    // By default, `nginx -p PREFIX` reads PREFIX/conf/nginx.conf.
+    const directory = dirname(config);
+    const prefix = basename(directory) === 'conf' ? dirname(directory) : directory;
+    // A module that isn't below that prefix disproves the guess. For a file that isn't in place yet, only its check tells.
+    const { statements } = await readTopLevel(config, new Snapshot(this.#os, this.#cache));
+    const [module] =
+      statements.find(({ name, args }) => name === 'load_module' && !args[0]?.startsWith('/'))?.args ?? [];
+    if (module !== undefined && (await this.#os.files.status(resolve(prefix, module))) === undefined)
+      return undefined;
+    return { args: ['-p', prefix], wrongGuessSign: 'dlopen()' };
+  }
+
+  /** Whether the main file is the one that the program reads without options. */
+  async #isBuiltIn(spec: ServiceSpec): Promise<boolean> {
+    const build = await this.#build(spec);
+    return build !== undefined && fromPrefix(build.prefix, build.config) === spec.config;
+  }
+
+  /** Undefined if the program isn't installed here, or doesn't tell. */
+  async #build(spec: ServiceSpec): Promise<Build | undefined> {
+    const [program = ''] = spec.programs;
+    if (!(await this.#os.files.hasProgram(program))) return undefined;
+    const key = `${this.#master?.pid} ${program}`;
+    const ask = async (): Promise<Build | undefined> => {
+      const context = await this.#inspector.commandContext(spec, this.#master);
+      const { exit, output } = await this.#os.run([program, '-V'], {
+        timeoutMs: VERSION_TIMEOUT_MS,
+        context,
+      });
+      if (exit.type === 'timedOut') this.#lastBuild = undefined;
+      return parseBuild(output);
+    };
+    if (this.#lastBuild?.key !== key) this.#lastBuild = { key, build: ask().catch(() => undefined) };
+    return this.#lastBuild.build;
   }
 
   async #readTopLevel(spec: ServiceSpec, master: ProcessInfo | undefined) {
@@ -134,8 +212,11 @@ export class Instance {
     const { processes } = this.#os;
     const title = await processes.commandLine(pid);
     if (!isMasterTitle(title) || (await processes.namespacePids(pid)).length > 1) return false;
-    const { file, prefix } = parseOptions(title, await processes.workingDirectory(pid));
-    return file === undefined ? prefix === undefined && spec.id === spec.name : file === spec.config;
+    // Without these options, only the PID file tells apart the masters of two builds.
+    if (!/ -[cp]/.test(title)) return spec.id === spec.name;
+    const build = await this.#build(spec);
+    const options = parseOptions(title, await processes.workingDirectory(pid), build);
+    return (options.file !== undefined || build !== undefined) && mainFileOf(options, build) === spec.config;
   }
 
   /** A copy of another instance's main file states that instance's PID file, which then doesn't count. */
@@ -149,11 +230,19 @@ export class Instance {
     const pid = await this.#readPid(stated);
     const title = pid === undefined || pid === master?.pid ? '' : await processes.commandLine(pid);
     if (pid === undefined || !isMasterTitle(title)) return stated;
-    const { file = PACKAGED_CONFIG } = parseOptions(title, await processes.workingDirectory(pid));
-    const other = file.startsWith('/') ? await files.status(file) : undefined;
+    const build = (await this.#runsOtherProgram(spec, title)) ? undefined : await this.#build(spec);
+    const file = mainFileOf(parseOptions(title, await processes.workingDirectory(pid), build), build);
+    const other = file?.startsWith('/') ? await files.status(file) : undefined;
     return other === undefined || other.id === (await files.status(spec.config ?? ''))?.id
       ? stated
       : spec.pidFile;
+  }
+
+  async #runsOtherProgram({ programs: [program = ''] }: ServiceSpec, title: string): Promise<boolean> {
+    const { files } = this.#os;
+    const [, started] = / (\/\S+)/.exec(title.replace(/ -.*/, '')) ?? [];
+    if (started === undefined || !program.startsWith('/')) return false;
+    return (await files.status(started))?.id !== (await files.status(program))?.id;
   }
 
   async #choosePidFile(
@@ -196,9 +285,12 @@ function isGiven({ givenSettings = [] }: ServiceSpec, setting: string): boolean 
   return givenSettings.includes(setting);
 }
 
-/** `directives` are those outside of all blocks. Undefined if the path depends on what was compiled in. */
-export function pidFileOf(directives: readonly Directive[], { prefix }: Invocation): string | undefined {
-  return fromPrefix(prefix, directives.find(({ name }) => name === 'pid')?.args[0]);
+/** `directives` are those outside of all blocks. Undefined if the path depends on an unknown build. */
+export function pidFileOf(
+  directives: readonly Directive[],
+  { prefix, defaultPidFile }: Invocation,
+): string | undefined {
+  return fromPrefix(prefix, directives.find(({ name }) => name === 'pid')?.args[0] ?? defaultPidFile);
 }
 
 /** Undefined if nginx logs to no file. */
@@ -219,15 +311,30 @@ function fromPrefix(prefix: string | undefined, path: string | undefined): strin
   return resolve(prefix ?? '/', path);
 }
 
-/** `file` stays relative if the prefix isn't known. */
-function parseOptions(commandLine: string, directory: string) {
+/** The words of a command, joined by spaces. Empty if only a shell could tell them. */
+function plainCommandLine(command: CommandSpec): string {
+  if (typeof command !== 'string') return command.join(' ');
+  const isPlain = !/[$`\\]/.test(command) && !/[;&|<>~*]/.test(command.replace(/(["']).*?\1/g, ''));
+  return isPlain ? command.replace(/^\s*exec\s+|['"]/g, '').trim() : '';
+}
+
+function mainFileOf(
+  { file, prefix }: ReturnType<typeof parseOptions>,
+  build: Build | undefined,
+): string | undefined {
+  return file ?? fromPrefix(prefix, build?.config ?? PACKAGED_CONFIG);
+}
+
+/** `file` is the value of `-c`, and stays relative if the prefix isn't known. */
+function parseOptions(commandLine: string, directory: string, build: Build | undefined) {
   const option = (name: string): string | undefined =>
     selectArguments([name], commandLine.slice(0, MAX_COMMAND_LINE), directory).at(-1);
-  const prefix = fromPrefix(directory, option('-p'));
+  const prefix = fromPrefix(directory, option('-p')) ?? build?.prefix;
   return {
     file: fromPrefix(prefix, option('-c')) ?? option('-c'),
     prefix,
     globals: runToCompletion(parseFile(option('-g') ?? '')).directives,
-    defaultLog: option('-e'),
+    defaultPidFile: build?.pidFile,
+    defaultLog: option('-e') ?? build?.log,
   };
 }

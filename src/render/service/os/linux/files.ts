@@ -175,7 +175,7 @@ export const linuxFiles: OsFiles = {
   },
 
   async hasProgram(name) {
-    for (const directory of searchPath(process.env.PATH).split(':')) {
+    for (const directory of name.includes('/') ? [''] : searchPath(process.env.PATH).split(':')) {
       try {
         await access(join(directory, name), constants.X_OK);
         return true;

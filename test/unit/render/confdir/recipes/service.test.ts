@@ -49,7 +49,7 @@ describe('service', () => {
   it('is a separate instance if the main file is elsewhere, with its other files next to it', async () => {
     const found = await resource(...MAIN.slice(0, 2), 'dest = "x/nginx.conf"', 'service = "nginx"');
     expect(found).toMatchObject({
-      checkCmd: 'nginx -p /srv/x -t -c {{src|quoted}} "$@"',
+      checkCmd: 'nginx -t -c {{src|quoted}} "$@"',
       verifyCmd: undefined,
       mainFileHint:
         '/srv/x/nginx.conf is assumed to be the main file of nginx. If /etc/nginx/nginx.conf includes it, write service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
@@ -58,7 +58,7 @@ describe('service', () => {
         pidFile: '/srv/x/nginx.pid',
         logFile: '/srv/x/error.log',
         unit: undefined,
-        startCmd: 'nginx "$@" -p /srv/x -c /srv/x/nginx.conf',
+        startCmd: 'nginx "$@" -c /srv/x/nginx.conf',
       },
     });
     const haproxy = await resource(

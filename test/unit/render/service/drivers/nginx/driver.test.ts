@@ -81,6 +81,57 @@ test('the digests cover the other files of the configuration, also those that on
   expect(await digests()).not.toEqual(before);
 });
 
+describe('an nginx outside of /etc/nginx', () => {
+  const specAt = (config: string) => ({ ...SPEC, id: config, config, checkArgs: ['-p', '-g', '-e'] });
+  beforeEach(() => void host.installed.add('nginx'));
+  const install = (options: string) =>
+    host.commands.set('nginx -V', () => ({
+      output: `nginx version: nginx/1.26.3\nconfigure arguments:${options}\n`,
+    }));
+
+  test.each([
+    [
+      '',
+      '/usr/local/nginx/conf/nginx.conf',
+      '/usr/local/nginx/logs/nginx.pid',
+      '/usr/local/nginx/logs/error.log',
+    ],
+    [
+      " --prefix='/o p' --with-cc-opt='-g --prefix=/x' --conf-path=n.conf --pid-path=/n.pid --error-log-path=stderr",
+      '/o p/n.conf',
+      '/n.pid',
+      undefined,
+    ],
+  ])('has the paths of its build with %j', async (options, config, pidFile, logFile) => {
+    install(options);
+    expect(await locate(specAt(config))).toEqual({ ...specAt(config), pidFile, logFile });
+  });
+
+  test('has the prefix of its build if it runs without -p', async () => {
+    install(' --prefix=/usr/share/nginx');
+    host.texts.set('/srv/nginx.conf', 'pid a.pid;');
+    expect(await locate(specAt('/srv/nginx.conf'))).toMatchObject({ pidFile: '/srv/a.pid' });
+    startMaster('-c /srv/nginx.conf');
+    expect(await locate(specAt('/srv/nginx.conf'))).toMatchObject({ pidFile: '/usr/share/nginx/a.pid' });
+  });
+
+  test.each([
+    [undefined, '', ['-p', '/srv']],
+    [undefined, 'load_module modules/a.so;', undefined],
+    [['nginx', '-c', '/srv/nginx.conf'], '', []],
+    ["exec nginx -p /opt -c /srv/nginx.conf -g 'daemon off;'", '', ['-p', '/opt', '-g', 'daemon off;']],
+    ['nginx -p "$DIR" -c /srv/nginx.conf', '', ['-p', '/srv']],
+    [['nginx', '-c', '/other.conf'], '', ['-p', '/srv']],
+  ])(
+    'that is stopped, with the command %j and the file %j, is checked with %j',
+    async (command, text, args) => {
+      Object.assign(host, { command });
+      host.texts.set('/srv/nginx.conf', text);
+      expect((await locate(specAt('/srv/nginx.conf'))).expectedOptions?.args).toEqual(args);
+    },
+  );
+});
+
 describe('the paths', () => {
   test.each([
     ['', '/run/nginx.pid', LOG],
