@@ -153,8 +153,8 @@ export class Instance {
     const { statements } = await readTopLevel(config, new Snapshot(this.#os, this.#cache));
     const [module] =
       statements.find(({ name, args }) => name === 'load_module' && !args[0]?.startsWith('/'))?.args ?? [];
-    if (module !== undefined && (await this.#os.files.status(resolve(prefix, module))) === undefined)
-      return undefined;
+    const found = module && (await this.#os.files.status(resolve(prefix, module)).catch(() => 'unknown'));
+    if (module !== undefined && found === undefined) return undefined;
     return { args: ['-p', prefix], wrongGuessSign: 'dlopen()' };
   }
 

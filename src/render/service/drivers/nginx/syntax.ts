@@ -27,7 +27,7 @@ export interface Selection {
 export const REFERENCE = /^(?:\w+_file|alias|js_(?:import|include|preload_object)|perl_require)$/;
 /** The directives that a change needs. */
 const KEPT = new RegExp(
-  `^(?:include|pid|access_log|error_log|user|worker_processes|http|stream|mail|upstream|listen|server_name|\\w*ssl_\\w*certificate(?:_key)?|limit_(?:req|conn)_zone|\\w+_cache_path)$|${REFERENCE.source}`,
+  `^(?:include|load_module|pid|access_log|error_log|user|worker_processes|http|stream|mail|upstream|listen|server_name|\\w*ssl_\\w*certificate(?:_key)?|limit_(?:req|conn)_zone|\\w+_cache_path)$|${REFERENCE.source}`,
 );
 /** Such a block contains a program. */
 const FOREIGN_BLOCK = /_by_(\w+)_block$/;
