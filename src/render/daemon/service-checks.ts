@@ -19,6 +19,10 @@ export class ServiceChecks {
   readonly #recheckInclusion = coalesced(async (group: ReloadGroup) => {
     if (!this.#parts.stopping.aborted) await group.recheckInclusion();
   });
+  readonly #refreshInclusion = coalesced(async (group: ReloadGroup) => {
+    await group.refreshInclusion();
+    if (group.hasWork) this.#parts.controller.wake(group.key);
+  });
   readonly #recheckWarnings = coalesced((group: ReloadGroup) => group.recheckWarnings());
   readonly #recheckNotInEffect = coalesced(async (group: ReloadGroup) => {
     if (this.#parts.stopping.aborted) return;
@@ -59,6 +63,13 @@ export class ServiceChecks {
       (group) => group.recheckInclusion(byGroup.get(group) ?? []),
       deadlineMs,
     );
+  }
+
+  /** See `ReloadGroup.refreshInclusion`. */
+  async refreshInclusion(): Promise<void> {
+    const { controller, policy } = this.#parts;
+    if (!policy.runsCommands) return;
+    await Promise.all([...controller.serviceGroups].map((group) => this.#refreshInclusion(group)));
   }
 
   /** Waits briefly for all checks, and until `deadlineMs` for the services' health. Returns whether that is known. */

@@ -52,18 +52,28 @@ export async function waitForFiles(
   return { ...applied, notices: [...notUp, ...applied.notices] };
 }
 
-/** A wait for all files reports no failure whose cause may have ended: such files get one more attempt first. */
+/**
+ * A wait for all files reports no failure whose cause may have ended: such files get one more attempt first. It also reads
+ * again which files the services include.
+ */
 async function awaitFiles(
   request: WaitRequest,
   deadlineMs: number,
-  { clock, controller, mirror, progress, stopping }: DaemonParts,
+  { clock, controller, mirror, progress, serviceChecks, stopping }: WaitParts,
 ): Promise<RenderWaitResponse> {
   const first = await progress.wait(request);
-  const files = request.includesEarlier && !first.timedOut ? [...controller.files] : [];
-  const failed = files.filter(({ finished }) => finished?.result.type === 'failedInBatch');
-  if (failed.length === 0 || stopping.aborted) return first;
+  if (!request.includesEarlier || first.timedOut || stopping.aborted) return first;
   const remainingMs = (): number => Math.max(1, deadlineMs - clock.monotonicMs());
-  const rechecked = controller.recheckFailures(failed, { from: request.revision, to: mirror.revision });
-  await withTimeout(clock, Math.min(remainingMs(), RECHECK_TIMEOUT_MS), rechecked);
-  return stopping.aborted ? first : await progress.wait({ ...request, timeoutMs: remainingMs() });
+  const files = [...controller.files];
+  const failed = files.filter(
+    ({ finished }) => finished?.result.type === 'failed' || finished?.result.type === 'failedInBatch',
+  );
+  const unused = new Set(files.filter(({ isUnused }) => isUnused));
+  const rechecks = [
+    serviceChecks.refreshInclusion(),
+    controller.recheckFailures(failed, { from: request.revision, to: mirror.revision }),
+  ];
+  await withTimeout(clock, Math.min(remainingMs(), RECHECK_TIMEOUT_MS), Promise.all(rechecks));
+  const mayDiffer = failed.length > 0 || files.some((file) => file.isUnused !== unused.has(file));
+  return mayDiffer && !stopping.aborted ? await progress.wait({ ...request, timeoutMs: remainingMs() }) : first;
 }

@@ -155,11 +155,21 @@ export class Controller {
     }
   }
 
-  /** For a caller who waits: retries those failed files in the groups of these files whose causes may have ended. */
+  /**
+   * For a caller who waits: brings forward the scheduled retries of those failed files that weren't swapped. The others are
+   * retried only if their causes may have ended, because scripts wait in a loop, and each attempt may cost a reload.
+   */
   async recheckFailures(files: readonly ManagedFile[], range: Range): Promise<void> {
-    const recheck = async (group: ReloadGroup): Promise<void> =>
-      this.markDirty(await group.recheckFailures(true), { trigger: 'retry', request: 'retry', range });
-    await Promise.all([...new Set(files.flatMap((file) => this.#groupOf.get(file) ?? []))].map(recheck));
+    const isScheduled = (file: ManagedFile): boolean =>
+      file.finished?.wasSwapped === false && this.#timers.dueAtMs(file) !== undefined;
+    this.markDirty(files.filter(isScheduled), { trigger: 'retry', range });
+    const recheck = async (group: ReloadGroup): Promise<void> => {
+      const changed = await group.recheckFailures(true);
+      if (changed.length > 0) this.markDirty(changed, { trigger: 'retry', request: 'retry', range });
+      else this.markDirty(group.bringForward(), { trigger: 'retry', range });
+    };
+    const inBatch = files.filter(({ finished }) => finished?.result.type === 'failedInBatch');
+    await Promise.all([...new Set(inBatch.flatMap((file) => this.#groupOf.get(file) ?? []))].map(recheck));
   }
 
   /** Adds, redefines and removes files, and marks them dirty for the revisions in `range`. Returns the marks of items. */

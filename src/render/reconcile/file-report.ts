@@ -32,6 +32,7 @@ export function reportOf(
     dirty,
     revision: evaluated?.keys.revision ?? 0,
     swappedAtMs: isWritten ? change?.swappedAtMs : undefined,
+    wasSwapped: dirty === undefined || change?.swappedAtMs !== undefined,
     endedAtMs,
     activation: reload && activationMethodOf(reload),
     isUsable: isKept || isWritten || isAsFound || (dirty === undefined && file.isUsable),

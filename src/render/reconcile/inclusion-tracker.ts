@@ -68,7 +68,11 @@ export class InclusionTracker {
       this.#setShadowed(files, await this.#findShadowed(files));
     }
     // If an unused file were only examined later, a link to it might be found that this reload hasn't read.
-    return batch.reloads.length > 0 && writtenFiles.some(({ isUnused }) => isUnused);
+    return batch.reloads.length > 0 && this.hasUnused;
+  }
+
+  get hasUnused(): boolean {
+    return [...this.#managedFiles].some(({ isUnused }) => isUnused);
   }
 
   async #updateInclusion(
@@ -107,6 +111,13 @@ export class InclusionTracker {
     );
     const [uses, shadowed] = [await this.#findUses(files), await this.#findShadowed(files)];
     return { generation, isComplete: some === undefined, files, uses, shadowed };
+  }
+
+  /** Like {@link readInclusion} for all files, but also if the generation is the same. Doesn't look at certificates. */
+  async rereadInclusion(): Promise<Inclusion> {
+    const { generation } = this.#service;
+    const files = [...this.#managedFiles].filter(({ record }) => record.value.applied !== undefined);
+    return { generation, isComplete: false, files, uses: await this.#findUses(files), shadowed: undefined };
   }
 
   setInclusion({ generation, isComplete, files, uses, shadowed }: Inclusion): void {

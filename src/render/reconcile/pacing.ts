@@ -29,6 +29,7 @@ import {
   afterFailure,
   afterSuccess,
   type BatchAttempt,
+  bringForward,
   dueBatch,
   forget,
   NO_RETRIES,
@@ -149,6 +150,13 @@ export class Pacing {
   /** Schedules a retry of the failed changesets, because something has changed that they may depend on. */
   reconsider(): void {
     this.#retries = reconsider(this.#retries, this.#now());
+  }
+
+  /** Returns the destinations whose retry {@link bringForward} has made due. */
+  bringForward(): readonly string[] {
+    const retries = bringForward(this.#retries, { nowMs: this.#clock.monotonicMs(), random: 0 });
+    this.#retries = retries ?? this.#retries;
+    return [...(retries?.failed.values() ?? [])].flatMap(({ dests }) => dests);
   }
 
   onSucceeded(batch: Batch): void {

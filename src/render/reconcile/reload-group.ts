@@ -394,6 +394,25 @@ export class ReloadGroup {
   }
 
   /**
+   * For a caller who waits: finds out whether the service includes its files now. A file that it has begun to include, as by a
+   * link in `sites-enabled`, is neither checked nor loaded yet, so its reload becomes due.
+   */
+  async refreshInclusion(): Promise<void> {
+    // Only a warning that may have ended is worth waiting for a reconcile.
+    if (!this.isIdle && !this.#inclusion.hasUnused) return;
+    await this.exclusively(async () => {
+      if (!this.isIdle || this.#deps.stopping.aborted) return;
+      const inclusion = await this.#inclusion.rereadInclusion();
+      const unused = inclusion.files.filter((file) => file.isUnused && this.managedFiles.get(file.dest) === file);
+      this.#inclusion.setInclusion(inclusion);
+      const included = unused.filter((file) => !file.isUnused && file.outdated === undefined);
+      if (included.length === 0) return;
+      this.#records.write(included.map(({ dest }) => ({ dest, type: 'Outdated' })));
+      this.wake();
+    });
+  }
+
+  /**
    * Looks at all files if the service has a new generation, and otherwise at those that it may not have loaded. Makes a
    * reconcile due if that shows that a reload is. Edits are left alone.
    */
@@ -442,6 +461,11 @@ export class ReloadGroup {
       }
       return supplied;
     });
+  }
+
+  /** See `Pacing.bringForward`. The caller has to mark the files dirty. */
+  bringForward(): readonly ManagedFile[] {
+    return this.isIdle ? this.#pacing.bringForward().flatMap((dest) => this.managedFiles.get(dest) ?? []) : [];
   }
 
   /** Runs one reconcile, or if the group has stalled, repeats the step that has failed. Must be called within {@link exclusively}. */

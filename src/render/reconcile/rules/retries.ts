@@ -228,6 +228,17 @@ export function reconsider(known: Retries, { nowMs }: Moment): Retries {
   return added.length === 0 ? known : { ...known, queue: ordered([...known.queue, ...added]) };
 }
 
+/**
+ * Makes the scheduled retry of a changeset due now, if its check has failed before the swap. Beside other failed changesets,
+ * it keeps its time, because each failed retry delays theirs. Returns undefined if no retry is brought forward.
+ */
+export function bringForward(known: Retries, { nowMs }: Moment): Retries | undefined {
+  const [only, ...others] = known.failed.values();
+  const [next, ...later] = known.queue;
+  if (only?.reason.code !== 'CheckFailed' || others.length > 0 || next === undefined) return undefined;
+  return { ...known, queue: [{ ...next, dueAtMs: Math.min(next.dueAtMs, nowMs) }, ...later] };
+}
+
 /** A clear result shows that the verification works, so what has failed during its outage is tried together. */
 function afterOutage(known: Retries, dueAtMs: number): Retries {
   const changesets = [...known.failed]
