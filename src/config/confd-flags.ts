@@ -1,11 +1,11 @@
 import { type FlagSet, flag } from '../lib/flags/index.js';
+import { COLOR_CHOICES } from '../lib/text/index.js';
 import {
   CONFD_DIRECTORY,
   CONFETD_DIRECTORY,
   MAX_OUTPUT_BYTES,
   PREFIX_MODES,
 } from '../render/confdir/index.js';
-import { COLOR_CHOICES } from '../render/index.js';
 import { under } from './headings.js';
 
 /** All supported backends; only `embedded` runs a member. */

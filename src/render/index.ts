@@ -59,11 +59,9 @@ export type {
 } from './reconcile/index.js';
 export { RendererSession, type SessionDeps, type SessionWaitOptions } from './session.js';
 export {
-  COLOR_CHOICES,
   type DrainQuery,
   type HostDrainState,
   type RenderSummary,
   terminal,
-  usesColor,
 } from './status/index.js';
 export type { RenderDeps } from './wiring.js';

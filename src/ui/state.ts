@@ -54,6 +54,8 @@ export const servingHost = computed(() => localStatus.value?.host ?? cluster.val
 export const fleet = signal<Fleet>(NO_FLEET);
 /** The newest changes of keys; undefined until they are loaded. */
 export const changes = signal<readonly HistoryChange[] | undefined>(undefined);
+/** How often the user has saved keys on this page. */
+export const saves = signal(0);
 /** The serving host's time. It is updated with each refresh, and relative times follow it. */
 export const now = signal(serverTime());
 

@@ -21,7 +21,9 @@ export function onTerminal(
   { columns = 200, rows = 50, ...options }: TerminalSize & ChildOptions = {},
 ): Child {
   const whole = `stty cols ${columns} rows ${rows}; echo "PID $$."; ${line}`;
-  return new Child(SCRIPT, ['-qefc', whole, '/dev/null'], options);
+  // The terminal has colors, whatever the one has on which the tests run.
+  const env = { TERM: 'xterm', NO_COLOR: '', ...options.env };
+  return new Child(SCRIPT, ['-qefc', whole, '/dev/null'], { ...options, env });
 }
 
 export async function pidOf(terminal: Child): Promise<number> {

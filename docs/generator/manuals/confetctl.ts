@@ -114,7 +114,7 @@ export async function confetctlManual(): Promise<Manual> {
       section(
         'Global flags',
         paragraph(
-          'Every command takes these flags. You can also set them in the environment: --endpoints is `CONFETCTL_ENDPOINTS` or `ETCDCTL_ENDPOINTS`. The command line takes precedence. confetctl warns if one value overrides another, or if a flag is given twice.',
+          'Every command takes these flags. You can also set them in the environment: --endpoints is `CONFETCTL_ENDPOINTS` or `ETCDCTL_ENDPOINTS`. The command line takes precedence. `NO_COLOR=1` turns colors off. confetctl warns if one value overrides another, or if a flag is given twice.',
         ),
         terms(flagRows(GLOBAL_FLAGS)),
       ),

@@ -31,7 +31,7 @@ export const ASCII_INDICATORS: Indicators = {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-interface Terminal {
+export interface Terminal {
   readonly isTerminal: boolean;
   readonly env: Environment;
 }

@@ -13,6 +13,7 @@ import {
 import { ConfetdError } from '../../lib/index.js';
 import { writeStderr } from '../../lib/log/index.js';
 import { NodeClock } from '../../lib/node/index.js';
+import { usesColor } from '../../lib/text/index.js';
 import {
   formatProblem,
   isPrinted,
@@ -21,7 +22,7 @@ import {
   readsStandardInput,
   requireDefinitions,
 } from '../../render/confdir/index.js';
-import { type RenderDeps, usesColor } from '../../render/index.js';
+import { type RenderDeps } from '../../render/index.js';
 import {
   changedDests,
   Keyless,
@@ -200,7 +201,8 @@ export async function runRender(
   const finish = async (result: Parameters<typeof writeOutputs>[0], withDeps: RenderDeps) => {
     if (!isFromArguments || disk) return report(result);
     progress.done();
-    return report(await writeOutputs(result, withDeps, { strict, signal }));
+    const color = usesColor(flags.color, process.stderr.isTTY === true, process.env);
+    return report(await writeOutputs(result, withDeps, { strict, color, signal }));
   };
 
   const renderFromBackend = async () => {

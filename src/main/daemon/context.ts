@@ -22,7 +22,7 @@ import {
   writeStderr,
 } from '../../lib/log/index.js';
 import { NodeClock } from '../../lib/node/index.js';
-import { usesColor } from '../../render/index.js';
+import { usesColor } from '../../lib/text/index.js';
 import { Lifecycle } from './lifecycle.js';
 import { untrustedDirectoryWarnings } from './privilege-warnings.js';
 import { connectToSystemd, withStateDirectory } from './systemd.js';

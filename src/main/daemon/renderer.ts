@@ -12,6 +12,7 @@ import {
   StaleLists,
 } from '../../fleet/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
+import { usesColor } from '../../lib/text/index.js';
 import { storeOf } from '../../render/backends/index.js';
 import { type RenderEvent, terminal } from '../../render/index.js';
 import { clusterPosition, memberPosition, newestClusterRevision } from '../adapters/store-position.js';
@@ -50,7 +51,11 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     context,
   );
   const show = isInteractive
-    ? terminal({ write: progress.print, color: true, cwd: process.cwd() })
+    ? terminal({
+        write: progress.print,
+        color: usesColor(flags.color, true, process.env),
+        cwd: process.cwd(),
+      })
     : undefined;
   // A proxy can read from a cluster with authentication only if it logs in.
   const isAuthEnabled = () => member?.authRules.isEnabled ?? flags.username !== '';

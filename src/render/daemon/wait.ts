@@ -75,5 +75,7 @@ async function awaitFiles(
   ];
   await withTimeout(clock, Math.min(remainingMs(), RECHECK_TIMEOUT_MS), Promise.all(rechecks));
   const mayDiffer = failed.length > 0 || files.some((file) => file.isUnused !== unused.has(file));
-  return mayDiffer && !stopping.aborted ? await progress.wait({ ...request, timeoutMs: remainingMs() }) : first;
+  return mayDiffer && !stopping.aborted
+    ? await progress.wait({ ...request, timeoutMs: remainingMs() })
+    : first;
 }

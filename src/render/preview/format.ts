@@ -1,6 +1,5 @@
 import pc from 'picocolors';
-import { printable, printableLine } from '../../lib/text/index.js';
-import { colored } from '../status/index.js';
+import { colored, printable, printableLine } from '../../lib/text/index.js';
 import type { Difference } from './compare.js';
 import type { KeyChange } from './key-changes.js';
 import type { PreviewFile } from './previewer.js';

@@ -403,7 +403,9 @@ export class ReloadGroup {
     await this.exclusively(async () => {
       if (!this.isIdle || this.#deps.stopping.aborted) return;
       const inclusion = await this.#inclusion.rereadInclusion();
-      const unused = inclusion.files.filter((file) => file.isUnused && this.managedFiles.get(file.dest) === file);
+      const unused = inclusion.files.filter(
+        (file) => file.isUnused && this.managedFiles.get(file.dest) === file,
+      );
       this.#inclusion.setInclusion(inclusion);
       const included = unused.filter((file) => !file.isUnused && file.outdated === undefined);
       if (included.length === 0) return;
@@ -465,7 +467,9 @@ export class ReloadGroup {
 
   /** See `Pacing.bringForward`. The caller has to mark the files dirty. */
   bringForward(): readonly ManagedFile[] {
-    return this.isIdle ? this.#pacing.bringForward().flatMap((dest) => this.managedFiles.get(dest) ?? []) : [];
+    return this.isIdle
+      ? this.#pacing.bringForward().flatMap((dest) => this.managedFiles.get(dest) ?? [])
+      : [];
   }
 
   /** Runs one reconcile, or if the group has stalled, repeats the step that has failed. Must be called within {@link exclusively}. */

@@ -8,7 +8,6 @@
 
 export { changeWarnings } from './change-warnings.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.js';
-export { COLOR_CHOICES, colored, usesColor } from './diff-colors.js';
 export { type DrainQuery, type HostDrainState, observeDrain } from './drain.js';
 export { encodeReason } from './encode.js';
 export { hookEvent, withHookOutcomes, withHooks } from './hooks.js';

@@ -1,8 +1,7 @@
 import { relative } from 'node:path';
 import pc from 'picocolors';
-import { printableData, truncatedList } from '../../lib/text/index.js';
+import { colored, printableData, truncatedList } from '../../lib/text/index.js';
 import type { RenderEvent, ServiceSummary } from '../model/index.js';
-import { colored } from './diff-colors.js';
 
 export interface TerminalOptions {
   readonly write: (text: string) => void;

@@ -204,77 +204,85 @@ test.skipIf(!peers('nginx'))(
   },
 );
 
-describe.skipIf(!peers('nginx')).each([[['--local']], [[]]])('`confetctl wait` with the flags %j', (flags) => {
-  /** Returns the status code with which the site answers. */
-  const statusCode = async (port: number) => (await fetch(`http://127.0.0.1:${port}/`)).status;
-  const answering = (port: number): string => `server { listen 127.0.0.1:${port}; return 204; }`;
+describe.skipIf(!peers('nginx')).each([[['--local']], [[]]])(
+  '`confetctl wait` with the flags %j',
+  (flags) => {
+    /** Returns the status code with which the site answers. */
+    const statusCode = async (port: number) => (await fetch(`http://127.0.0.1:${port}/`)).status;
+    const answering = (port: number): string => `server { listen 127.0.0.1:${port}; return 204; }`;
 
-  async function start(directory: string) {
-    const daemon = await startDaemon(directory);
-    const wait = () => daemon.confetctl('wait', '--strict', ...flags);
-    /** Expects that a loop of waits ends with `code` each time, and causes no reload. */
-    const expectIdleLoop = async (code: number): Promise<void> => {
-      const reloads = async (): Promise<unknown> => {
-        const { resources } = JSON.parse((await daemon.confetctl('status', '--local', '-w', 'json')).stdout);
-        return resources.map((one: Record<string, number>) => [one.swaps, one.reloads, one.failed_reloads]);
+    async function start(directory: string) {
+      const daemon = await startDaemon(directory);
+      const wait = () => daemon.confetctl('wait', '--strict', ...flags);
+      /** Expects that a loop of waits ends with `code` each time, and causes no reload. */
+      const expectIdleLoop = async (code: number): Promise<void> => {
+        const reloads = async (): Promise<unknown> => {
+          const { resources } = JSON.parse(
+            (await daemon.confetctl('status', '--local', '-w', 'json')).stdout,
+          );
+          return resources.map((one: Record<string, number>) => [one.swaps, one.reloads, one.failed_reloads]);
+        };
+        const before = await reloads();
+        for (let count = 0; count < 5; count++) expect(await wait()).toMatchObject({ code });
+        expect(await reloads()).toEqual(before);
       };
-      const before = await reloads();
-      for (let count = 0; count < 5; count++) expect(await wait()).toMatchObject({ code });
-      expect(await reloads()).toEqual(before);
-    };
-    return { ...daemon, wait, expectIdleLoop };
-  }
+      return { ...daemon, wait, expectIdleLoop };
+    }
 
-  test('succeeds as soon as a missing directory exists, and once a site is linked', async () => {
-    const { directory } = await nginxHost('sites-available');
-    rmSync(join(directory, 'sites-available'), { recursive: true });
-    const { confetctl, wait, expectIdleLoop } = await start(directory);
-    const port = await claimPort();
-    await confetctl('put', '/a', answering(port));
-    // Each failure doubles the delay of the timer, so it can't be the timer that writes the files below.
-    await expectIdleLoop(1);
+    test('succeeds as soon as a missing directory exists, and once a site is linked', async () => {
+      const { directory } = await nginxHost('sites-available');
+      rmSync(join(directory, 'sites-available'), { recursive: true });
+      const { confetctl, wait, expectIdleLoop } = await start(directory);
+      const port = await claimPort();
+      await confetctl('put', '/a', answering(port));
+      // Each failure doubles the delay of the timer, so it can't be the timer that writes the files below.
+      await expectIdleLoop(1);
 
-    mkdirSync(join(directory, 'sites-available'));
-    const written = await confetctl('wait', ...flags);
-    expect(written).toMatchObject({ code: 0, stderr: expect.stringContaining("doesn't include this file") });
-    await expectIdleLoop(1);
+      mkdirSync(join(directory, 'sites-available'));
+      const written = await confetctl('wait', ...flags);
+      expect(written).toMatchObject({
+        code: 0,
+        stderr: expect.stringContaining("doesn't include this file"),
+      });
+      await expectIdleLoop(1);
 
-    symlinkSync('../sites-available/a', join(directory, 'enabled/a'));
-    symlinkSync('../sites-available/b', join(directory, 'enabled/b'));
-    expect(await wait()).toMatchObject({ code: 0, stderr: '' });
-    expect(await statusCode(port)).toBe(204);
-    await expectIdleLoop(0);
+      symlinkSync('../sites-available/a', join(directory, 'enabled/a'));
+      symlinkSync('../sites-available/b', join(directory, 'enabled/b'));
+      expect(await wait()).toMatchObject({ code: 0, stderr: '' });
+      expect(await statusCode(port)).toBe(204);
+      await expectIdleLoop(0);
 
-    rmSync(join(directory, 'enabled/a'));
-    expect(await wait()).toMatchObject({ code: 1, stderr: expect.stringContaining("doesn't include") });
-  });
+      rmSync(join(directory, 'enabled/a'));
+      expect(await wait()).toMatchObject({ code: 1, stderr: expect.stringContaining("doesn't include") });
+    });
 
-  test('fails once an invalid site is linked', async () => {
-    const { directory } = await nginxHost('sites-available');
-    const { confetctl, put, expectIdleLoop } = await start(directory);
-    await put('/a', 'server { nonsense on; }');
-    symlinkSync('../sites-available/a', join(directory, 'enabled/a'));
-    const { code, stdout, stderr } = await confetctl('wait', ...flags);
-    expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('nonsense')]);
-    await expectIdleLoop(1);
-  });
+    test('fails once an invalid site is linked', async () => {
+      const { directory } = await nginxHost('sites-available');
+      const { confetctl, put, expectIdleLoop } = await start(directory);
+      await put('/a', 'server { nonsense on; }');
+      symlinkSync('../sites-available/a', join(directory, 'enabled/a'));
+      const { code, stdout, stderr } = await confetctl('wait', ...flags);
+      expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('nonsense')]);
+      await expectIdleLoop(1);
+    });
 
-  test('repeats a check that has failed before the swap, but not a change that was rolled back', async () => {
-    const gate = join(scratch(), 'gate');
-    const attempts = join(scratch(), 'attempts');
-    const commands = `check_cmd = "test -e ${gate}"\nverify_cmd = "echo >> ${attempts}; ! grep -q wrong {{.dest}}"`;
-    const { directory } = await nginxHost('enabled', commands);
-    const { put, wait, expectIdleLoop } = await start(directory);
-    await expectIdleLoop(1);
-    writeFiles(dirname(gate), { gate: '' });
-    expect(await wait()).toMatchObject({ code: 0 });
+    test('repeats a check that has failed before the swap, but not a change that was rolled back', async () => {
+      const gate = join(scratch(), 'gate');
+      const attempts = join(scratch(), 'attempts');
+      const commands = `check_cmd = "test -e ${gate}"\nverify_cmd = "echo >> ${attempts}; ! grep -q wrong {{.dest}}"`;
+      const { directory } = await nginxHost('enabled', commands);
+      const { put, wait, expectIdleLoop } = await start(directory);
+      await expectIdleLoop(1);
+      writeFiles(dirname(gate), { gate: '' });
+      expect(await wait()).toMatchObject({ code: 0 });
 
-    expect(await put('/a', '# wrong')).toMatchObject({ code: 1 });
-    const before = readFileSync(attempts, 'utf8');
-    await expectIdleLoop(1);
-    expect(readFileSync(attempts, 'utf8')).toBe(before);
-  });
-});
+      expect(await put('/a', '# wrong')).toMatchObject({ code: 1 });
+      const before = readFileSync(attempts, 'utf8');
+      await expectIdleLoop(1);
+      expect(readFileSync(attempts, 'utf8')).toBe(before);
+    });
+  },
+);
 
 test.skipIf(!peers('haproxy'))(
   'a warning of HAProxy stays the same although its line and its file move',

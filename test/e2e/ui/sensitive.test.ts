@@ -95,4 +95,16 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     await page.getByRole('button', { name: 'Show value' }).waitFor();
     expect(await pageText(opened)).not.toContain(MARKER);
   });
+
+  test('are the only ones that a search masks, and its list follows a save', async () => {
+    await using opened = await open('#keys=/web/port');
+    const { page } = opened;
+    await page.getByRole('searchbox').fill('/');
+    await page.getByRole('link', { name: '/db/password ••••••' }).waitFor();
+    await page.getByRole('link', { name: '/web/port 8080' }).waitFor();
+    await page.getByRole('button', { name: 'Edit' }).click();
+    await page.getByRole('textbox').fill('9090');
+    await page.getByRole('button', { name: 'Save', exact: true }).click();
+    await page.getByRole('link', { name: '/web/port 9090' }).waitFor();
+  });
 });

@@ -1,4 +1,11 @@
-import { type GoJson, plural, printableLine } from '../../../lib/text/index.js';
+import {
+  type Colors,
+  colored,
+  type GoJson,
+  plural,
+  printable,
+  printableLine,
+} from '../../../lib/text/index.js';
 import {
   PreviewedFile_Effect as Effect,
   type PreviewedFile,
@@ -25,16 +32,17 @@ export interface SkippedCheck {
 
 const OVERWRITES_EDIT = 'warning: the file was edited by hand, and the edit would be overwritten';
 
-/** Formats one line for each key, such as `~ /app/port  "80" → "8080"`. */
-export function changesText(changes: readonly KeyChange[], isMasked: IsMasked): string {
+/** Formats one printable line for each key, such as `~ /app/port  "80" → "8080"`. */
+export function changesText(changes: readonly KeyChange[], isMasked: IsMasked, colors: Colors): string {
   const line = ({ key, before, value }: KeyChange): string => {
     const values = isMasked(key) ? [MASK] : Object.values(excerpts(before?.value, value, goQuote));
     return `${signOf({ key, before, value })} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}`;
   };
-  return asLines(changes.map(line));
+  const paints = { '+': colors.green, '-': colors.red, '~': colors.yellow };
+  return asLines(changes.map((change) => paints[signOf(change)](printable(line(change)))));
 }
 
-export function signOf({ before, value }: KeyChange): string {
+export function signOf({ before, value }: KeyChange): '+' | '-' | '~' {
   return value === undefined ? '-' : before === undefined ? '+' : '~';
 }
 
@@ -47,14 +55,18 @@ export function changesJson(changes: readonly KeyChange[], isMasked: IsMasked): 
   }));
 }
 
-export function checkText(outcome: CheckOutcome): string {
-  if (outcome.type !== 'checked') return `\nnothing was checked: ${outcome.reason}\n`;
+/** In the result, only the colors are control characters. */
+export function checkText(outcome: CheckOutcome, colors: Colors): string {
+  if (outcome.type !== 'checked') return `\nnothing was checked: ${printable(outcome.reason)}\n`;
   const { files, errors, unreadKeys, host } = outcome.response;
   const failed = files.flatMap(({ dest, effect, problem }) =>
     problem && effect === Effect.UNCHANGED ? dest : [],
   );
   const unread = unreadKeys.length === 0 ? [] : [unreadText(unreadKeys, `on ${host}`, failed)];
-  const sections = [...files.map(fileLines), errors, unread, summaryLines(outcome.response)];
+  const sections = [
+    ...files.map((file) => fileLines(file, colors)),
+    ...[errors, unread, summaryLines(outcome.response)].map((lines) => lines.map((line) => printable(line))),
+  ];
   return sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
 }
 
@@ -71,37 +83,41 @@ const RESULTS: Readonly<Record<number, string>> = {
   [Result.FAILED]: 'check FAILED',
 };
 
-function fileLines({
-  dest,
-  effect,
-  problem,
-  skipped,
-  warnings,
-  check,
-  diff,
-  diffIsPrivate,
-  diffIsForeign,
-  overwritesEdit,
-  sensitive,
-}: PreviewedFile): string[] {
+function fileLines(
+  {
+    dest,
+    effect,
+    problem,
+    skipped,
+    warnings,
+    check,
+    diff,
+    diffIsPrivate,
+    diffIsForeign,
+    overwritesEdit,
+    sensitive,
+  }: PreviewedFile,
+  colors: Colors,
+): string[] {
   const result = RESULTS[check?.result ?? Result.UNCHECKED] ?? 'not checked';
   const verdict = check?.detail ? `${result}: ${check.detail}` : result;
   const needsNoCheck =
     effect === Effect.UNCHANGED &&
     RESULTS[check?.result ?? Result.UNCHECKED] === undefined &&
     !check?.unavailable;
-  const details = [
-    sensitive
-      ? '(no diff is shown: the file is sensitive, by its setting, its mode, its directory or its backend)'
-      : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
-        ? `(no diff is shown: that requires a user${diffIsForeign ? ' who may read all keys' : ''}, or root on the host of the file)`
-        : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, ''),
+  const difference = sensitive
+    ? '(no diff is shown: the file is sensitive, by its setting, its mode, its directory or its backend)'
+    : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
+      ? `(no diff is shown: that requires a user${diffIsForeign ? ' who may read all keys' : ''}, or root on the host of the file)`
+      : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, '');
+  const remarks = [
     problem?.message ?? '',
     effect === Effect.FAILED || needsNoCheck ? '' : verdict,
     skipped?.message ?? '',
     ...warnings.map((warning) => `warning: ${warning}`),
     overwritesEdit ? OVERWRITES_EDIT : '',
   ];
+  const details = [colored(difference, colors), ...remarks.map((text) => printable(text))];
   return [
     `${printableLine(shortenPath(dest))} ${EFFECTS[effect] ?? 'would change'}`,
     ...details

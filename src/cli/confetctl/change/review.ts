@@ -5,6 +5,7 @@ import { codeOf, messageOf } from '../../../lib/index.js';
 import { humanBytes } from '../../../lib/text/index.js';
 import { type Finding, findingOfProposal, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
+import { colorsOf } from '../../output/colors.js';
 import { formatElapsed } from '../../progress.js';
 import type { Invocation } from '../invocation/command.js';
 import type { Report } from '../invocation/report.js';
@@ -52,7 +53,9 @@ export async function review(
     ...files.flatMap((file) => (file.sensitive ? file.subtrees : [])),
   ];
   const isMasked = masking(sensitive);
-  await report(changesText(changes, isMasked) + checkText(outcome), {
+  const colors = colorsOf(invocation.deps);
+  const text = changesText(changes, isMasked, colors) + checkText(outcome, colors);
+  await report(colors.isColorSupported ? Buffer.from(text) : text, {
     keys: changesJson(changes, isMasked),
     check: checkJson(outcome),
   });

@@ -6,6 +6,7 @@ import { codeOf, messageOf } from '../../../lib/index.js';
 import { type GoJsonObject, printableLine } from '../../../lib/text/index.js';
 import type { RenderStatusResponse } from '../../../proto/generated/render.js';
 import { failure, NoRendererError } from '../../exit-error.js';
+import { type Paint, painted } from '../../output/colors.js';
 import { fieldLine } from '../../output/fields.js';
 import { jsonLine } from '../../output/json-line.js';
 import { goQuote } from '../../output/text.js';
@@ -68,6 +69,8 @@ export interface Section {
   readonly preface?: string;
   /** An object with `-w json`, and otherwise text. */
   readonly output: string | GoJsonObject;
+  /** Colors the text on a terminal. */
+  readonly paint?: Paint | undefined;
   /** Called after the output is printed. Throws if the command fails because of this host. */
   readonly check?: () => void | Promise<void>;
 }
@@ -86,9 +89,11 @@ export async function printSections(
   if (format === 'json' && isSeveral) await invocation.print(jsonLine(results.map(resultJson)));
   let hasFailed = results.some(({ is }) => is === 'failed') || results.every(({ is }) => is === 'absent');
   for (const [index, result] of results.entries()) {
-    if (format !== 'json')
-      await invocation.print((index > 0 ? '\n' : '') + resultText(result, invocation, isSeveral));
-    else if (!isSeveral && result.is === 'done') await invocation.print(jsonLine(resultJson(result)));
+    if (format !== 'json') {
+      const text = (index > 0 ? '\n' : '') + resultText(result, invocation, isSeveral);
+      const paint = result.is === 'done' ? result.value.paint : undefined;
+      await invocation.print(painted(text, paint, invocation.deps));
+    } else if (!isSeveral && result.is === 'done') await invocation.print(jsonLine(resultJson(result)));
     try {
       if (result.is === 'done') await result.value.check?.();
       else if (!isSeveral) throw result.error;

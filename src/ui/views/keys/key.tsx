@@ -1,6 +1,5 @@
 import { useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
-import { inKeyRanges } from '../../../render/backends/index.js';
 import { fetchHistory, type HistoryChange, type HistoryPage } from '../../api/history.js';
 import { type KeyValue, readRange } from '../../api/kv.js';
 import { isSensitive, setMasked } from '../../masking.js';
@@ -10,7 +9,7 @@ import { formatJson } from '../../model/json.js';
 import { formatList } from '../../model/text.js';
 import { pendingEditOf, pendingEdits, removePendingEdit } from '../../pending-edits.js';
 import { linkTo } from '../../route.js';
-import { changes, hosts, localStatus, servingHost, session } from '../../state.js';
+import { changes, hosts, session } from '../../state.js';
 import { ChangeTable, LoadOlderButton } from '../changes.js';
 import { useAsync } from '../hooks.js';
 import { MaskedValue } from '../masked.js';
@@ -28,7 +27,7 @@ interface OpenEdit {
 /** Longer values are truncated, because a browser takes seconds to lay out megabytes. */
 const MAX_BYTES = 20_000;
 
-/** One key: its value, the files that may use it, and its history. */
+/** One key: its value and its history. */
 export function KeyDetails({ name }: { readonly name: ByteString }) {
   const openEdit = useSignal<OpenEdit | undefined>(undefined);
   // The key is read again after a change of any key, because the list of recent changes can miss some under heavy load.
@@ -54,7 +53,6 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
         <h1>
           <code title={displayLine(name, 2_000)}>{displayLine(name)}</code>
         </h1>
-        <UsedIn name={name} />
         <Skipped name={name} />
         {error !== '' && <p class="failed">{error}</p>}
         {openEdit.value !== undefined ? (
@@ -116,29 +114,6 @@ function Skipped({ name }: { readonly name: ByteString }) {
     <p class="warning">
       Warning: this key is skipped on {formatList(names)}, because its name or its value isn’t valid.{' '}
       <a {...linkTo({ view: 'host', host: names[0] ?? '' })}>See why</a>.
-    </p>
-  );
-}
-
-function UsedIn({ name }: { readonly name: ByteString }) {
-  const key = decodeUtf8(name);
-  const files = (localStatus.value?.resources ?? []).filter(
-    ({ subtrees }) => key !== undefined && inKeyRanges(subtrees, key),
-  );
-  if (files.length === 0) return null;
-  const host = servingHost.value;
-  return (
-    <p class="muted">
-      May be used in{' '}
-      {files.length > 3
-        ? `${files.length} files`
-        : files.map(({ dest }, index) => (
-            <>
-              {index > 0 && ', '}
-              <a {...linkTo({ view: 'file', host, dest })}>{dest}</a>
-            </>
-          ))}
-      .
     </p>
   );
 }

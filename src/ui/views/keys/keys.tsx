@@ -4,7 +4,7 @@ import { clampToDirectory, listDirectory, searchKeys, type TreeEntry } from '../
 import { isMasked } from '../../masking.js';
 import { displayLine, encodeUtf8 } from '../../model/bytes.js';
 import { linkTo, selectedKey } from '../../route.js';
-import { changes, session } from '../../state.js';
+import { changes, saves, session } from '../../state.js';
 import { Search } from '../controls.js';
 import { useAsync } from '../hooks.js';
 import { MASK } from '../masked.js';
@@ -175,7 +175,8 @@ const DEBOUNCE_MS = 250;
 function SearchResults({ text, ranges }: { readonly text: string; readonly ranges: readonly KeyRange[] }) {
   const { value: result, error } = useAsync(
     (signal) => searchKeys(encodeUtf8(text), ranges, signal),
-    [text],
+    // A search may read all keys, so other clients' changes don't repeat it.
+    [text, saves.value],
     DEBOUNCE_MS,
   );
   if (error !== '') return <p class="failed">{error}</p>;

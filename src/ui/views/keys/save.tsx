@@ -5,7 +5,7 @@ import { GRPC_CODE, RpcError } from '../../api/gateway.js';
 import { compareAndSwap, type KeyValue, type KeyWrite } from '../../api/kv.js';
 import { fetchCheck, fetchPreview, isRejectedPreview, type Preview } from '../../api/render.js';
 import { displayLine } from '../../model/bytes.js';
-import { connection } from '../../state.js';
+import { connection, saves } from '../../state.js';
 import { ErrorAlert } from '../controls.js';
 import { errorMessage, useAction, useAsync } from '../hooks.js';
 import { ShortValue } from '../masked.js';
@@ -71,6 +71,7 @@ export function SaveForm({ writes, label, onConflict, onSaved, close, children }
     if (shownId.current !== writesId) return;
     const current = await compareAndSwap(writes);
     if (current === undefined) {
+      saves.value++;
       onSaved?.();
       return close();
     }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { usesColor } from '../../../../src/lib/text/colors.js';
 import { unifiedDiff, WHOLE } from '../../../../src/render/status/diff.js';
-import { usesColor } from '../../../../src/render/status/diff-colors.js';
 
 const text = (value: string): Buffer => Buffer.from(value);
 

@@ -2,6 +2,7 @@ import { flag } from '../../../../lib/flags/index.js';
 import type { RenderStatusResponse } from '../../../../proto/generated/render.js';
 import { isInvalidList, mainSteps, stateName } from '../../../../proto/index.js';
 import { EXIT, ExitError, failure } from '../../../exit-error.js';
+import { paintIndicators, paintStateCells } from '../../../output/colors.js';
 import { chooseIndicators } from '../../../output/layout.js';
 import { FILE_HELP, matchFiles } from '../../files/selection.js';
 import { LOCAL_FLAG } from '../../hosts/scope.js';
@@ -89,7 +90,8 @@ export const status = command({
           args.length === 0 ? driftText(hosts) : '',
         );
       }
-      return { check, output: joinParagraphs(paragraphs) };
+      const paint = isTable ? paintStateCells : paintIndicators(indicators);
+      return { check, paint, output: joinParagraphs(paragraphs) };
     });
   },
 });

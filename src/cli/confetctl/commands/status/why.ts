@@ -1,4 +1,6 @@
 import { flag } from '../../../../lib/flags/index.js';
+import { colored } from '../../../../lib/text/index.js';
+import { paintIndicators } from '../../../output/colors.js';
 import { chooseIndicators } from '../../../output/layout.js';
 import { textOrJson } from '../../../output/printer.js';
 import { abbreviateList } from '../../../progress.js';
@@ -46,13 +48,17 @@ export const why = command({
     const explainOwn = async (daemon: AskedDaemon, name = mostSevere(daemon.status)) => {
       const { status, connection } = daemon;
       if (name === undefined) {
-        const text = statusText(status, deps.clock.wallMs(), chooseIndicators(deps), connection);
-        return { output: isJson ? responseJson(status) : text, isShown: shownBy(status) };
+        const indicators = chooseIndicators(deps);
+        const text = statusText(status, deps.clock.wallMs(), indicators, connection);
+        const paint = paintIndicators(indicators);
+        return { output: isJson ? responseJson(status) : text, paint, isShown: shownBy(status) };
       }
       const dests = [name, ...matchFiles(status.resources, name).map(({ dest }) => dest)];
       const isShown: IsShown = ({ host, dest, reason }) =>
         host === status.host && (dests.includes(dest) || reason.message === status.sourceError);
-      return { output: await explain(daemon, name, { limit, reveal, isJson }, deps.clock), isShown };
+      const output = await explain(daemon, name, { limit, reveal, isJson }, deps.clock);
+      // Only the lines of the diff, which needs --reveal, begin with a sign.
+      return { output, paint: reveal ? colored : undefined, isShown };
     };
 
     await showOverview(invocation, { local, limit: DETAILS_LIMIT }, async (overview) => {
@@ -73,7 +79,10 @@ export const why = command({
       const none =
         describeStopped(selection.hosts) ??
         `no ${own ? 'other ' : ''}host reports a problem${argument === undefined ? '' : ` with ${argument}`}\n`;
-      return { output: joinParagraphs([output, text || (isAlone || !isComplete ? '' : none)]) };
+      return {
+        output: joinParagraphs([output, text || (isAlone || !isComplete ? '' : none)]),
+        paint: own?.paint,
+      };
     });
   },
 });

@@ -117,10 +117,11 @@ export async function showOverview(
     const isComplete = error === undefined;
     const troubles = troublesOf(reports, ofMembers, daemon !== undefined);
     const hosts = daemon === undefined ? reports.hosts : withOwnStatus(reports.hosts, daemon.status);
-    const { output, check } = await show({ daemon, hosts, isComplete, space, troubles, connection });
+    const { output, paint, check } = await show({ daemon, hosts, isComplete, space, troubles, connection });
     return {
       preface: troublesText(troubles, format),
       output: typeof output === 'string' ? output : { troubles: troublesJson(troubles), ...output },
+      paint,
       async check() {
         await printIgnored(invocation, ignored);
         for (const warning of space.warnings) await invocation.deps.stderr(`warning: ${warning}\n`);

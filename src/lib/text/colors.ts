@@ -1,5 +1,7 @@
 import type pc from 'picocolors';
-import { printable } from '../../lib/text/index.js';
+import { printable } from './printable.js';
+
+export type Colors = ReturnType<typeof pc.createColors>;
 
 /** `true` and `false` allow the flag to be used as a boolean one. */
 export const COLOR_CHOICES = ['auto', 'always', 'never', 'true', 'false'] as const;
@@ -15,7 +17,7 @@ export function usesColor(
 }
 
 /** Colors a unified diff for a terminal. */
-export function colored(diff: string, c: ReturnType<typeof pc.createColors>): string {
+export function colored(diff: string, c: Colors): string {
   const paint = (line: string): string => {
     if (line.startsWith('---') || line.startsWith('+++')) return c.dim(line);
     if (line.startsWith('@@')) return c.cyan(line);
