@@ -13,11 +13,7 @@ import { isFailure } from '../../success/index.js';
 export async function writeOutputs(
   result: RenderCommandOutput & { readonly snapshot: Snapshot },
   deps: RenderDeps,
-  {
-    strict,
-    color,
-    signal,
-  }: { readonly strict: boolean; readonly color: boolean; readonly signal: AbortSignal },
+  { strict, signal }: { readonly strict: boolean; readonly signal: AbortSignal },
 ): Promise<RenderCommandOutput> {
   const files = result.files.map(({ file }) => file);
   const hasFailed = files.some(
@@ -26,7 +22,7 @@ export async function writeOutputs(
   const resources = files.map(({ resource }) => resource).filter((resource) => !isPrinted(resource));
   if (hasFailed || resources.length === 0) return result;
 
-  const show = terminal({ write: (text) => writeStderr(Buffer.from(text)), color, cwd: process.cwd() });
+  const show = terminal({ write: writeStderr, color: false, cwd: process.cwd() });
   const source = { load: () => Promise.resolve(result.snapshot), history: undefined };
   // The caller prints the errors and warnings.
   const written = await renderOnce(

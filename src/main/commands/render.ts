@@ -201,8 +201,7 @@ export async function runRender(
   const finish = async (result: Parameters<typeof writeOutputs>[0], withDeps: RenderDeps) => {
     if (!isFromArguments || disk) return report(result);
     progress.done();
-    const color = usesColor(flags.color, process.stderr.isTTY === true, process.env);
-    return report(await writeOutputs(result, withDeps, { strict, color, signal }));
+    return report(await writeOutputs(result, withDeps, { strict, signal }));
   };
 
   const renderFromBackend = async () => {

@@ -69,7 +69,6 @@ describe.skipIf(!hasTerminals).each([
   ['a daemon', '--confdir . --backend file --file keys.json'],
   ['a one-shot run', '--onetime --confdir . --backend file --file keys.json'],
   ['render --diff', 'render --diff --confdir . --mock keys.json'],
-  ['render --template', 'render --template templates/a.tmpl:a.conf --mock keys.json'],
 ])('the diff of %s', (_name, args) => {
   test.each(['', '1'])('with NO_COLOR=%j', async (NO_COLOR) => {
     const terminal = onTerminal(`exec ${inShell(CONFETD)} ${args}`, { cwd: confdir(), env: { NO_COLOR } });

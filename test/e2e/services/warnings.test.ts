@@ -269,7 +269,7 @@ describe.skipIf(!peers('nginx')).each([[['--local']], [[]]])(
     test('repeats a check that has failed before the swap, but not a change that was rolled back', async () => {
       const gate = join(scratch(), 'gate');
       const attempts = join(scratch(), 'attempts');
-      const commands = `check_cmd = "test -e ${gate}"\nverify_cmd = "echo >> ${attempts}; ! grep -q wrong {{.dest}}"`;
+      const commands = `check_cmd = "test -e ${gate} -a -e {{.src}}"\nverify_cmd = "echo >> ${attempts}; ! grep -q wrong {{.dest}}"`;
       const { directory } = await nginxHost('enabled', commands);
       const { put, wait, expectIdleLoop } = await start(directory);
       await expectIdleLoop(1);

@@ -173,3 +173,15 @@ describe.each([[['a']], [['a', 'b']], [['a', 'b', 'c']]])('the broken sites %j',
     expect(rig.ran.length - changes).toBeLessThanOrEqual(minutes * broken.length);
   });
 });
+
+it('a wait brings forward the retry of a main file that has failed its check before the swap', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
+  rig.template('a', '$/a');
+  await rig.start(resource('a', { ...WEB, checkCmd: 'check {{.src}}', combinedVerifyCmd: 'verify' }));
+  rig.onRun = () => 1;
+  await rig.put({ '/a': '2' });
+  expect(await failuresOfWait(rig)).toBe(1);
+  rig.onRun = () => 0;
+  expect(await failuresOfWait(rig)).toBe(0);
+  expect(rig.service.running?.a).toBe('2');
+});
