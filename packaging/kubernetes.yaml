@@ -78,6 +78,7 @@ spec:
           startupProbe: { httpGet: { path: /livez, port: metrics }, periodSeconds: 2, failureThreshold: 150 }
           livenessProbe: { httpGet: { path: /livez, port: metrics }, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: metrics }, timeoutSeconds: 5, periodSeconds: 5 }
+          # Enough for a busy member with a small store. See docs/how-to/install.md#memory.
           resources: { requests: { cpu: 100m, memory: 256Mi } }
           securityContext:
             readOnlyRootFilesystem: true

@@ -80,6 +80,7 @@ export {
   helperVariables,
   maskVariables,
   restoreVariables,
+  snapshotEnvironment,
 } from './masked-variables.js';
 export {
   helperCommand,

@@ -43,9 +43,28 @@ export function restoreVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return env;
 }
 
-/** A copy of this process's environment as it was given, for templates and for other programs. */
-export function givenEnvironment(): NodeJS.ProcessEnv {
-  return restoreVariables({ ...process.env });
+let snapshot: Readonly<NodeJS.ProcessEnv> | undefined;
+
+/** This process's environment as it was given, for templates and for other programs. */
+export function givenEnvironment(): Readonly<NodeJS.ProcessEnv> {
+  return snapshot ?? copyEnvironment();
+}
+
+/**
+ * Makes {@link givenEnvironment} return the present variables from now on, without copying them each time. A program or
+ * thread calls this when it starts, and again if it changes `process.env`. The library doesn't, because the environment
+ * belongs to its caller.
+ */
+export function snapshotEnvironment(): void {
+  snapshot = copyEnvironment();
+}
+
+/** Takes quadratic time, because each read of `process.env` searches all variables. Spreading would read each several times. */
+function copyEnvironment(): NodeJS.ProcessEnv {
+  const { env } = process;
+  return restoreVariables(
+    Object.fromEntries(Object.getOwnPropertyNames(env).map((name) => [name, env[name]])),
+  );
 }
 
 /** What to add to {@link givenEnvironment} for a helper process, so that the variables are masked in it too. */

@@ -1,9 +1,10 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { isMainThread } from 'node:worker_threads';
 import type { Memory } from '../io/memory.js';
 
 export class NodeMemory implements Memory {
-  readonly limitBytes = getHeapStatistics().heap_size_limit;
+  readonly limitBytes = Math.min(getHeapStatistics().heap_size_limit, containerLimit());
   #gc: (() => void) | undefined;
 
   usedBytes(): number {
@@ -15,6 +16,11 @@ export class NodeMemory implements Memory {
     this.#gc ??= exposeGc();
     this.#gc();
   }
+}
+
+/** A one-shot renders in the main thread, whose heap limit in the executable is the same in a container of any size. */
+function containerLimit(): number {
+  return (isMainThread && process.constrainedMemory()) || Number.POSITIVE_INFINITY;
 }
 
 /** Resets the flag at once, because V8 discards cached code that was compiled with other flags. */

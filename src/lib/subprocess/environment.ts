@@ -20,7 +20,7 @@ export function searchPath(inherited: string | undefined): string {
  * The environment that other programs inherit. It has a HOME even if this process has none, as in a systemd unit without
  * `User=`: git would ignore the account's settings, and `$HOME/file` would be `/file`.
  */
-export function inheritedEnvironment(): NodeJS.ProcessEnv {
+export function inheritedEnvironment(): Readonly<NodeJS.ProcessEnv> {
   const env = givenEnvironment();
   if (env.HOME) return env;
   home ??= lookUpHome();
@@ -42,7 +42,8 @@ function lookUpHome(): string {
 /** The {@link inheritedEnvironment} with `added`, and with the {@link searchPath}. */
 export function commandEnvironment(added: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const env = { ...inheritedEnvironment(), ...added };
-  return { ...env, PATH: searchPath(env.PATH) };
+  env.PATH = searchPath(env.PATH);
+  return env;
 }
 
 /** Maximum size of a variable in bytes. Linux allows 128 KiB including its name. */

@@ -9,7 +9,7 @@ import {
   usesBackend,
   withSrvNodes,
 } from '../../config/index.js';
-import { messageOf } from '../../lib/index.js';
+import { messageOf, snapshotEnvironment } from '../../lib/index.js';
 import { type Clock, type Log, type LogLevel, silentLog, sleep } from '../../lib/io/index.js';
 import type { SdNotify } from '../../lib/linux/index.js';
 import {
@@ -63,6 +63,8 @@ export async function createContext(given: Config): Promise<DaemonContext> {
   for (const warning of [...config.warnings, ...untrustedDirectoryWarnings(config.flags)])
     log.warn({}, warning);
   const systemd = connectToSystemd(process.env, clock, log, config.flags['watchdog-interval']);
+  // Commands must not inherit the variables that connectToSystemd has removed.
+  snapshotEnvironment();
   const flags = await untilSrvNodes(config.flags, log, clock);
   if (!flags['no-render']) logSource(flags, sourceSpec(flags), log);
   const terminalFds = [0, 1, 2].filter((fd) => isatty(fd));

@@ -3,28 +3,28 @@ import { getPriority, setPriority, totalmem } from 'node:os';
 import type { ResourceLimits, WorkerOptions } from 'node:worker_threads';
 
 const MIN_HEAP_MB = 512;
-const MAX_HEAP_MB = 4096;
+/** With a limit of 2,048 or more, V8 lets a heap grow to four times what is alive, and otherwise to twice. */
+const MAX_HEAP_MB = 2000;
 /**
- * The heap limit that V8 reports includes the young generation, which can't store a render's long-lived objects. The
- * default of Node.js 24 is four times as large, which would make a render's memory budget too generous.
+ * A busy thread fills its young generation, whatever the size. The young generation also counts towards the heap limit
+ * that V8 reports, so a large one would make a render's memory budget too generous.
  */
-const YOUNG_GENERATION_MB = 48;
+const YOUNG_GENERATION_MB = 12;
 const MAX_NICE = 19;
 
 /** The options of a thread that renders. */
 export function renderThreadOptions(): WorkerOptions {
   return {
-    resourceLimits: heapLimit(),
     // Sockets close the descriptors of commands' pipes (lib/subprocess/pipe.ts), which Node's tracking would warn about.
     trackUnmanagedFds: false,
   };
 }
 
 /**
- * The heap limit is half of the memory of the host or container. The thread has a copy of all
- * keys that templates read, so no fixed size fits. Node's --max-old-space-size overrides this.
+ * The heap limit of every worker thread is half of the memory of the host or container. A thread that renders has a copy
+ * of all keys that templates read, so no fixed size fits. In the npm package, Node's --max-old-space-size overrides this.
  */
-function heapLimit(): ResourceLimits {
+export function heapLimit(): ResourceLimits {
   const bytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
   const halfMb = Math.floor(bytes / 2 / 1024 / 1024);
   return {

@@ -84,6 +84,7 @@ export async function readFiles(
   }
   const files: ConfdFile[] = [...custom.files];
   const problems: Problem[] = [...custom.problems, ...listing.problems];
+  const env = options.env ?? givenEnvironment();
   for (const [index, name] of listing.files.entries()) {
     if (index % SLICE === SLICE - 1) await setImmediate();
     const bytes = await readConfigFile(join(directory, name));
@@ -91,7 +92,7 @@ export async function readFiles(
       problems.push(fileProblem(join(directory, name), bytes));
       continue;
     }
-    const result = parse(name, bytes, recipes, confdir, options);
+    const result = parse(name, bytes, recipes, confdir, { ...options, env });
     if (result.file !== undefined) files.push(result.file);
     problems.push(...result.problems);
   }
@@ -123,7 +124,7 @@ function parse(
   bytes: Buffer,
   recipes: Recipes,
   confdir: string,
-  options: LoadOptions,
+  options: LoadOptions & { readonly env: Environment },
 ): { readonly problems: readonly Problem[]; readonly file?: ConfdFile } {
   const file = resolve(confdir, 'conf.d', name);
   const used: Record<string, string> = {};
@@ -132,7 +133,7 @@ function parse(
     file,
     name: name.slice(0, -'.toml'.length),
     templates: resolve(confdir, 'templates'),
-    env: recordingEnvironment(options.env ?? givenEnvironment(), used),
+    env: recordingEnvironment(options.env, used),
     recipes,
   });
   if (problems.some(({ severity }) => severity === 'error')) return { problems };

@@ -270,5 +270,18 @@ export function environmentOf(
   { item }: Pick<Resource, 'item'>,
   env: RenderContext['env'],
 ): RenderContext['env'] {
-  return item === undefined ? env : { ...env, CONFETD_ITEM: item.key, CONFETD_NAME: item.name };
+  if (item === undefined) return env;
+  const added: RenderContext['env'] = { CONFETD_ITEM: item.key, CONFETD_NAME: item.name };
+  const holderOf = (name: string | symbol) => (Object.hasOwn(added, name) ? added : env);
+  // A copy for each file would cost more than a small render: a container may have thousands of variables.
+  return new Proxy(added, {
+    get: (_, name) => Reflect.get(holderOf(name), name),
+    has: (_, name) => name in holderOf(name),
+    getOwnPropertyDescriptor: (_, name) => {
+      const descriptor = Reflect.getOwnPropertyDescriptor(holderOf(name), name);
+      // A proxy may not report a property as fixed that its target lacks, and `env` may be frozen.
+      return descriptor && { ...descriptor, configurable: true };
+    },
+    ownKeys: () => Object.keys({ ...env, ...added }),
+  });
 }

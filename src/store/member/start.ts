@@ -53,7 +53,7 @@ import { StorageMonitor } from './tasks/storage-monitor.js';
 const KiB = 1024;
 const MiB = 1024 * KiB;
 /** Maximum size of the log in memory; older entries are read back from the WAL. */
-const MAX_LOG_BYTES = 16 * MiB;
+const MAX_LOG_BYTES = 4 * MiB;
 /** Bytes of entries in one append message, which sender and receiver each handle in one iteration of the event loop. */
 const MAX_APPEND_BYTES = 128 * KiB;
 /** After this many heartbeat intervals without progress, the leader has stalled. Timers are often late by less. */

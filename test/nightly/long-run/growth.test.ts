@@ -14,7 +14,7 @@ const TIMEOUT_MS = 15 * 60_000;
 
 /** Per round. Memory can't stay quite level, because two bounded histories still fill after the warm-up. */
 const MAX_GROWTH: Usage = {
-  // The raft log's entries stay in memory, up to 16 MiB.
+  // The raft log's entries stay in memory, up to 4 MiB.
   storeMemoryKib: 400,
   // Waits remember the last 2,048 changes, with the files that those have removed.
   rendererMemoryKib: 400,

@@ -1,5 +1,6 @@
 // Entry point of the thread that renders files with proposed values, for `PreviewClient`.
 import { parentPort, workerData } from 'node:worker_threads';
+import { snapshotEnvironment } from '../../../lib/index.js';
 import { silentLog } from '../../../lib/io/index.js';
 import { NodeClock } from '../../../lib/node/index.js';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
@@ -21,6 +22,7 @@ import type { PreviewCallbacks, PreviewMethods } from './client.js';
 
 if (parentPort === null)
   throw new Error('preview-thread.cjs must be started as a worker thread of the daemon');
+snapshotEnvironment();
 const settings = workerData as RendererSettings;
 const clock = new NodeClock();
 const deps = renderDeps(clock, silentLog);

@@ -1,0 +1,33 @@
+import { join, resolve } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
+import { run } from '../../support/child.js';
+
+/** The Node.js that the executable is built from, and the flags that are built in. */
+let node: string;
+let flags: readonly string[];
+beforeAll(async () => {
+  const { platformPackage } = await import(resolve('packaging/executable/platform-package.mjs'));
+  node = join(platformPackage(resolve('packaging/runtime'), `node-linux-${process.arch}`), 'bin/node');
+  flags = (await import(resolve('packaging/executable/node-flags.mjs'))).NODE_FLAGS;
+}, BUILD_TIMEOUT_MS);
+
+/** V8 accepts compiled code only if it was compiled with the same tag, which depends on most flags. */
+async function cacheTag(options: readonly string[], before = ''): Promise<string> {
+  const { code, stdout, stderr } = await run(node, [
+    ...options,
+    '-p',
+    `${before}; v8.cachedDataVersionTag()`,
+  ]);
+  expect([code, stderr]).toEqual([0, '']);
+  return stdout;
+}
+
+test("V8 accepts Node's compiled code with the executable's flags, also after a thread has started", async () => {
+  const plain = await cacheTag([]);
+  expect(await cacheTag(flags)).toBe(plain);
+  // As in src/main/threads/start.ts.
+  const reset = "v8.setFlagsFromString('--max-old-space-size=0 --max-semi-space-size=0')";
+  expect(await cacheTag(flags, reset)).toBe(plain);
+  expect(await cacheTag([...flags, '--heap-growing-percent=30'])).not.toBe(plain);
+});
