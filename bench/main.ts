@@ -20,6 +20,7 @@ import { kv } from './scenarios/kv.js';
 import { largeReads } from './scenarios/large-reads.js';
 import { longList } from './scenarios/long-list.js';
 import { longPoll } from './scenarios/long-poll.js';
+import { memory } from './scenarios/memory.js';
 import { million } from './scenarios/million.js';
 import { newClients } from './scenarios/new-clients.js';
 import { change } from './scenarios/render/change.js';
@@ -63,6 +64,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   'large-reads': largeReads,
   'long-list': longList,
   footprint,
+  memory,
   tls,
   users,
   watch,

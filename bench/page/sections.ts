@@ -138,6 +138,11 @@ The last column is calculated in proportion to the number of hosts, not measured
 
 The idle programs have rendered one file, and are measured for 60 s after 130 s of rest. A *member that renders* also runs the store, so we compare it with etcd and confd together. A *render-only host* gets its keys from another process, as confd does. [A design decision](decisions/0035-optimizations-that-we-rejected.md) lists what we have tried to lower these costs.`,
   },
+  memory: {
+    title: 'A busy member and a large environment',
+    about:
+      'A new member gets 10,000 puts from 100 clients, and then 40,000 from 1,000. The variables are as many as Kubernetes sets for 150 services.',
+  },
   tls: {
     title: 'TLS',
     about: 'Clients send the same puts over unencrypted (“plain”) connections and over TLS.',
