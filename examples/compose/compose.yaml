@@ -1,5 +1,6 @@
 # Three members, and an nginx that follows their keys. See README.md.
 # There are no certificates: whoever reaches this network, or port 2379 of this machine, can change all keys.
+# Each container needs 256 MiB of memory, so set no lower limit. See docs/how-to/install.md#memory.
 
 x-member: &member
   image: confetd
