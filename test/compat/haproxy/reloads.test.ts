@@ -62,7 +62,7 @@ describe.each(await haproxyPrograms())('HAProxy $version, which loads slowly', (
       const { status, output } = await haproxy.apply(files('new', UNBINDABLE));
       expect(status).toBe('rejected');
       if (setup.hasMasterSocket === false) expect(output).toContain('-S /run/haproxy-master.sock');
-      else if (!program.version.startsWith('2.6.'))
+      else if (!program.version.startsWith('2.'))
         expect(output).toMatch(/^\[ALERT\].* cannot bind UNIX socket .*\/missing\/\$\{SECRET\}\.sock/);
       expect(await ask()).toBe('old');
       expect(await haproxy.apply(files('old'), 'rollback')).toMatchObject({ status: 'active' });

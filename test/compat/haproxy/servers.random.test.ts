@@ -58,6 +58,7 @@ const DOUBTFUL_LINES = [
   'server b @1 maxqueue x',
   'server b @1 proto fcgi2',
   'server b @1 guid web',
+  'server b @1 guid taken',
   'server b [127.0.0.1]:1',
   'server b/c @1',
 ];
@@ -200,6 +201,23 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves no worse than a
     ]);
   });
 
+  test('nor does a header that lists the servers, unless it has a new checksum', async () => {
+    const scenario = serverScenario(['server a @0', 'server a @0\nserver b @1', 'server b @1'], upstreams);
+    const headers = ['# a, checksum 1f', '# a, b, checksum 1f', '# b, checksum 2e'];
+    const versions = scenario.versions.map((files, at) => ({
+      'haproxy.cfg': `${headers[at]}\n${files['haproxy.cfg']}`,
+    }));
+    expect(await compareWithReload(program, { ...scenario, versions })).toEqual(['runtime', 'reload']);
+  });
+
+  test.skipIf(isOld)('nor does the guid of a backend', async () => {
+    const lines = ['', 'server b @1 guid web.b', 'server b @2 guid web.b weight 2', 'server c @3', ''];
+    const backends = lines.map((line) => `guid web\nserver a @0\n${line}`);
+    expect(await compareWithReload(program, serverScenario(backends, upstreams))).toEqual(
+      lines.slice(1).map(() => 'runtime'),
+    );
+  });
+
   test
     .skipIf(isOld)
     .each([
@@ -223,7 +241,7 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves no worse than a
   });
 
   test('no change that `haproxy -c` rejects is accepted without that check', async () => {
-    const rest = 'use-server named if { path /named }\nserver a @0';
+    const rest = `${isOld ? '' : 'guid taken'}\nuse-server named if { path /named }\nserver a @0`;
     const first = configuration(`${rest}\nserver named @2`, upstreams);
     const haproxy = await Instance.start(program, first);
     onTestFinished(() => haproxy.stop());

@@ -71,8 +71,8 @@ describe.each(await haproxyPrograms())('`confetd init haproxy` with HAProxy $ver
     const { code, stdout, stderr } = await confetctl('put --wait /haproxy/more/a /missing/front.sock');
     expect(code, daemon.output).toBe(1);
     expect(stdout + stderr).toContain(SERVICE_RELOAD_FAILED);
-    // 2.6 writes its reason only to its standard error.
-    if (!program.version.startsWith('2.6.')) expect(stdout + stderr).toContain('cannot bind UNIX socket');
+    // Before 3.0, confetd reloads by a signal, and HAProxy writes its reason only to its standard error.
+    if (!program.version.startsWith('2.')) expect(stdout + stderr).toContain('cannot bind UNIX socket');
     expect(readFileSync(join(cwd, out, 'haproxy.cfg'), 'utf8')).toBe(good);
 
     expect(await confetctl('del --wait /haproxy/more/a')).toMatchObject({ code: 0 });

@@ -110,7 +110,7 @@ const BRANCH_3: Omit<Allowlist, 'branch'> = {
 /** Undefined for a branch that wasn't tested. */
 export function allowlistOf({ major, minor, patch }: Version): Allowlist | undefined {
   const branch = `${major}.${minor}`;
-  if (branch === '2.6') return { ...BRANCH_2, branch };
+  if (branch === '2.6' || branch === '2.8') return { ...BRANCH_2, branch };
   const withoutQueues = { ...BRANCH_3, branch, keywords: BRANCH_2.keywords };
   if (branch === '3.0' && patch < 11)
     return {
@@ -145,6 +145,7 @@ const DIRECTIVES: ReadonlySet<string> = new Set([
   'errorfiles',
   'errorloc',
   'fullconn',
+  'guid',
   'hash-type',
   'http-after-response',
   'http-check',

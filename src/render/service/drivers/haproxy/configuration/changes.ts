@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import { type Allowlist, HASH_ALGORITHMS, isAllowedDirective } from './allowlist.js';
 import { PERSISTENCE } from './backends.js';
+import { otherWords, termsOf } from './comments.js';
 import {
   describeStatement,
   findDirectives,
@@ -52,7 +53,7 @@ export interface BackendChange {
   readonly needsCheck: boolean;
 }
 
-/** Two versions of a backend that differ only in their `server` lines and comment lines. */
+/** Two versions of a backend that differ in their `server` lines, and otherwise only in comments. */
 export interface ChangedBackend {
   readonly before: Place;
   readonly after: Place;
@@ -80,56 +81,120 @@ function reloadFor(statement: Statement, reason: string, keyword?: string): neve
   throw new Error(`${describeStatement(statement, keyword)} ${reason}`);
 }
 
-/** Returns the backends in which two versions of a file differ. Throws if anything but their servers does. */
+/**
+ * Returns the backends whose servers differ between two versions of a file. Throws if anything else differs, except for
+ * the comments of a file that has such backends: `serverChanges` judges those.
+ */
 export function changedBackends(before: Source, after: Source): readonly ChangedBackend[] {
-  const sectionsOf = ({ document }: Source) => document.sections.filter(({ lines }) => !lines.every(isBlank));
+  const sectionsOf = ({ document }: Source) => document.sections.filter(({ lines }) => lines.some(hasCode));
   const [old, sections] = [sectionsOf(before), sectionsOf(after)];
   const changed: ChangedBackend[] = [];
   for (let at = 0; at < Math.max(old.length, sections.length); at++) {
     const [previous, section] = [old[at], sections[at]];
     if (previous === section) continue;
-    assertSameLines(otherLines(before, previous), otherLines(after, section), old.length > sections.length);
-    if (previous !== undefined && section !== undefined && isBackend(section))
+    const isRemoved = old.length > sections.length;
+    assertSameLines(otherLines(before, previous), otherLines(after, section), hasSameCode, isRemoved);
+    if (previous !== undefined && section !== undefined && !hasSameServers(previous, section))
       changed.push({ before: { source: before, section: previous }, after: { source: after, section } });
   }
+  if (changed.length === 0)
+    assertSameLines(
+      linesWithComments(before, after),
+      linesWithComments(after, before),
+      (a, b) => a.comment === b.comment,
+    );
   // `haproxy -c` takes such a file for truncated.
   if (after.document.content.at(-1) !== NEWLINE)
     throw new Error(`${after.path} doesn't end with a line feed`);
   return changed;
 }
 
-const isBackend = ({ kind }: Section): boolean => kind === 'backend' || kind === 'listen';
-
 /** `isFirstRemoved` says whether a difference in the first line is reported as a removal. */
 function assertSameLines(
   oldLines: readonly Statement[],
   lines: readonly Statement[],
+  isSame: (a: Line, b: Line) => boolean,
   isFirstRemoved = false,
 ): void {
   for (let index = 0; index < Math.max(oldLines.length, lines.length); index++) {
     const [oldLine, line] = [oldLines[index], lines[index]];
-    if (oldLine?.line.text === line?.line.text) continue;
+    if (oldLine !== undefined && line !== undefined && isSame(oldLine.line, line.line)) continue;
     const isRemoved = index === 0 ? isFirstRemoved : oldLines.length > lines.length;
-    if (line !== undefined && !isRemoved) reloadFor(line, 'was added or changed');
-    if (oldLine !== undefined) reloadFor(oldLine, 'of the previous version was removed or changed');
+    reloadForDifference(oldLine, line, isRemoved);
   }
 }
 
-/** All lines except the servers and the comment lines of a backend. */
+function reloadForDifference(
+  oldLine: Statement | undefined,
+  line: Statement | undefined,
+  isRemoved: boolean,
+): void {
+  if (line !== undefined && !isRemoved) reloadFor(line, 'was added or changed');
+  if (oldLine !== undefined) reloadFor(oldLine, 'of the previous version was removed or changed');
+}
+
+/** False for a blank line and a comment line. */
+const hasCode = ({ words, isWellFormed }: Line): boolean => words.length > 0 || !isWellFormed;
+
+/** Whether two lines differ at most in their comments. */
+function hasSameCode(a: Line, b: Line): boolean {
+  if (a.text === b.text) return true;
+  const codeOf = ({ text, comment }: Line): string => text.slice(0, text.length - comment.length).trimEnd();
+  // The words show whether a space at the end is escaped.
+  return a.isWellFormed && b.isWellFormed && codeOf(a) === codeOf(b) && isDeepStrictEqual(a.words, b.words);
+}
+
+/** Also compares the position of each server, which determines the `default-server` lines that apply to it. */
+function hasSameServers(before: Section, after: Section): boolean {
+  const [oldLines, lines] = [before.lines.filter(hasCode), after.lines.filter(hasCode)];
+  return (
+    oldLines.length === lines.length && lines.every((line, at) => hasSameCode(oldLines[at] as Line, line))
+  );
+}
+
+/** All lines with code, except for the servers of a backend. */
 function otherLines(source: Source, section: Section | undefined): readonly Statement[] {
   if (section === undefined) return [];
-  const isBackendComment = (line: Line) => isBackend(section) && line.words.length === 0 && line.isWellFormed;
   return section.lines
-    .filter((line) => !isBlank(line) && !isBackendServer(section, line) && !isBackendComment(line))
+    .filter((line) => hasCode(line) && !isBackendServer(section, line))
     .map((line) => ({ source, section, line }));
 }
 
-function linesWithComments(place: Place): readonly Statement[] {
-  return place.section.lines.filter(({ comment }) => comment !== '').map((line) => ({ ...place, line }));
+/** Leaves out the sections that are the same in `other`, which is another version of the file. */
+function linesWithComments(source: Source, other: Source): readonly Statement[] {
+  const unchanged = new Set(other.document.sections);
+  return source.document.sections
+    .filter((section) => !unchanged.has(section))
+    .flatMap((section) =>
+      section.lines.filter(({ comment }) => comment !== '').map((line) => ({ source, section, line })),
+    );
 }
 
-function isBlank({ words, comment, isWellFormed }: Line): boolean {
-  return words.length === 0 && comment === '' && isWellFormed;
+/**
+ * Throws unless the comments of a file differ only in separators and in the names, addresses and ports of its changed
+ * servers. In the backends of those servers, comment lines and the comments of servers may change freely.
+ */
+function* assertCommentsOnlyList(
+  before: Source,
+  after: Source,
+  changes: ReadonlyMap<ChangedBackend, BackendChange>,
+): Sliced<void> {
+  const backends = new Set<Section>();
+  const terms = new Set<string>();
+  for (const [backend, change] of changes) {
+    if (backend.after.source !== after) continue;
+    backends.add(backend.before.section).add(backend.after.section);
+    const names = new Set([...change.added, ...change.modified, ...change.removed].map(({ name }) => name));
+    for (const line of [...change.before, ...change.after])
+      if (names.has(line.words[1] ?? '')) for (const term of termsOf(change.name, line)) terms.add(term);
+  }
+  const isCompared = ({ section, line }: Statement): boolean =>
+    !backends.has(section) || (hasCode(line) && !isBackendServer(section, line));
+  const oldWords = yield* otherWords(linesWithComments(before, after).filter(isCompared), terms);
+  const words = yield* otherWords(linesWithComments(after, before).filter(isCompared), terms);
+  for (let at = 0; at < Math.max(oldWords.length, words.length); at++)
+    if (oldWords[at]?.text !== words[at]?.text)
+      reloadForDifference(oldWords[at]?.statement, words[at]?.statement, oldWords.length > words.length);
 }
 
 /** Returns what the runtime API has to do. Throws unless all of it is on the allowlist. `sources` are the new files. */
@@ -149,7 +214,7 @@ export function* serverChanges(
     }
   }
   const chains = inheritance(sources);
-  const changes: BackendChange[] = [];
+  const changes = new Map<ChangedBackend, BackendChange>();
   let count = 0;
   for (const backend of backends) {
     const { source, section } = backend.after;
@@ -160,11 +225,7 @@ export function* serverChanges(
       reloadFor(header, 'has a name or defaults that only HAProxy knows');
     const change = yield* compareBackend(backend, parents, allowlist, budget);
     const size = change.added.length + change.modified.length + change.removed.length;
-    if (size === 0) {
-      // A new comment that doesn't accompany a change of servers is a way to ask for a reload.
-      assertSameLines(linesWithComments(backend.before), linesWithComments(backend.after));
-      continue;
-    }
+    if (size === 0) continue;
     assertIndependent(name, references);
     count += size;
     if (count > MAX_CHANGES) reloadFor(header, `brings the changed servers to more than ${MAX_CHANGES}`);
@@ -176,7 +237,7 @@ export function* serverChanges(
           (other.names.has(server.name) && (other.section === section || other.section.kind === 'defaults')),
       );
     const removesNamed = change.removed.some(isNamed);
-    changes.push({
+    changes.set(backend, {
       ...change,
       // The runtime API takes a server out of service before it notices that a line names it.
       needsCheck: change.needsCheck || removesNamed,
@@ -186,7 +247,9 @@ export function* serverChanges(
         change.modified.some((server) => server.disabled && isNamed(server)),
     });
   }
-  return changes;
+  const files = new Map(backends.map(({ before, after }) => [before.source, after.source]));
+  for (const [before, after] of files) yield* assertCommentsOnlyList(before, after, changes);
+  return [...changes.values()];
 }
 
 function* compareBackend(

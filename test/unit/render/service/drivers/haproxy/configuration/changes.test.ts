@@ -1,6 +1,12 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { messageOf } from '../../../../../../../src/lib/index.js';
-import { changesBetween } from '../sources.js';
+import { allowlistOf } from '../../../../../../../src/render/service/drivers/haproxy/configuration/allowlist.js';
+import {
+  changedBackends,
+  serverChanges,
+} from '../../../../../../../src/render/service/drivers/haproxy/configuration/changes.js';
+import { parseVersion } from '../../../../../../../src/render/service/drivers/haproxy/configuration/version.js';
+import { changesBetween, source } from '../sources.js';
 
 /** Returns what changes in the form `+added ~altered -removed`, or else the cause of the reload. */
 function changes(...args: Parameters<typeof changesBetween>): string {
@@ -39,6 +45,7 @@ test.each([
     `cookie S insert\n ${a} cookie a\n ${b} cookie b`,
     '+b',
   ],
+  ['a server of a backend with a guid', `guid web\n ${a}`, `guid web\n ${b}`, '+b -a'],
   ['a server with a comment line', `# a\n ${a}`, `# b\n ${b}`, '+b -a'],
   ['a server beside one with a variable', `${a}\n server q "$IP:80"`, `server q "$IP:80"`, '-a'],
 ])('%s needs no reload', (_what, before, after, expected) => {
@@ -122,6 +129,86 @@ test('a file without its last line feed takes a reload, so that the check reject
   expect(changes(file(a), file(`${a} weight 2`).trimEnd())).toBe("f doesn't end with a line feed");
 });
 
+describe('a comment that lists the servers', () => {
+  const [one, two] = [file(a), file(`${a}\n ${b}`)];
+
+  test.each<[string, (text: string, comment: string) => string]>([
+    ['in the header', (text, comment) => `${comment}\n${text}`],
+    ['in another section', (text, comment) => text.replace('global\n', `$&${comment}\n`)],
+    ['after a directive', (text, comment) => text.replace('bind :80', `$& ${comment}`)],
+    ['after the name of the backend', (text, comment) => text.replace('backend web', `$& ${comment}`)],
+    [
+      'at the end of a backend whose own changes take a reload',
+      (text, comment) => text.replace('backend web', `backend db\n balance source\n${comment}\n$&`),
+    ],
+    [
+      'after a server of another backend',
+      (text, comment) => `${text}backend db\n server db db.example.com:5432 resolvers dns ${comment}\n`,
+    ],
+  ])('takes no reload %s', (_where, insert) => {
+    expect(changes(insert(one, '# for a'), insert(two, '# for a, b'))).toBe('+b');
+    expect(changes(insert(one, ''), insert(two, '# b'))).toBe('+b');
+    expect(changes(insert(two, '# b'), insert(one, ''))).toBe('-b');
+    expect(changes(insert(one, '# for a, 1'), insert(two, '# for a, b, 2'))).toContain(
+      'was added or changed',
+    );
+    expect(changes(insert(one, '# for a'), insert(one, '# for a, b'))).toContain('was added or changed');
+  });
+
+  test.each([
+    ['# instances 10.0.0.1', '# instances 10.0.0.2, 10.0.0.1'],
+    ['# a=10.0.0.1:80.', '# a=10.0.0.1:80; b=10.0.0.2:80.'],
+    ['# servers:a', '# servers:b:a'],
+    ['# - web/a\n#', '# - web/a\n# - web/b\n#'],
+    ['# • a → 10.0.0.1 80', '# • a → 10.0.0.1 80\n# • b → 10.0.0.2 80'],
+  ])('may change from %j to %j', (before, after) => {
+    expect(changes(`${before}\n${one}`, `${after}\n${two}`)).toBe('+b');
+    expect(changes(`${after}\n${two}`, `${before}\n${one}`)).toBe('-b');
+  });
+
+  test('may have the previous and the new address of a server, as the file spells them', () => {
+    const text = (host: string, port: number) => `# a ${host} ${port}\n${file(`server a [${host}]:${port}`)}`;
+    expect(changes(text('2001:DB8:0::1', 80), text('::1', 81))).toBe('~a');
+  });
+
+  test.each([
+    ['a checksum', '# a sha1=3fa0', '# a b sha1=3fb0'],
+    ['a date', '# a 2026-01-01', '# a b 2026-01-02'],
+    ['a count', '# 1 servers: a', '# 2 servers: a b'],
+    ['a count that reaches the port', '# 79 servers', '# 80 servers'],
+    ['the name of another server', '# servers:', '# servers: a b'],
+    ['a longer name', '# a', '# a b2'],
+    ['a name with a suffix', '# a', '# a b-80'],
+    ['a longer address', '# 10.0.0.1', '# 10.0.0.1 10.0.0.22'],
+    ['another order of the other words', '# a before c', '# c before a b'],
+    ['a word in another script', '# a 主', '# a b 备'],
+  ])('takes a reload with %s', (_what, before, after) => {
+    const [short, long] = [`#\n${before}\n${one}`, `#\n${after}\n${two}`];
+    expect(changes(short, long)).toMatch(/^f:2: a comment /);
+    expect(changes(long, short)).toMatch(/^f:2: a comment /);
+  });
+
+  test('hides no other change of its line', () => {
+    const text = (base: string, line: string) => base.replace('maxconn 100', line);
+    expect(changes(text(one, 'maxconn 1 # a'), text(two, 'maxconn 2 # a b'))).toContain('f:2: `maxconn`');
+    expect(changes(text(one, 'node x\\'), text(two, 'node x\\ # b'))).toContain('f:2: `node`');
+    expect(changes(`# a\n${one}`, `# a \0 b\n${two}`)).toContain('f:1: a comment');
+  });
+
+  test.each([', ', '\n# '])('takes a linear number of slices, with the separator %j', (separator) => {
+    const slicesFor = (count: number): number => {
+      const names = Array.from({ length: count }, (_, at) => `s${at} 10.1.${at >> 8}.${at % 256}:80`);
+      const old = source(`# ${names.join(separator)}\n${one}`);
+      const next = source(`# ${['b', ...names].join(separator)}\n${two}`, 'f', old.document);
+      const allowlist = allowlistOf(parseVersion('3.0.11')) ?? expect.fail();
+      return [...serverChanges([next], changedBackends(old, next), allowlist)].length;
+    };
+    const slices = slicesFor(5_000);
+    expect(slices).toBeGreaterThan(4);
+    expect(slicesFor(20_000)).toBeLessThan(5 * slices);
+  });
+});
+
 test('only another order of servers is no change', () => {
   expect(changes(file(`${a}\n ${b}`), file(`${b}\n ${a}`))).toBe('');
 });
@@ -188,7 +275,7 @@ test.each([
     'a moved TCP server',
     `mode tcp\n ${a}`,
     `mode tcp\n server a 10.0.0.9:80 check`,
-    '2.6.12 3.0.9 3.0.11 3.2.26 3.4.7',
+    '2.6.12 2.8.5 3.0.9 3.0.11 3.2.26 3.4.7',
   ],
   ['maxconn', `default-server maxconn 9\n ${a}`, `default-server maxconn 9\n ${b}`, '3.0.11 3.2.26 3.4.7'],
   ['a server beside a backup', `${a} backup`, `${b}\n ${a} backup`, '3.0.11 3.2.26 3.4.7'],
