@@ -123,7 +123,7 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     expect(await put('/web', '3', '--strict')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringMatching(
-        new RegExp(`^\\S+new.conf.*warning\\s+on\\s+a,\\s+b\\n +${checkFailed()}`, 's'),
+        new RegExp(`^\\S+new.conf.* warning on a, b: ${checkFailed('exit 1')}: bad\\n$`),
       ),
     });
     expect(await ctl('wait')).toMatchObject({ exitCode: 1 });
