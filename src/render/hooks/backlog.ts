@@ -23,7 +23,10 @@ export interface Delivery {
 export class Backlog {
   /** The events of the first run since the last success. */
   #oldest: Delivery | undefined;
-  /** Later events that the current run includes. */
+  /**
+   * Later events that the current retry of a batch includes. They return to the queue if it fails, so `#oldest` doesn't
+   * grow.
+   */
   #included: (HookInput & { readonly bytes: number }) | undefined;
   /** The rest of a delivery that was split, the next one last. */
   #parts: Delivery[] = [];
@@ -88,12 +91,14 @@ export class Backlog {
     const isRetry = this.wasAttempted;
     this.#oldest ??= this.#parts.pop() ?? this.#drain(checkpoint);
     if (this.#oldest === undefined || this.#parts.length > 0) return this.#oldest;
+    // A retry is split too: its events may be those of a batch that failed before `batch` was turned off.
     if (split !== undefined) {
       this.#parts = split(this.#oldest).toReversed();
       this.#oldest = this.#parts.pop();
       return this.#oldest;
     }
     if (!isRetry) return this.#oldest;
+    // The retry of a batch includes all later events, since one of them may correct what the command has failed on.
     const { input } = this.#oldest;
     const { bytes } = this.#queue;
     const later = this.#queue.drain();
@@ -117,7 +122,7 @@ export class Backlog {
     return skipped;
   }
 
-  /** Removes the events up to a revision. Must not be called during a run. */
+  /** Removes the events up to a revision, which another host has delivered. Must not be called during a run. */
   discardThrough(revision: number): void {
     const oldest = this.#oldest;
     const remaining = oldest && inputAfter(oldest.input, revision);

@@ -13,8 +13,13 @@ export type LossCause = Omit<Loss, 'keys'>;
 export class Blockage {
   /** The position up to which the hook has got its events. */
   readonly since: SourcePosition;
-  /** The cause of the gap with which the hook resumes. */
+  /**
+   * The cause of the gap with which the hook resumes: `blocked`, unless the source has had a gap of its own meanwhile.
+   */
   gap: Gap['cause'];
+  /**
+   * By cause, because losses end separately: a new key in one layer says nothing about the keys that another has lost.
+   */
   readonly #missing = new Map<string, { readonly cause: LossCause; readonly keys: Set<string> }>();
   readonly #changes = new Map<string, HookEvent>();
   #losses: readonly Loss[] | undefined;
@@ -48,6 +53,8 @@ export class Blockage {
     if (cause !== undefined) this.#addMissing(key, cause);
     const older = this.#changes.get(key);
     const sum = older === undefined ? event : coalesceEvents(older, event);
+    // The hook has never heard of a key that was created and deleted during the block, so it needn't hear of the
+    // deletion.
     const hasComeAndGone = sum.type === 'delete' && sum.first?.change === 'created';
     this.#changes.delete(key);
     if (sum.change !== 'unchanged' && !hasComeAndGone) this.#changes.set(key, sum);

@@ -9,9 +9,15 @@ import { GAP_CAUSES } from './input.js';
 
 /** A hook has received all changes of `subtrees` up to this position. */
 export interface Checkpoint extends SourcePosition {
+  /**
+   * Shows which entries of `keys` were added later, so that the hook doesn't get their changes from before that edit.
+   */
   readonly subtrees: readonly string[];
   readonly guard?: GuardState | undefined;
-  /** The changes of the next revision that the hook has received too. */
+  /**
+   * The changes of the next revision that the hook has received too. A hook without `batch` runs once for each key of a
+   * transaction, and a restart in the middle would otherwise repeat the runs that have succeeded.
+   */
   readonly partial?: PartialRevision | undefined;
 }
 
@@ -50,7 +56,10 @@ export type SavedBlockage = v.InferOutput<typeof BlockageSchema>;
 
 /** What the guards of a hook must remember across a restart. */
 export interface GuardState {
-  /** The entries of `keys` that have keys, as far as the hook knows. */
+  /**
+   * The entries of `keys` that have keys, as far as the hook knows. If one of them is empty at the next start, its keys
+   * may have been lost. An entry that has always been empty is no reason for a block.
+   */
   readonly populated: readonly string[];
   /** Set while the hook is blocked. The checkpoint then stays at the position before the keys were lost. */
   readonly blockage?: SavedBlockage | undefined;
@@ -152,6 +161,8 @@ export class CheckpointFile {
 
   /** Resolves with `damaged` if there is a file that can't be used. `isAccepted`: `--accept-source`. */
   async load(isAccepted = false): Promise<readonly HookRecord[] | 'damaged'> {
+    // A file that can't be read counts as damaged, not as missing: hooks then get a gap, instead of starting like new
+    // ones.
     const text = await this.#stateFiles.readText(HOOKS_FILE).catch(() => '');
     if (text === undefined) return [];
     this.#saved = text;

@@ -116,6 +116,7 @@ export class EventQueue {
     }
     this.#count += input.count;
     this.#gap = input.gap ?? this.#gap;
+    // Merging loses the earlier values of a key, so it is a gap too, even if no key was dropped.
     if (this.#overflow === 'drop' && this.#events.length < total)
       this.#gap = { cause: this.#gap?.cause ?? 'dropped', revision: input.revision };
     this.#revision = input.revision;

@@ -17,7 +17,10 @@ export interface HookEvent {
   /** 0 if the source has no revisions per key. */
   readonly modRevision: number;
   readonly createRevision?: number;
-  /** Set if the event stands for several changes of its key: the first of them. */
+  /**
+   * Set if the event stands for several changes of its key: the first of them. Its revision holds the checkpoint back,
+   * and its `change` shows whether the key existed before all of them.
+   */
   readonly first?: Pick<HookEvent, 'change' | 'modRevision'>;
 }
 
@@ -41,6 +44,7 @@ export function coalesceEvents(older: HookEvent, newer: HookEvent): HookEvent {
   const { change, modRevision } = older.first ?? older;
   const first = { change, modRevision: modRevision || newer.modRevision };
   if (newer.type === 'delete') return { ...newer, previous, first };
+  // A missing previous value means either that the key didn't exist, or that the source hasn't revealed the value.
   const isKnown = previous !== undefined || change === 'created';
   return { ...newer, previous, first, change: isKnown ? changeOfPut(newer.value, previous) : undefined };
 }

@@ -59,6 +59,7 @@ export class Executor {
     const result = await (isWebhook(target)
       ? this.#webhook.post(hook, target, input, origin, signal)
       : this.#runCommand(hook, target, input, signal));
+    // A run that has succeeded just before the signal still counts, or its events would be delivered twice.
     if (result.is !== 'succeeded' && signal.aborted) return undefined;
     const output = result.output.trim().slice(-MAX_OUTPUT_LENGTH);
     const { revision, count, gap } = input;

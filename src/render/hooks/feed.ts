@@ -32,15 +32,29 @@ export interface HookFeedOptions {
 export class HookFeed {
   readonly #options: HookFeedOptions;
   #checkpoint: Checkpoint | undefined;
-  /** The pair of each key; undefined before the first snapshot. */
+  /**
+   * The pair of each key; undefined before the first snapshot. The pairs supply the previous value of an event, and
+   * show what has changed if the source starts over with another snapshot.
+   */
   #known: Map<string, Pair> | undefined;
   /** The revision that the source has reached. A lagging member may be behind the checkpoint. */
   #sourceRevision = 0;
-  /** The checkpoint's revision, if the last snapshot was older: either the member lags, or the store was restored. */
+  /**
+   * The checkpoint's revision, if the last snapshot wasn't newer; otherwise 0. An older snapshot means either that the
+   * member lags, or that the store was restored. {@link newest} tells which.
+   */
   #unconfirmed = 0;
-  /** The revision of `declaredAt`, or else of the store at the first snapshot. Keys that are new to the hook count only after it. */
+  /**
+   * The revision of `declaredAt`, or else of the store at the first snapshot. Keys that are new to the hook count only
+   * after it. If `/db` is added to a hook that resumes from an old checkpoint, the hook doesn't get the old changes of
+   * `/db`.
+   */
   #startedAt = 0;
-  /** The checkpoint's revision at the last snapshot. If the snapshot was older, the source repeats the changes up to here. */
+  /**
+   * The checkpoint's revision at the last snapshot. A lagging member repeats the changes up to here, which are left
+   * out. The current checkpoint wouldn't do as the limit, because it would also drop the changes that etcd reports
+   * late.
+   */
   #seenUntil = 0;
   /** See `SourceListener.newest`. A member that has just started reaches it only after the changes that it has missed. */
   #newest = Number.POSITIVE_INFINITY;
@@ -91,6 +105,7 @@ export class HookFeed {
 
   snapshot(snapshot: Snapshot): HookBatch {
     const { origin, revision, pairs, layers } = snapshot;
+    // This host has replaced its unused store, as by joining a cluster. The hook starts like a new one, without a gap.
     if (this.#checkpoint?.origin === snapshot.abandoned) this.#checkpoint = undefined;
     // A position in another store means nothing to a new hook, and is no reason for a gap.
     if (this.resumeFrom()?.origin === origin) this.#checkpoint = this.resumeFrom();
@@ -115,13 +130,19 @@ export class HookFeed {
 
     if (previous === undefined) return this.#restart(origin);
     const { canResume } = this.#options;
+    // The hook has run in an earlier process, and the source can't tell what has changed since.
     if (!canResume && known === undefined) return this.#restart(origin, 'no_history');
     if (previous.origin !== origin || isRestoredSince(previous, snapshot))
       return this.#restart(origin, 'replaced');
+    // For a source that can't resume, comparing snapshots is an ordinary way to find changes, so this is no gap.
     if (!canResume) return this.#advance(previous, revision, differences(snapshot, known, previous.revision));
+    // A store has other keys at the same revision only if it was restored.
     if (rewritten.length > 0 && layers === undefined) return this.#restart(origin, 'replaced');
+    // The source was asked to resume at the checkpoint, and skips ahead only if its history no longer has that
+    // revision.
     if (revision > previous.revision)
       return this.#advance(previous, revision, differences(snapshot, known, previous.revision), 'compacted');
+    // The source has resumed at the checkpoint, or is behind it. Any differences are those of a layer beside the store.
     this.#unconfirmed = previous.revision;
     const withoutRevisions = rewritten.map((event) => ({ ...event, modRevision: 0 }));
     return this.#advance(previous, previous.revision, withoutRevisions);
@@ -152,6 +173,7 @@ export class HookFeed {
       };
     });
     this.#sourceRevision = batch.revision;
+    // The changes of a lagging member mustn't move the checkpoint back.
     const revision = this.#options.canResume ? Math.max(batch.revision, previous.revision) : batch.revision;
     return this.#advance(previous, revision, events);
   }
@@ -180,6 +202,7 @@ export class HookFeed {
       origin: previous.origin,
       restoredAt: this.#restoredAt,
       revision,
+      // Added keys enter the checkpoint only from their start on, or a restart would deliver their older changes.
       subtrees: revision < this.#startedAt ? previous.subtrees : keys.subtrees,
     };
     return cause === undefined ? { revision, events } : { revision, events, gap: { cause, revision } };

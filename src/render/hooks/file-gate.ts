@@ -43,7 +43,10 @@ export type GateState =
       readonly is: 'Held';
       readonly by: string;
       readonly keys: readonly string[];
-      /** The revision that the verdict is about; -1 if it may be out of date. */
+      /**
+       * The revision that the verdict is about. A wait for a change up to it fails at once. -1 if the verdict may be
+       * out of date, as after a file was resumed, so that waits need a new one.
+       */
       readonly through: number;
     };
 
@@ -68,8 +71,9 @@ export interface FileGateDeps {
 export class FileGate {
   readonly #deps: FileGateDeps;
   readonly #closing = new AbortController();
-  /** The changes that the files are asked about, one for each key, and those that have arrived since. */
+  /** The changes that the files are asked about, one for each key. */
   #examined: HookInput | undefined;
+  /** The changes that have arrived after the question, kept apart so that a verdict releases only what it is about. */
   readonly #later: EventQueue;
   #state: GateState = { is: 'Open' };
   #checkpoint: Checkpoint | undefined;
@@ -143,6 +147,7 @@ export class FileGate {
       polls = 0;
       const isLast = this.#later.isEmpty;
       this.#state = { is: isLast ? 'Open' : 'AwaitingFiles' };
+      // With nothing else held, the checkpoint also covers the revisions without events that have arrived meanwhile.
       this.#release(isLast ? this.#deps.intake.checkpoint : applied);
       if (isLast) return;
     }
@@ -154,6 +159,7 @@ export class FileGate {
     const { signal } = this.#closing;
     const received = intake.checkpoint;
     const own = await this.#examine();
+    // Poll even if this host's own files lack the changes: an operator may have released them from any host.
     const [checkpoint, examined] = [own ?? received, this.#examined];
     if (checkpoint === undefined || examined === undefined || signal.aborted) return undefined;
     if (own !== undefined) this.#setWaiting();
@@ -161,7 +167,9 @@ export class FileGate {
     for (let polls = 0; ; polls++) {
       revision = await hosts.poll(checkpoint.origin, examined, own !== undefined);
       if (revision !== undefined) break;
-      // A later change may correct what a host has rejected. Otherwise it waits, so that steady changes can't starve the hook.
+      // Start over with the later changes if a host is stuck, since one of them may correct what it has rejected.
+      // Otherwise they wait for the next round: if each new change restarted the question, steady changes would starve
+      // the hook.
       const isOutdated = this.#isLaterIncomplete || (hosts.awaited.isStuck && !this.#later.isEmpty);
       if (own === undefined || isOutdated || signal.aborted || this.hosts === undefined) return undefined;
       this.#wakeUp = new AbortController();
@@ -169,6 +177,8 @@ export class FileGate {
       if (signal.aborted) return undefined;
     }
     if (revision <= checkpoint.revision) return checkpoint;
+    // The shared position is past the examined changes, whose values may have been replaced since. Release all up to
+    // it.
     if (!(await this.#catchUp(checkpoint.origin, revision))) return undefined;
     this.#include(revision);
     return { ...checkpoint, revision };
@@ -213,12 +223,15 @@ export class FileGate {
           ? checkpoint
           : this.#setHeld(verdict.by, verdict.keys ?? [], checkpoint.revision);
       if (verdict?.is !== 'applied' || !isInStep()) return this.#setWaiting();
-      // An item that was created and deleted again leaves no file. Wait for its deletion, which replaces the event.
+      // A `for_each` item that was created and deleted again leaves no file that could reject it, so the verdict is
+      // `applied` although no file ever had the key. Wait for the deletion, which replaces the event.
       const isDeletedSince = (event: HookEvent): boolean =>
         !files.hasReceived(event) && files.hasReceived({ ...event, type: 'delete' });
       if (events.some(isDeletedSince)) return this.#setWaiting();
       if (!hasRevisions || verdict.revision <= checkpoint.revision) break;
-      // The files are at a later revision, and may have skipped a value. Include the changes up to that revision.
+      // The files are at a later revision, and may have passed over a value: if a key is put at 7 and at 8, they may
+      // have been rendered only at 8. Include the changes up to their revision, so that the hook gets the value that
+      // they have.
       if (!(await this.#catchUp(checkpoint.origin, verdict.revision))) return this.#setWaiting();
       checkpoint = { ...checkpoint, revision: verdict.revision };
       if (!this.#include(verdict.revision)) break;
@@ -278,6 +291,7 @@ export class FileGate {
   #setHeld(by: string, keys: readonly string[], revision: number): undefined {
     const { log, hook, onChange } = this.#deps;
     const before = this.#state.is === 'Held' ? this.#state : undefined;
+    // If `recheck` was called while the files were being asked, this verdict may be out of date already.
     const through = this.#wakeUp.signal.aborted ? -1 : revision;
     this.#state = { is: 'Held', by, keys, through };
     const reason: Reason =

@@ -54,12 +54,13 @@ export interface GuardedFeedOptions {
 export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconnected'> {
   readonly #options: GuardedFeedOptions;
   readonly #feed: HookFeed;
+  /** The keys that exist now, in each layer. The guards count them, and look up which layer a deleted key was in. */
   readonly #keys = new Mirror();
   /** Set while the hook is blocked. */
   #blockage: Blockage | undefined;
   /**
    * Entries of `keys`, as {@link entryIn} names them, whose layer has lost all keys without events: while confetd was
-   * stopped, or with its store.
+   * stopped, or with its store. The names of those keys are unknown, so the blockage can't list them as missing.
    */
   #emptied: readonly (LossCause & { readonly id: string })[] = [];
   #checkpoint: Checkpoint | undefined;
@@ -73,11 +74,14 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const saved = start?.guard?.blockage;
     this.#feed = new HookFeed({
       keys: hook,
+      // The checkpoint of a blocked hook is from before the loss, but its saved losses are as of `received`. Read on
+      // from there.
       start: start && { ...start, ...saved?.received },
       declaredAt,
       canResume: source.canResume === true,
     });
     this.#blockage = start && saved && new Blockage(start, saved);
+    // `keys` may have been edited since the blockage was saved. A key that the hook no longer has mustn't block it.
     this.#blockage?.forgetKeys((key) => !isHookKey(hook, key));
   }
 
@@ -122,6 +126,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const doubted = this.#doubtedLayers(
       ({ origin, isIntact }) => isIntact ?? (hasHistory(origin) && (isOwnMember || (isFirst && !hasGap))),
     );
+    // Such a snapshot yields no deletions, so only the checkpoint shows that an entry of `keys` used to have keys.
     if (isFirst || isBehind || batch.gap?.cause === 'replaced')
       this.#emptied = doubted.flatMap((layer) =>
         this.#options
@@ -131,7 +136,8 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
       );
     // A lagging member may still have keys that were deleted later, so its snapshot shows no return.
     if (isFirst && !isBehind) this.#restoreBlockage(snapshot);
-    // The previous process may have seen a change of any revision while the hook was blocked.
+    // The previous process may have kept a change of any revision from the blocked hook. Report a gap to the intake, or
+    // a wait for such a change would find no event for the hook, and succeed.
     if (isFirst && this.#blockage !== undefined)
       this.#options.onChanges({ ...batch, gap: { cause: this.#blockage.gap, revision: batch.revision } });
     this.#deliver(batch, this.#causes(doubted, before, batch.events));
@@ -154,7 +160,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const unexplained = batch.events.filter(({ key }) => changes.deletions?.get(key) === undefined);
     const doubted = unexplained.length > 1 ? this.#doubtedLayers(({ origin }) => hasHistory(origin)) : [];
     const lost = this.#causes(doubted, before, unexplained);
-    // A single key that vanishes counts as deleted.
+    // A single key that vanishes counts as deleted, or removing the last key would always block the hook.
     this.#deliver(batch, lost.size > 1 ? lost : undefined);
   }
 
@@ -233,6 +239,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     this.#checkpoint = this.#currentCheckpoint(populatedIn(this.#keys, subtrees));
 
     const { revision, events } = arrived;
+    // If this batch ends the block, the hook gets the sum of the changes during the block instead, with a gap.
     const batch =
       blockage === undefined || isLost
         ? { ...arrived, events: eventsToRun(events, hook()) }
@@ -269,8 +276,9 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     for (const [index, event] of events.entries()) blockage.add(event, causes[index]);
     if (!hasEnough) return blockage;
     blockage.endLosses(({ kind }) => kind === 'tooFew' || minEntries === 0);
-    // A command can't be undone, so a new key releases the hook without the doubted deletions. The keys of a lagging
-    // member aren't new.
+    // A new key shows that the layer is in use again, but not that the lost keys were deleted on purpose. What a
+    // command does for a deletion can't be undone, so the hook resumes without those deletions. The keys of a member
+    // that lags behind the checkpoint may be the lost ones, and don't count as new.
     if (this.#keys.revision >= revision) blockage.discardLosses((cause) => this.#hasKeyAgain(cause));
     return blockage;
   }
@@ -290,6 +298,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
       return checkpoint && { ...checkpoint, guard: { populated } };
     const { origin, revision, restoredAt, subtrees } = checkpoint;
     const guard = {
+      // Emptied entries stay in the list, so that the next start finds them emptied too, and the block goes on.
       populated: [...populated, ...this.#emptied.map(({ id }) => id)],
       blockage: { received: { origin, revision, restoredAt }, losses: blockage.losses, gap: blockage.gap },
     };
@@ -313,6 +322,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const cause = this.#emptied[0] ?? this.#blockage?.losses[0];
     if (cause === undefined) return undefined;
     const count = this.#countKeys();
+    // Once some keys are back, what still blocks the hook is `min_entries`, even if the block began for another reason.
     const isTooFew = count < (this.#options.hook().minEntries ?? 0) && this.#hasKeyAgain(cause);
     const missing = this.#blockage?.missingCount ?? 0;
     return { kind: isTooFew ? 'tooFew' : cause.kind, origin: cause.origin, missing, count };

@@ -30,7 +30,7 @@ interface AwaitedChange {
   readonly includesEarlier?: boolean;
 }
 
-/** No store has this origin, so a hook that starts here is notified of a gap. */
+/** Where hooks start if the file of checkpoints is damaged. No store has this origin, so they are notified of a gap. */
 const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
 
 /** What a caller that waits for a revision learns about a hook that it concerns. */
@@ -147,16 +147,22 @@ export class HookSet {
   ): Promise<readonly HookOutcome[]> {
     // Each worker adds a listener to the signal, so lift the limit above which Node.js warns.
     setMaxListeners(0, signal);
+    // Wait for a `setHooks` that is in progress, or the wait would miss a hook that has just been declared.
     const workers = await this.#mutex.run(async () => this.#workers ?? []);
+    // With `from`, a hook that has no event in the revisions of the change is done at once. That is wrong for a caller
+    // who names keys: they may have had their values already, from an earlier change that the hook has yet to deliver.
     const from = keys.length > 0 || includesEarlier ? undefined : since;
     const outcomesOf = async (worker: HookWorker): Promise<readonly HookOutcome[]> => {
       const reads = keys.length === 0 || keys.some((key) => isHookKey(worker.hook, key));
       const outcome = reads ? await worker.wait(revision, signal, from) : undefined;
       const report = worker.report();
       if (outcome === undefined) return isStuck(report.state) ? [{ outcome: 'failedEarlier', report }] : [];
-      // A block may have begun or ended since the outcome was decided.
+      // A block may have begun or ended between the decision and this continuation. Wait again, so that the outcome
+      // agrees with the report.
       if (outcome !== 'aborted' && worker.outcome(revision, from) !== outcome)
         return await outcomesOf(worker);
+      // A hook that has started after the change has a checkpoint past it, although it never ran for it. That is no
+      // success.
       const mayPass = outcome === 'delivered' || outcome === 'failedEarlier';
       if (mayPass && !includesEarlier && (await worker.hasMissed({ since, revision, keys }, signal)))
         return [{ outcome: signal.aborted ? 'aborted' : 'missed', report }];
@@ -203,6 +209,7 @@ export class HookSet {
       hooks,
       workers.map((worker) => ({ ...identityOf(worker.hook), worker })),
     );
+    // A worker's subscription and shared position are fixed, so other keys or another `sharedId` need a new worker.
     const kept = new Set<HookWorker>();
     for (const [hook, { keys, worker }] of matched)
       if (keys === identityOf(hook).keys && sharedId(hook) === sharedId(worker.hook)) kept.add(worker);

@@ -22,6 +22,9 @@ export class HostGate {
   readonly #id: string;
   readonly #deps: HostGateDeps;
   #awaited = NO_HOSTS;
+  /**
+   * For `PROPAGATION_MS` after this, a report that a host is stuck may be from before its repair, and fails no wait.
+   */
   #recheckedAtMs = 0;
   #isStuck = false;
 
@@ -51,6 +54,7 @@ export class HostGate {
     const { coordinator, clock, onChange } = this.#deps;
     // The changes of a layer beside the store have no revision of their own.
     const revisions = input.events.map(({ modRevision }) => modRevision || input.revision);
+    // A gap may hide a change of any key up to the input's revision, so all files of the hosts have to be that far.
     const isComplete = input.gap === undefined;
     const to = revisions.reduce((a, b) => Math.max(a, b), isComplete ? 0 : input.revision);
     const from = revisions.reduce((a, b) => Math.min(a, b), to);

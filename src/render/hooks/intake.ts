@@ -52,14 +52,19 @@ interface Reader {
  */
 export class Intake {
   readonly #deps: IntakeDeps;
-  /** The revisions of the batches that had events or a gap, ascending. The first range may stand for many. */
+  /**
+   * The revisions of the batches that had events or a gap, ascending. They let a wait for a change of other keys end at
+   * once, even if the hook is slow or has failed. The first range may stand for many.
+   */
   readonly #eventRanges: { from: number; readonly to: number }[] = [];
+  /** A source that can't resume doesn't show when a change was made, only that it was after this revision. */
   #lastBatchRevision = 0;
   #feed: GuardedFeed | undefined;
   #live: Reader | undefined;
   #replay: Reader | undefined;
   /** Set while the hook is behind. */
   #lookahead: Lookahead | undefined;
+  /** The size of the last snapshot, which is what it costs to begin a replay. */
   #snapshotBytes = 0;
   /** Resolves when the subscriptions that were closed have ended. */
   #closing: Promise<unknown> = Promise.resolve();
@@ -151,6 +156,8 @@ export class Intake {
       declaredAt,
       onChanges: (batch) => {
         this.#lookahead?.onReplayed(batch);
+        // The lookahead has already recorded what a replay repeats. Adding that again would put the ranges out of
+        // order.
         if (!this.isBehind || batch.revision >= this.newestEventRevision) this.#addRange(batch);
       },
       onBatch: (batch) => {
@@ -184,6 +191,7 @@ export class Intake {
   async catchUp(revision: number, signal: AbortSignal): Promise<void> {
     const live = this.#live;
     await live?.subscription?.catchUp?.(revision, AbortSignal.any([signal, live.closed.signal]));
+    // A replay has become the live subscription meanwhile, and the request has ended with the previous one.
     if (live !== this.#live) await this.catchUp(revision, signal);
   }
 
@@ -244,6 +252,7 @@ export class Intake {
       if (hasWork(batch)) this.#addRange(batch);
       this.#deps.onLookahead();
     });
+    // The live subscription goes on, for the lookahead. A replay that has filled the queue ends, and a new one follows.
     if (reader !== this.#replay) return;
     this.#unsubscribe(reader);
     this.#replay = undefined;
@@ -252,6 +261,8 @@ export class Intake {
 
   #endReplayIfCaughtUp(feed: GuardedFeed): void {
     const replay = this.#replay;
+    // After a gap, `replayUntil` may be 0. The replay still has to deliver its snapshot, from which the feed learns of
+    // the gap.
     if (replay?.hasSnapshot !== true) return;
     if ((feed.resumeFrom()?.revision ?? 0) < (this.#lookahead?.replayUntil ?? 0)) return;
     const revision = this.received?.revision ?? 0;
@@ -268,10 +279,13 @@ export class Intake {
     const ranges = this.#eventRanges;
     const first = events[0]?.modRevision ?? 0;
     const from = this.canResume ? first : Math.min(first, this.#lastBatchRevision + 1);
+    // A gap may hide a change of any earlier revision.
     if (gap !== undefined) ranges.push({ from: 0, to: revision });
     else ranges.push({ from, to: events.at(-1)?.modRevision || revision });
     if (ranges.length <= MAX_EVENT_RANGES) return;
     ranges.shift();
+    // The oldest range now covers all earlier revisions. At worst, a caller waits for a hook that its change doesn't
+    // concern.
     if (ranges[0] !== undefined) ranges[0].from = 0;
   }
 
@@ -287,7 +301,11 @@ export class Intake {
   }
 }
 
-/** Whether a batch has changes, and a replay from `position` would find them. See `ChangeBatch` for changes that come late. */
+/**
+ * Whether a batch can be left in the history: it has changes, and a replay from `position` would find them. etcd may
+ * report a short-lived key late, with revisions that the hook has passed already (see `ChangeBatch`). A replay would
+ * begin after those, so such a batch is queued even if the queue is full.
+ */
 function canDefer({ changes }: ChangeBatch, position: SourcePosition | undefined): boolean {
   const isLate = (revision: number): boolean => revision > 0 && revision <= (position?.revision ?? 0);
   return changes.length > 0 && !changes.some((change) => isLate(revisionOfChange(change)));

@@ -5,7 +5,10 @@ import { eventsToRun } from './event.js';
 import type { HookFeed } from './feed.js';
 import { type HookBatch, lacksRevision } from './input.js';
 
-/** Counts the changes that a hook has left in the store's history, without keeping them. */
+/**
+ * Counts the changes that a hook has left in the store's history, without keeping them. While the hook is behind, the
+ * status needs the size of its backlog, and waits need to know which revisions have events for it.
+ */
 export class Lookahead {
   readonly #feed: HookFeed;
   readonly #hook: () => Hook;
@@ -25,7 +28,10 @@ export class Lookahead {
     return this.#count;
   }
 
-  /** The revision of the store's newest change since the last gap, or 0. A watch may never report a later revision. */
+  /**
+   * The revision that a replay has to reach: that of the newest event since the last gap, or 0. The store's newest
+   * revision wouldn't do, because a watch may never report a revision that has changed only other keys.
+   */
   get replayUntil(): number {
     return this.#replayUntil;
   }
@@ -59,6 +65,7 @@ export class Lookahead {
     const wanted = { ...batch, events: eventsToRun(batch.events, this.#hook()) };
     this.#count += wanted.events.length;
     for (const { modRevision } of wanted.events) this.#replayUntil = Math.max(this.#replayUntil, modRevision);
+    // After a restore, revisions may be lower than before, so a replay might never reach the earlier ones.
     if (wanted.gap !== undefined) this.#replayUntil = 0;
     this.#hasWorkWithoutRevision ||= lacksRevision(wanted);
     this.#onBatch(wanted);

@@ -51,7 +51,8 @@ export class Pacer {
     const count = nextLoopCount(this.#loop, [this.#changes]);
     const nowMs = this.#clock.monotonicMs();
     const { beganAtMs, endedAtMs = beganAtMs } = this.#loop;
-    // Report a loop only after a long pause without changes: unrelated changes can miss a short one by chance.
+    // A slow hook on busy keys also sees changes during each run. What marks a loop is that none come between the runs.
+    // So report one only after a pause as long as the last round: unrelated changes can miss a shorter one by chance.
     const wasLongPause = nowMs - endedAtMs >= Math.min(endedAtMs - beganAtMs, LOOP_BACKOFF.maxMs);
     this.#isLooping = count >= REPORTED_LOOP_COUNT && (this.#isLooping || wasLongPause);
     this.#loop = { beganAtMs: nowMs, endedAtMs: undefined, count };

@@ -9,7 +9,11 @@ import type { HookBlock, HookReport, HookRun } from './report.js';
 const MAX_KEY_LENGTH = 200;
 const MAX_NAMED_CHANGES = 3;
 
-/** Only a daemon runs hooks. No step of a hook changes keys, because a rollback would be delivered to it as well. */
+/**
+ * The context for the advice about a hook. Only a daemon runs hooks. Unlike for a file, the advice never suggests
+ * undoing a change of keys, because the hook would get the rollback as one more change, behind the one that it is stuck
+ * on.
+ */
 export function situationOf(name: string): Situation {
   return { dest: name, isDaemon: true };
 }

@@ -60,6 +60,7 @@ export class SharedHook {
     const shared = await this.position();
     if (shared === undefined) return own;
     const { origin, revision, isForeign } = shared;
+    // Revisions of different stores can't be compared. The position then wins if it is one of the present store.
     const isLater = own === undefined || (own.origin === origin ? own.revision < revision : !isForeign);
     return isLater ? { ...own, origin, revision, subtrees } : own;
   }

@@ -24,6 +24,8 @@ export function splitDelivery(
   if (!isComplete) inputs.push({ ...input, events: [], count: 0 });
   const canResume = hasHistory && isComplete && checkpoint !== undefined && isReplayable(input, checkpoint);
   const between = canResume ? checkpointsBetween(input, checkpoint) : [];
+  // After a restart in the middle of a revision, the source repeats the whole revision. Find the last change that the
+  // hook has had. If the keys come in another order, no digest matches, and the hook gets all of them again.
   const last = between.findIndex(
     ({ partial }) =>
       delivered !== undefined &&
@@ -61,6 +63,8 @@ function checkpointsBetween({ events }: HookInput, last: Checkpoint): readonly C
     const { count, digest } = partial?.revision === modRevision ? partial : { count: 0, digest: 0 };
     partial = { revision: modRevision, count: count + 1, digest: crc32c(digest, Buffer.from(`${key}\0`)) };
     const next = oldestFrom[index + 1] ?? 0;
+    // Resume just before the oldest undelivered change. If that is of this event's revision, note how much of it is
+    // done.
     return { ...last, revision: next - 1, partial: next === modRevision ? partial : undefined };
   });
 }

@@ -12,9 +12,16 @@ export interface WaitedHook {
   readonly activity: HookActivity;
   /** Whether something is waiting of which the checkpoint tells nothing: see `lacksRevision`. */
   hasWorkWithoutRevision(): boolean;
-  /** Set after a failed run: no change up to this revision is a reason to try again early. */
+  /**
+   * Set after a failed run: the revision up to which changes had arrived when the run began. A wait for one of them
+   * fails at once, whereas a wait for a later one causes a retry. -1 if the failure is out of date, and every wait
+   * needs a retry.
+   */
   readonly failedThrough: number | undefined;
-  /** The last run has ended, but the hook's status is pending until its position is saved. */
+  /**
+   * The last run has ended, but its checkpoint is still being saved. A wait that ended now would report success, while
+   * the status that the caller reads next still showed the hook as pending.
+   */
   readonly isFinishing: boolean;
   readonly isPaused: boolean;
   /** Whether the store was restored or replaced, so that the checkpoint may belong to another history. */
@@ -46,7 +53,7 @@ export class HookWaits {
    */
   wait(revision: number, signal: AbortSignal, since?: number): Promise<WaitOutcome> {
     void this.#deps.intake.catchUp(revision, signal);
-    // The caller may just have resumed or repaired a file.
+    // The caller may just have resumed or repaired a file, and mustn't fail on the verdict from before that.
     this.#deps.gate.recheck();
     return new Promise((resolve) => {
       const check = (): void => {
@@ -82,23 +89,33 @@ export class HookWaits {
     const { checkpoint: own, activity, failedThrough } = hook;
     // During an outage, the store may have been restored, so that the revisions can't be compared.
     if (received === undefined || (hasHistory && intake.outage !== undefined)) return undefined;
-    // A source that can't resume may have merged the change into any later revision.
+    // Without a history, the caller's revision means nothing to this subscription. A source that can't resume, such as
+    // a polled etcd, may report the change with any later revision. In both cases, wait for all that has been received.
     const wanted = Math.max(hasHistory ? revision : 0, canResume ? 0 : received.revision);
     const hasArrived = received.revision >= wanted;
+    // The change has no event for this hook, so the caller needn't wait for the hook's older work.
     if (hasHistory && hasArrived && since !== undefined && !intake.hasEventsIn(since, revision))
       return failedThrough === undefined && gate.state.is !== 'Held' ? 'delivered' : 'failedEarlier';
+    // A blocked hook gets nothing, so waiting is useless. If it is also behind, a change in the history may end the
+    // block.
     if (hasArrived && (hook.isHostBlocked || (intake.isBlocked && !intake.isBehind))) return 'failed';
-    // The result must not depend on whether another host has already run the hook.
+    // Other hosts run a hook that is paused here, and so move its checkpoint. Fail in any case, or the result would
+    // depend on which of them is faster, the caller or the other host.
     if (hasArrived && hook.isPaused && hook.isShared) return 'failed';
     const hasPassed = own?.origin === received.origin && own.revision >= wanted;
     if (hasPassed && activity.is !== 'Starting' && !hook.hasWorkWithoutRevision())
       return hook.isFinishing ? undefined : 'delivered';
     if (!hasArrived) return undefined;
     const failed = hasHistory && newestEventRevision < revision ? 'failedEarlier' : 'failed';
+    // The revisions after the newest event have nothing for the hook, so no run or verdict has to cover them.
     const needed = Math.min(wanted, newestEventRevision);
+    // A pause lets the current run end, which may deliver the change. A hook that is starting may have nothing to
+    // deliver.
     if (hook.isPaused && activity.is !== 'Running' && activity.is !== 'Starting') return 'failed';
     if (failedThrough !== undefined && failedThrough >= needed) return failed;
-    // The awaited change may correct the failure, so retry now instead of after the backoff.
+    // If the change is past the gate, it may correct the failure, so retry now instead of after the backoff. If the
+    // gate still holds it, a stuck host or file fails the wait. A verdict on older changes doesn't: the files are asked
+    // again.
     if (intake.isBehind || (gate.checkpoint?.revision ?? 0) >= needed) {
       if (failedThrough !== undefined) retry();
     } else if (gate.hosts?.isStuck === true) {

@@ -129,6 +129,9 @@ export class WebhookClient {
   }
 }
 
+/**
+ * A redirect or a client error would recur with the same request, except for a timeout (408) and a rate limit (429).
+ */
 function meaningOf(status: number): RunResult['is'] {
   if (status >= 200 && status < 300) return 'succeeded';
   return status >= 300 && status < 500 && status !== 408 && status !== 429 ? 'refused' : 'failed';
@@ -143,6 +146,7 @@ function withoutSecrets(text: string, url: URL, headers: readonly Header[]): str
     ...(username + password === '' ? [] : [Buffer.from(credentials.join(':')).toString('base64')]),
     ...[...credentials, pathname, pathname.split('/').at(-1) ?? '', search, ...searchParams.values()],
   ];
+  // Replace the longest first: a secret that contains a shorter one would no longer be found after that was replaced.
   return secrets
     .filter(({ length }) => length >= MIN_SECRET_LENGTH)
     .sort((a, b) => b.length - a.length)

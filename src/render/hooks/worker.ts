@@ -55,9 +55,45 @@ interface FailedRuns {
 }
 
 /**
- * Delivers the events of one hook: one run at a time, in order, and at least once. Events pass from the intake through
- * the gate into the backlog. The checkpoint moves past one only when a run with it has succeeded, here or on another
- * host, or when an operator has skipped it.
+ * Delivers the events of one hook: one run at a time, in order, and at least once. An event passes four stages:
+ *
+ *     source --> Intake --> FileGate --> Backlog --> Executor
+ *
+ * The intake reads the source, and passes nothing on while the hook's keys seem lost. The gate holds the changes of a
+ * hook with `after_files` until the files have them. The backlog keeps events until a run with them has succeeded. The
+ * intake and the gate each have a checkpoint for what they have passed on. The worker's own checkpoint covers what has
+ * been delivered, and is the only one that is saved: a restart continues from there.
+ *
+ * **States.** One loop, `#main`, starts all runs. `#activity` says what the loop is doing:
+ *
+ * - `Starting` lasts until the source's first snapshot has arrived, and the checkpoint has been saved.
+ * - `Idle` becomes `Running` when the backlog has events, the hook isn't paused, and the delay is over: the backoff
+ *   after a failure, or else that of the `Pacer`. Each run ends in `Idle`, whatever its result.
+ * - `RunningElsewhere`, only with `once = "cluster"`: a run is due, but another host has the lock. This host then
+ *   either gets the lock, or sees the shared position move and discards the events that the other has delivered.
+ * - `Uncoordinated`, only with `once = "cluster"`: a request for the lock or the shared position has failed. The loop
+ *   tries again with a backoff, and runs nothing until it gets through.
+ *
+ * Two conditions are independent of the activity. `#failure` lasts from a failed run until a run succeeds, an operator
+ * skips its events, or another host delivers them. `#pause` keeps new runs from starting. The state that users see
+ * isn't stored: `#state()` derives it from these three and from the stages.
+ *
+ * **Invariants.**
+ *
+ * - The checkpoint passes an event only when a run with it has succeeded, here or on another host, or when an operator
+ *   has skipped it. So a crash may repeat a run. Where the source can't repeat the events, the hook gets a gap.
+ * - No event overtakes one that has failed. A later change of the same key doesn't replace it either.
+ * - A run that is terminated, by a shutdown or the loss of the lock, is no failure. Its events stay in the backlog.
+ * - A pause or a failure stops only the runs. The intake keeps reading, so that waits and the status stay exact.
+ *
+ * **Example.** A hook has `keys = ["/web"]`, runs once for each change, and is at checkpoint 6.
+ *
+ * - At revision 7, `/web/a` is put. The command fails, so the state is `Failed`, and the checkpoint stays at 6.
+ * - At revision 8, `put --wait` writes `/web/b`, which joins the backlog. No run has failed since that change, so the
+ *   wait ends the backoff. The retry gets `/web/a` alone (with `batch`, both changes), and fails. So does the wait.
+ * - A restart at this point would read both changes from the store's history again, and begin with `/web/a`.
+ * - `confetctl accept` skips `/web/a`, and the checkpoint moves to 7. The run for `/web/b` succeeds, and moves it to 8.
+ * - Revision 9 changes `/db/host`. Once the source reports that revision, the checkpoint moves to 9 without a run.
  */
 export class HookWorker {
   readonly #deps: HookWorkerDeps;
@@ -69,20 +105,32 @@ export class HookWorker {
   readonly #waits: HookWaits;
   /** Undefined unless the hook runs once in the cluster. */
   readonly #shared: SharedHook | undefined;
+  /**
+   * Divides a delivery for a hook without `batch`, and leaves out what the previous worker has delivered of a revision.
+   */
   readonly #split: (delivery: Delivery) => readonly Delivery[];
   readonly #closing = new AbortController();
   readonly #totals = { gaps: 0, skipped: 0 };
   readonly #done: Promise<void>;
   readonly #declaredAt: SourcePosition | undefined;
-  /** The subtrees that the hook had before this worker; none if it is new. */
+  /**
+   * The subtrees that the hook had before this worker; none if it is new. Their changes were followed without a break,
+   * so only a change of other keys can have come too early for the hook: see {@link hasMissed}.
+   */
   readonly #earlierSubtrees: readonly string[];
-  /** `SharedPosition.startedAt`, as of the first time that this host has read it. */
+  /**
+   * `SharedPosition.startedAt`, as of the first time that this host has read it. A hook with `once = "cluster"` gets
+   * the changes after its start on the first host, so this host's own start doesn't say which ones it has missed.
+   */
   #sharedStart: number | undefined;
   #hook: Hook;
   #checkpoint: Checkpoint | undefined;
   #activity: HookActivity = { is: 'Starting' };
   #failure: FailedRuns | undefined;
   #pause: Reason | undefined;
+  /**
+   * Set while a checkpoint that has moved without a run waits to be saved. Saving each would cost a write per revision.
+   */
   #idleSave: Timer | undefined;
   /** Aborting this controller ends the current sleep of the main loop. */
   #wakeUp = new AbortController();
@@ -173,7 +221,8 @@ export class HookWorker {
   /** Applies settings with the same keys and {@link sharedId} to later runs. A new command or URL is tried at once. */
   update(hook: Hook): void {
     const isNewTarget = identityOf(hook).command !== identityOf(this.#hook).command;
-    // With another name and another command, it has only taken over the position of a hook with the same keys.
+    // A hook with another name and another command is a different hook, which was matched with this worker only by its
+    // keys. With `on_start`, its command has yet to get the keys that exist.
     const isNew = hook.onStart !== this.#hook.onStart || (isNewTarget && hook.name !== this.#hook.name);
     this.#hook = hook;
     this.guard?.refresh(isNew);
@@ -197,6 +246,7 @@ export class HookWorker {
 
   /** Ends the backoff after a failure, or the delay of a loop. Returns false if there is neither. */
   retry(): boolean {
+    // Resetting `through` makes callers wait for the result of the retry, instead of getting the previous failure.
     if (this.#failure !== undefined) this.#failure = { ...this.#failure, retryAtMs: 0, through: -1 };
     else if (this.#pacer.loopKey !== undefined) this.#pacer.reset();
     else return false;
@@ -219,6 +269,7 @@ export class HookWorker {
     );
     this.#totals.skipped += count;
     this.#failure = undefined;
+    // A retry may be running with the skipped events. Its later ones, if it is a batch, return to the backlog.
     this.#cancelRun?.abort();
     this.#wakeUp.abort();
     await this.#advance(failed.checkpoint).finally(() => this.#notify());
@@ -300,6 +351,7 @@ export class HookWorker {
     return attempted && changesOf(this.#hook, attempted, this.#undelivered);
   }
 
+  /** Several conditions may hold at once, such as a pause and a failure. The first one below is reported. */
   #state(): HookState {
     const { clock } = this.#deps;
     const [activity, failure, gate] = [this.#activity, this.#failure, this.#gate.state];
@@ -319,6 +371,8 @@ export class HookWorker {
     if (gate.is === 'Held') return { is: 'Held', by: gate.by, keys: gate.keys };
     if (activity.is !== 'Idle') return activity;
     if (this.#backlog.isEmpty && gate.is !== 'Open') return { is: 'AwaitingFiles' };
+    // Changes that are still in the history, or the keys of `on_start`, are about to fill the empty backlog. `Idle`
+    // would show the hook as up to date meanwhile.
     if (this.#backlog.isEmpty)
       return this.#intake.isBehind || this.#intake.owesKeys ? { is: 'Running' } : activity;
     if (dueInMs <= 0) return { is: 'Running' };
@@ -329,6 +383,7 @@ export class HookWorker {
   /** When the next run may begin, in terms of Clock.monotonicMs(). */
   #dueAtMs(): number {
     if (this.#backlog.isEmpty || this.#pause !== undefined) return NEVER;
+    // The rest of a split delivery, or a run that was terminated, has had its delay already.
     return this.#failure?.retryAtMs ?? (this.#backlog.hasBegun ? 0 : this.#pacer.dueAtMs(this.#hook.wait));
   }
 
@@ -363,6 +418,8 @@ export class HookWorker {
     const { is } = this.#activity;
     // Without a saved checkpoint, a new hook would lose the changes that a crash interrupts.
     if (is === 'Starting') await this.#deps.save();
+    // An idle hook in a cluster needn't read the shared position, with two exceptions. At the start, there may be none
+    // yet, and this host has to create it. After an error, the checkpoint of the last run may not have been published.
     const needsPosition = is === 'Starting' || is === 'Uncoordinated' || !this.#backlog.isEmpty;
     const delivered = { origin, revision: shared && needsPosition ? await this.#synchronize(shared) : 0 };
     if (this.#dueAtMs() <= this.#deps.clock.monotonicMs())
@@ -371,6 +428,8 @@ export class HookWorker {
     this.#advanceIfIdle();
     this.#setActivity({ is: 'Idle' });
     if (shared === undefined || this.#backlog.isEmpty) return await this.#sleep();
+    // While this host is paused or waits for its delay, another may deliver the events. Wake up then, or this host
+    // would keep reporting them as pending or failed.
     await shared.awaitOthers(delivered, this.#sleep()).finally(() => this.#wakeUp.abort());
   }
 
@@ -387,7 +446,8 @@ export class HookWorker {
   #onReceived(batch: HookBatch): void {
     if (batch.gap !== undefined) this.#reportGap(batch.gap);
     if (hasWork(batch)) this.#pacer.onChanges(batch);
-    // Such a change may correct the failure, although the revision is still the one that has failed.
+    // A change in a layer beside the store, such as a local file, arrives with the store's unchanged revision. The
+    // failed run hasn't seen it, so a wait must cause a retry instead of getting that run's failure.
     if (this.#failure?.through === batch.revision && lacksRevision(batch))
       this.#failure = { ...this.#failure, through: -1 };
     this.#gate.add(batch);
@@ -410,6 +470,7 @@ export class HookWorker {
     const { queuedGap: earlierGap, isEmpty } = this.#backlog;
     this.#backlog.add(batch);
     const gap = this.#backlog.queuedGap;
+    // This kind of gap arises when a queue overflows, after the intake, so `#onReceived` hasn't reported it.
     if (earlierGap === undefined && gap?.cause === 'dropped') this.#reportGap(gap);
     if (hasWork(batch)) this.#wakeUp.abort();
     else this.#advanceIfIdle();
@@ -421,6 +482,7 @@ export class HookWorker {
   #advanceIfIdle(): void {
     const { checkpoint, state } = this.#gate;
     if (!this.#backlog.isEmpty) return;
+    // No change is waiting after the last run, so the hook doesn't trigger itself, or has stopped doing so.
     if (state.is === 'Open' && this.#activity.is !== 'Running') this.#pacer.reset();
     if (checkpoint === undefined || checkpoint === this.#checkpoint) return;
     this.#checkpoint = checkpoint;
@@ -460,12 +522,16 @@ export class HookWorker {
           { hook: this.#hook.name, revision: position.revision, count: count - this.#backlog.count },
           "changes that a hook has failed on aren't retried: its position in the store says that another host has delivered or skipped them",
         );
+      // Another host has delivered or skipped the events that failed here, so there is nothing left to retry.
       if (!this.#backlog.wasAttempted) this.#failure = undefined;
+      // Another host may be ahead of this host's source. The checkpoint mustn't pass what this host has read.
       const revision = Math.min(position.revision, seen.revision);
       if (revision > own.revision) this.#checkpoint = { ...own, origin: seen.origin, revision };
       if (this.#backlog.count < count) this.#notify();
     }
-    // A revision from before a restore says nothing about the events of this store.
+    // The store was restored, and the hook has yet to run for that gap. Its checkpoint is a revision of the old
+    // history, which may be higher than the present ones, and would make the hosts discard new events if it were
+    // published.
     if (isRestoredSince(own, seen)) return position?.origin === seen.origin ? position.revision : 0;
     const isUnpublished = this.#activity.is === 'Uncoordinated' || position === undefined;
     if (isUnpublished && this.#publishable?.origin === seen.origin) await shared.publish(own);
@@ -499,7 +565,8 @@ export class HookWorker {
     const { signal } = this.#cancelRun;
     const cancelled = lockLost === undefined ? signal : AbortSignal.any([signal, lockLost]);
     const origin = this.#intake.canResume ? checkpoint.origin : undefined;
-    // A change that is only in the history can't correct a failure of this run.
+    // While the hook is behind, a retry can't include the changes that are still in the history, so a failure counts
+    // for them too. Otherwise, a wait for one of them would start one retry after another, without a backoff.
     const through = (this.#intake.isBehind ? this.#intake.received : undefined) ?? checkpoint;
     this.#setActivity({ is: 'Running' });
     const run = await this.#executor.execute(this.#hook, delivery.input, origin, cancelled);
@@ -531,6 +598,7 @@ export class HookWorker {
   #fail(run: HookRun, through: number): void {
     const count = this.#failure?.count ?? 0;
     const retryAtMs = this.#deps.clock.monotonicMs() + backoffMs(count, RETRY_BACKOFF);
+    // A receiver that has refused a request would refuse it again, so neither a timer nor a wait repeats it.
     const next = run.result.is === 'refused' ? { through: NEVER, retryAtMs: NEVER } : { through, retryAtMs };
     this.#failure = { run, count: count + 1, ...next };
     const [{ name }, stuck] = [this.#hook, this.#attempted ?? run.changes];

@@ -82,14 +82,54 @@ function isPastEvent({ code }: Warning): boolean {
   return code === 'EditOverwritten' || code === 'CertificateNamesLost';
 }
 
-/** Follows how far a daemon has got, and answers those who ask for its status or wait for a revision. */
+/**
+ * Follows how far a daemon's files have got, and answers those who ask for the status or wait for a revision.
+ * `Progress` changes no file, and keeps no results: each answer is derived from the present state of the feed, the
+ * loader and the files. The daemon calls `update` whenever one of them may have advanced.
+ *
+ * **States.** A revision passes three stages:
+ *
+ * - *Received:* the mirror has its keys. Nothing is received before the first snapshot. If conf.d asks for no files,
+ *   every revision counts as received, because no keys have to arrive.
+ * - *Expanded:* the loader has added and removed the files of the `for_each` items that the revision has changed. Only
+ *   now is it known which files the revision concerns.
+ * - *Processed:* no file has yet to be reconciled for it, or for an earlier revision. A file that has failed is done
+ *   too, so a processed revision isn't necessarily in effect.
+ *
+ * The daemon as a whole is either pending or not. A change of keys sets `#pendingRevision`, and emits `pending`.
+ * Further changes only raise that revision. Once it is processed, `processed` is emitted. `Milestones` emits the two
+ * events of the start, `ready` and `complete`.
+ *
+ * **Invariants.**
+ *
+ * - processed <= expanded <= received. These revisions may go back, as when the store is restored.
+ * - A wait succeeds only after its revision is expanded. Before that, it would overlook a file that doesn't exist yet.
+ * - A wait doesn't need its revision to be processed, only the files that it concerns (`concern.ts`) to be done, with
+ *   their reloads. `Waits` decides when that is, and `#respond` what the caller is told.
+ * - What keeps the caller's own change from taking effect is a *problem*, and fails the wait. What is wrong with other
+ *   files is a *notice*. With `includesEarlier`, every file counts as the caller's.
+ *
+ * **Example.** A `for_each` writes one file for each directory in `/sites`, and `web.conf` reads only `/web`. Revision
+ * 6 is processed.
+ *
+ * - At revision 7, `put --wait` writes `/sites/shop/port`. Revision 7 is received, and `pending` is emitted. No file is
+ *   dirty, but the wait goes on, because only revision 6 is expanded.
+ * - The loader adds `shop.conf`. Revision 7 is expanded, and the wait concerns that file.
+ * - The check rejects `shop.conf`. Revision 7 is processed, `processed` is emitted, and the wait fails with that
+ *   problem.
+ * - At revision 8, `put --wait` writes `/web/b`. The wait succeeds once `web.conf` is written and its service reloaded,
+ *   and mentions `shop.conf` in a notice. With `includesEarlier`, a wait for revision 8 would fail on `shop.conf`.
+ */
 export class Progress {
   readonly #deps: ProgressDeps;
   readonly #waits: Waits;
   readonly #milestones: Milestones;
   /** The newest revision that changed a key which a template may read, until it is processed. */
   #pendingRevision: number | undefined;
-  /** The same revision, also after it has been processed. */
+  /**
+   * The same revision, also after it has been processed. A host reports this one to the fleet, rather than the
+   * mirror's, which also moves with keys that no template reads.
+   */
   #changedRevision = 0;
 
   constructor(deps: ProgressDeps) {
@@ -254,7 +294,7 @@ export class Progress {
     return this.#respond(await this.#waits.wait(request), request);
   }
 
-  /** See `HookFiles.verdict`. Without a revision of its own, a change may share one with others that were applied. */
+  /** Tells a hook with `after_files` what has become of the files that read its changes. See `HookFiles.verdict`. */
   async verdict(keys: readonly string[] | undefined, revisions: Range | undefined): Promise<FilesVerdict> {
     if (!this.#areFilesKnown) return { is: 'pending' };
     const revision = revisions?.to ?? this.#deps.mirror.revision;
@@ -278,6 +318,9 @@ export class Progress {
     const [first] = this.#respond({ ...report, problems }, request).problems;
     if (first?.reason?.code === 'KeysSkipped')
       return { is: 'rejected', by: first.dest, keys: first.reason.keys };
+    // A change without a revision, as in a local file of keys, may share the mirror's revision with changes that were
+    // applied. A file that has rejected it then still counts as matching that revision, so its present state has to
+    // decide.
     const problem = first ?? (revisions === undefined ? affected.find(isBehind) : undefined);
     if (problem !== undefined) return { is: 'rejected', by: problem.dest };
     if (report.timedOut) return { is: 'pending' };
@@ -339,7 +382,7 @@ export class Progress {
         this.#noticesOf(file, mayRead(file.resource), isForAllFiles || affected.has(file), isOfChange),
       ),
     ].filter((notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)));
-    // What has failed on a key may well read it.
+    // A render that has failed may have stopped before it got to a key, so don't claim that no file reads the key.
     const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
     return {
       ...progress,
