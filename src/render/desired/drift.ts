@@ -21,10 +21,14 @@ export class DriftTracker {
   #counted: string | undefined;
   /** In terms of Clock.monotonicMs(). */
   #repairsAtMs: readonly number[] = [];
+  /** The edit that the last scan has found, so that an edit which stays in place is logged only once. */
   #logged: string | undefined;
   #swappedSha256: string | undefined;
 
-  /** The digest of the content that this process has last put in place. The record has it only after the reload. */
+  /**
+   * The digest of the content that this process has last put in place. The record has it only after the reload, so
+   * until then confetd's own write would look like an edit.
+   */
   get swappedSha256(): string | undefined {
     return this.#swappedSha256;
   }

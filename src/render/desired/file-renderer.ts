@@ -59,16 +59,23 @@ export class FileRenderer {
   /** Where the last render that didn't fail has found mistakes in a Go template. */
   mistakePositions: RenderResult['mistakePositions'];
   #dependencies: Dependencies | undefined;
-  /** The lookups of the last render that didn't fail, and its template. */
+  /**
+   * The lookups of the last render that didn't fail, and its template. A failed render stops early, so these show which
+   * keys the template reads after that point.
+   */
   #complete: { readonly lookups: Dependencies; readonly template: Template } | undefined;
   #inputs = new Inputs();
+  /** What the last successful render has seen as the revision and the time. See {@link render}. */
   #stamp: Stamp | undefined;
   #lacksKey = false;
   #skipped = NONE_SKIPPED;
-  /** Of the last render that didn't fail. */
+  /** The keys that the last successful render has accepted, to notice when an invalid value overwrites a valid one. */
   #validated: ValidatedKeys | undefined;
   #unanswered: readonly Unanswered[] = [];
-  /** Renders in a row whose text was new only because of what they looked up, apart from those that a poll has caused. */
+  /**
+   * Renders in a row whose text was new although neither a key nor the definition had changed, and no poll had
+   * announced a new result of a lookup. See {@link nondeterminism}.
+   */
   #unstable = 0;
   #areLookupsExpired = false;
   /** The error of a render that ran into its timeout. It is rethrown until the inputs change, since the render would time out again. */
@@ -149,6 +156,8 @@ export class FileRenderer {
     const stamp = this.#stamp ?? applied;
     // A revision that the store has yet to reach is one of an earlier store. Keeping it would block the file as too new.
     const isAhead = hasHistory(input.keys.origin) && (stamp?.revision ?? 0) > input.keys.revision;
+    // Try the previous revision and time first. If the text differs even so, it is rendered again with the present
+    // ones.
     if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '' && !isAhead) {
       const rendered = await this.#renderAt(input, stamp);
       const isSame = rendered.stamp.sha256 === stamp.sha256;
@@ -202,6 +211,8 @@ export class FileRenderer {
       try {
         result = timed.render(this.#contextOf(input, view, nowMs));
       } catch (error) {
+        // Most templates need no lookup that isn't cached, and are rendered synchronously. The others run again with
+        // the results.
         if (!(error instanceof MissingLookups)) throw error;
         const limits = {
           timeoutMs: LOOKUP_TIMEOUT_MS,

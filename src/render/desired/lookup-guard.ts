@@ -24,7 +24,10 @@ interface Circumstances {
  */
 export class LookupGuard {
   readonly #deps: LookupGuardDeps;
-  /** The lookups that have had no answer since this process created the file with empty lists for them. */
+  /**
+   * The lookups that have had no answer since this process created the file with empty lists for them. The file has
+   * nothing to lose for these, so they don't keep it from following its keys.
+   */
   #neverAnswered: readonly string[] = [];
 
   constructor(deps: LookupGuardDeps) {

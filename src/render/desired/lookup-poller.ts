@@ -56,7 +56,8 @@ export class LookupPoller {
       const outcome = await fetchLookup(lookup, resolver, options);
       for (const [index, file] of files.entries()) {
         if (index % SLICE === 0) await clock.yield();
-        // A resync may have got the new result already, but no caller waits for the file that a resync is writing.
+        // A resync may have cached the new result already, and still be writing the file. No caller waits for a resync,
+        // so the file is reported anyway. Otherwise a wait could succeed before the new result is in place.
         const isUnawaited = file.isDirty && file.pendingRevision === undefined;
         if (isUnawaited || !isSameOutcome(file.renderer.lookups.get(lookup), outcome)) outdated.add(file);
       }

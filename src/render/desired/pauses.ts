@@ -47,7 +47,8 @@ export class Pauses {
       for (const [key, pause] of Object.entries(saved).slice(0, MAX_PAUSES)) {
         const dest = key === SAVED_ALL ? undefined : key;
         const isValid = v.is(PauseSchema, pause);
-        // Dropping the pause would overwrite what the operator has edited by hand.
+        // A damaged entry becomes a pause without an end. Dropping it could overwrite what the operator has edited by
+        // hand.
         this.#pauses.set(dest, isValid ? pause : { author: '', at: 0, until: 0 });
         if (!isValid)
           log.warn(
@@ -145,7 +146,7 @@ export class Pauses {
     });
   }
 
-  /** Ending the last pause needs no free space. */
+  /** Without any pause, the file is removed rather than written, so that the last pause can be ended on a full disk. */
   async #save(pauses: ReadonlyMap<string | undefined, Pause>): Promise<void> {
     const { directory } = this.#deps;
     const saved = Object.fromEntries([...pauses].map(([dest, pause]) => [dest ?? SAVED_ALL, pause]));

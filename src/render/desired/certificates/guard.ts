@@ -6,10 +6,10 @@ import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Pem, PemParser } from './pem.js';
 import { CLOCK_SKEW_MS, isKeyProblem, lostNames, problemsOf, reasonToKeep } from './problems.js';
 
-/** The file in place and the desired one, also while both are being replaced. */
+/** The number of parsed versions that are kept: the file in place and the desired one, also while both are replaced. */
 const MAX_VERSIONS = 3;
 const MAX_SHOWN_NAMES = 5;
-/** Timers don't follow the wall clock if that is set. */
+/** A blocked file is evaluated at least this often, because a timer doesn't notice that the wall clock has been set. */
 const MAX_RETRY_MS = 60_000;
 
 export interface CertificateGuardDeps {
@@ -30,9 +30,15 @@ export class CertificateGuard {
   readonly #deps: CertificateGuardDeps;
   /** By digest, the least recently used first. */
   #parsed: readonly (readonly [string, Pem])[] = [];
-  /** The digest of a content that was blocked as not yet valid. It gets no allowance for clock skew. */
+  /**
+   * The digest of a content that was blocked as not yet valid. It gets no allowance for clock skew, or it would be
+   * installed five minutes before it becomes valid, although the file in place still works.
+   */
   #early = '';
-  /** Lasts for as long as that content is the desired one. */
+  /**
+   * The warning about names that a new certificate lacks. After the swap, there is no old certificate to compare with,
+   * so the warning is kept for as long as the content with that digest is the desired one.
+   */
   #lost: { readonly digest: string; readonly warning: Warning } | undefined;
 
   constructor(deps: CertificateGuardDeps) {
@@ -101,6 +107,7 @@ export function refusedContent(reason: Reason | undefined): string | undefined {
 /** When a blocked file is evaluated again, because time alone may release it; undefined if it can't. */
 export function retryDelayOf(reason: Reason, wallMs: number): number | undefined {
   if (reason.code !== 'CertificateInvalid') return undefined;
+  // Time can end the other problems too: once the certificate in place has expired, there is no reason to keep it.
   return reason.kind === 'notYetValid'
     ? Math.max(1, Math.min(reason.atMs - wallMs, MAX_RETRY_MS))
     : MAX_RETRY_MS;

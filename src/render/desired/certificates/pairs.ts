@@ -102,7 +102,8 @@ function judgePairs(
   const isChanging = (path: string): boolean => after.has(path) && !problems.has(path);
   const old = (path: string): Half => before.get(path) ?? 'unknown';
   const next = (path: string): Half => (isChanging(path) && after.get(path)) || old(path);
-  // A file that stays can break another pair that it is part of.
+  // A file may be part of several pairs, as when two certificates share a key. If one pair keeps its old version,
+  // another pair may no longer match, so all are judged again until no further file has to stay.
   for (let count = -1; count !== problems.size; ) {
     count = problems.size;
     for (const { certificate, key, isReadLate } of separate) {

@@ -117,7 +117,7 @@ export class Definitions {
     await sensitivity.assess(resource);
     const { template, error, digest = '' } = await this.template(resource);
     if (error !== undefined) errors.add(error, resource);
-    // Evaluating the file tries again, and reports the failure.
+    // A record that can't be read is ignored here: the evaluation of the file loads it again, and reports the failure.
     await records
       .of(resource.dest)
       .load()

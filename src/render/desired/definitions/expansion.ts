@@ -46,7 +46,7 @@ interface Parent {
   readonly resource: Resource;
   /** Undefined while the mirror lacks its keys. */
   readonly matches: ItemSet | undefined;
-  /** Items that get no file, because there are too many. */
+  /** Items that get no file, because there are more than {@link MAX_ITEMS}. */
   readonly overLimit: Set<string>;
   /** Files that are to be pruned, by destination. */
   readonly orphans: Map<string, Resource>;
@@ -64,17 +64,26 @@ export class Expansion {
   /** Whether the result of the last `expand` can be updated. */
   #isValid = false;
   #parents = new Map<string, Parent>();
-  /** The last known items, by the name of the resource. */
+  /**
+   * The last known items, by the name of the resource. They stand in while the mirror lacks the keys of a `for_each`,
+   * so that its files stay managed.
+   */
   readonly #lastItems = new Map<string, ReadonlySet<string>>();
   /** By the same names: see {@link changedRevision}. */
   readonly #changedRevisions = new Map<string, number>();
-  /** The resources whose last item was seen being deleted, and which allow that. */
+  /**
+   * The resources whose last item was seen being deleted, and which allow that. Their last file is removed in spite of
+   * `min_entries`. Merely finding no item isn't enough, because the store may have lost its data.
+   */
   readonly #emptied = new WeakSet<Resource>();
   #claims = new Claims([]);
   /** The current result, by destination. */
   readonly #files = new Map<string, Resource>();
   readonly #conflicts = new Map<string, readonly ConfigError[]>();
-  /** Files created for items, by destination. After `#loadItems`, this includes those of earlier processes. */
+  /**
+   * Files created for items, by destination: only these are ever pruned. After `#loadItems`, this includes those of
+   * earlier processes, so that the file of an item that was deleted while confetd was stopped is pruned too.
+   */
   readonly #created = new Map<string, Pick<KnownItem, 'item' | 'scope'>>();
   #areItemsLoaded = false;
 
@@ -174,6 +183,7 @@ export class Expansion {
   /** Applies the items that have come and gone. Returns undefined if `expand` has to be called instead. */
   async update(): Promise<ExpansionUpdate | undefined> {
     const parents = [...this.#parents.values()];
+    // Items that were left out for the limit haven't changed themselves, so only `expand` gives them their files.
     const isBackWithinLimit = (parent: Parent): boolean => parent.overLimit.size > 0 && !this.#isFull(parent);
     if (!this.#isValid || parents.some(isBackWithinLimit)) return undefined;
     const released: string[] = [];
@@ -209,6 +219,8 @@ export class Expansion {
       if (!this.#created.has(dest)) this.#created.set(dest, { item, scope });
       if (isUnfinished) unfinished.set(item.of, (unfinished.get(item.of) ?? new Set<string>()).add(item.key));
     }
+    // A swap or reload that a crash has interrupted must be finished even if the store can't be reached. So its item
+    // counts as known until the keys arrive.
     for (const [name, keys] of unfinished) this.#lastItems.set(name, keys);
     this.#areItemsLoaded = true;
   }
@@ -311,7 +323,7 @@ export class Expansion {
       return undefined;
     // A key that is skipped keeps the file that it may have got under other settings.
     const item = instantiate(resource, key);
-    // Whether a file is removed depends on the other items: see KeyGuard.
+    // The file depends on all keys of the `for_each`, because KeyGuard keeps it if they have all vanished.
     return item && { ...item, dest, subtrees: [resource.forEach.root], absent: true };
   }
 
@@ -330,6 +342,7 @@ export class Expansion {
     };
   }
 
+  /** Resolves the links in a path. If the path doesn't exist yet, resolves its deepest directory that does. */
   async #real(dest: string): Promise<string> {
     for (let at = dest, rest = ''; ; rest = join(at.slice(dirname(at).length), rest), at = dirname(at)) {
       try {

@@ -54,7 +54,10 @@ export class Loader {
   /** Revisions since which the items may have changed: queued, and being processed. */
   #queued: Range | undefined;
   #running: Range | undefined;
-  /** The changes of keys in those revisions, oldest first. */
+  /**
+   * The changes of keys in those revisions, oldest first. A new item's file didn't exist when its keys changed, so it
+   * gets its cause from here.
+   */
   #changes: readonly KeysChanged[] = [];
 
   constructor(deps: LoaderDeps) {
@@ -117,7 +120,8 @@ export class Loader {
 
   /** Applies a configuration, reports its errors, and saves it for the next start, which may find errors in conf.d. */
   load(configuration: Configuration): Promise<void> {
-    // As at the start, the files are unknown meanwhile, so that hooks which catch up can't overtake them.
+    // When an empty conf.d gets its first files, they count as unknown until they are loaded, as at the start.
+    // Otherwise a hook that catches up could run before the files are written.
     if (this.#configuration?.isEmpty && !configuration.isEmpty) this.#configuration = undefined;
     return this.#run(() => this.#load(configuration));
   }
@@ -211,7 +215,8 @@ export class Loader {
     this.#confdErrors = errorsOf(configuration);
     const messages = [...this.#confdErrors, ...this.#templateErrors].map(({ message }) => message);
     emit({ type: 'configuration', resources: resources.length, problems: messages });
-    // This may have found the items that a queued update was meant for, so their callers wait for it instead.
+    // The expansion above may already have found the items for which an update is queued. That update would then find
+    // nothing to do, so the callers that wait for its revisions have to wait for these files.
     onUpdate(update, { from: this.#queued?.from ?? mirror.revision, to: mirror.revision }, this.#changes);
     // Rendering needn't wait for the copy.
     onLoaded();

@@ -26,7 +26,7 @@ interface Kept {
   readonly versions: readonly string[];
   /** All helpers at the time. Even one that the template didn't call may give another meaning to a name in it. */
   readonly helpers: Helpers | undefined;
-  /** The file has no bytes. */
+  /** Whether the file has no bytes. A template may be empty, but one that becomes empty was probably cut off. */
   readonly isEmpty: boolean;
 }
 
@@ -43,9 +43,14 @@ export class Templates {
   /** Where partials and includes are. If undefined, each template says that. */
   readonly #directory: string | undefined;
   readonly #deps: TemplateDeps;
+  /** The last valid version of each template, which stays in use while a newer one has an error. */
   readonly #kept = new Map<string, Kept>();
-  /** The versions of each template's files when it was last compiled, whether or not that succeeded. */
+  /**
+   * The versions of each template's files when it was last compiled, whether or not that succeeded. Compared with
+   * `#kept` instead, a broken template would count as changed, and be loaded again, at every check.
+   */
   readonly #attempted = new Map<string, ReadonlyMap<string, string>>();
+  /** The texts of the last valid versions, saved so that a restart can fall back to them too. */
   readonly #copies = new Map<string, Copy>();
   #helperDirectory: HelperDirectory | undefined;
 

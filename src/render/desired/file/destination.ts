@@ -16,10 +16,13 @@ type Observation =
 /** What was last seen at one destination. Observations may overlap with each other, and with confetd's own writes. */
 export class Destination {
   #last: Observation | undefined;
-  /** Counts the observations that have begun. A result is discarded if its number isn't above `#newest`, because it is outdated. */
+  /**
+   * Observations are numbered as they begin. A result is discarded unless its number is above `#newest`: a slow read
+   * that began before confetd's own write would otherwise report the old content as an edit.
+   */
   #begun = 0;
   #newest = 0;
-  /** The newest observation that has ended, and the one that a scan has stopped waiting for. */
+  /** The newest observation that has ended, and the one that a scan has stopped waiting for. See {@link isOverdue}. */
   #ended = 0;
   #awaited = 0;
   readonly #onChange: () => void;

@@ -58,7 +58,9 @@ export function dirtyFrom(keys: KeysChanged, names: readonly string[]): Dirty {
   };
 }
 
-/** False for the end of a lease, and for a key of another layer than the store. */
+/**
+ * Whether a rollback could undo a change. False for the end of a lease, and for a key of another layer than the store.
+ */
 export function isClientWrite({ revision, changedBy }: ChangedKey): boolean {
   return revision > 1 && changedBy?.isInternal !== true;
 }

@@ -91,6 +91,10 @@ export class FileSet {
     this.#unindexed.add(file);
   }
 
+  /**
+   * Indexes a file by the keys that may make it dirty, and by those that its version on disk has read. The latter cause
+   * no render, but a wait for one of them has to find the file.
+   */
   endEvaluation(file: ManagedFile): void {
     const { appliedReadSet } = file;
     const selectors = [

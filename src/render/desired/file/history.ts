@@ -40,9 +40,15 @@ export class FileHistory {
     failures: 0,
     succeededAt: 0,
   };
-  /** Whether any version of the file may have contained more than keys, such as variables of the host. */
+  /**
+   * Whether any version of the file may have contained more than keys, such as variables of the host. Permission to
+   * read the keys then isn't enough to see the file's text. It is never reset, because earlier output is still kept.
+   */
   isPrivate = false;
-  /** `Excerpt.isForeign` for the next excerpt. Only the evaluation can tell, because a swap changes the record. */
+  /**
+   * Whether the content that is about to be replaced isn't confetd's own render: `Excerpt.isForeign` for the next
+   * excerpt. It is set at the evaluation, because after the swap the record describes the new content.
+   */
   replacesForeign = false;
   readonly undo = new UndoTracker();
   #entries: readonly HistoryEntry[] = [];

@@ -60,7 +60,7 @@ export class UndoTracker {
   record(ending: Ending, change: Undo | undefined, isNew: boolean): void {
     const before = this.#ending;
     this.#ending = ending;
-    // Undoing a correction would bring the failure back.
+    // The change that has ended a failure gets no rollback, because undoing it would bring the failure back.
     if (ending === 'UpToDate' && before !== 'UpToDate') this.clear();
     else if (before === 'UpToDate') {
       if (isNew || ending !== 'UpToDate') this.#undos = change === undefined ? [] : [change];
@@ -100,7 +100,8 @@ export class UndoTracker {
 
   #addLater(change: Undo, before: Ending): void {
     const [first] = this.#undos;
-    // Keys aren't the cause of a failure that began without them.
+    // If the file began to fail without a change of keys, as after an edit of its template, undoing later ones won't
+    // help.
     if (first === undefined && before === 'Failed') return;
     const all = combineUndos([...this.#undos, change]);
     // The first change stays the likely cause if it has failed by itself, and nobody has changed its keys since.

@@ -50,6 +50,7 @@ export class KeyFeed {
   #current: Subscription | undefined;
   /** The subtrees of the current subscription. */
   #covered = new SubtreeSet([]);
+  /** A subscription to other subtrees, which replaces `#current` when its first snapshot arrives. */
   #next: Subscription | undefined;
   #closed = false;
   #layersChangedAt = 0;
@@ -152,6 +153,8 @@ export class KeyFeed {
       origin !== snapshot.origin || restoredAt !== snapshot.restoredAt || revision > snapshot.revision;
     const isLayered = snapshot.layers !== undefined;
     if (isLayered) this.#layersChangedAt = snapshot.revision;
+    // A layer beside the store may have changed while the store's revision hasn't. The range then has to include that
+    // revision, or no caller would wait for the files.
     const from = isLayered ? Math.min(revision + 1, snapshot.revision) : revision + 1;
     const range = { from: isOtherHistory ? 0 : from, to: snapshot.revision };
     this.#changed({ range, names: undefined, isOtherHistory, of: UNKNOWN });

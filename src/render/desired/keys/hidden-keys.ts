@@ -27,6 +27,8 @@ export class HiddenKeys {
   async read(keys: Mirror, subtrees: readonly Subtree[]): Promise<Mirror | undefined> {
     const found = this.#deps.includes?.(keys, subtrees) ? keys : await this.#loadOnce(keys, subtrees);
     if (found === undefined || denialOf(found, subtrees) !== undefined) return undefined;
+    // A local file of keys that is blank may be in the middle of a write, so it doesn't show that the keys were
+    // deleted.
     return found.layers.some(({ isIntact }) => isIntact === false) ? undefined : found;
   }
 

@@ -31,7 +31,8 @@ function observing(listener: SourceListener, guard: SourceGuard): SourceListener
     seen = { history, revision: Math.max(revision, seen.history === history ? seen.revision : 0) };
     return true;
   };
-  // Only hooks resume. For them, an accepted loss of revisions counts as a restore, which tells them of their gap.
+  // Only hooks resume at a saved revision. After an operator has accepted a store that has lost revisions, that
+  // position means nothing. So they are told that the store was restored then, and report a gap instead of resuming.
   const isHook = listener.resumeFrom !== undefined;
   return {
     acceptsDenials: listener.acceptsDenials,
@@ -58,7 +59,8 @@ function observing(listener: SourceListener, guard: SourceGuard): SourceListener
     },
     newest: (revision) => {
       guard.onNewest(revision, seenBeforeSnapshot);
-      // If that has begun a history, the next snapshot must be compared with a revision of it.
+      // If the guard has just found a lost revision, it has begun a new history. The next snapshot must be compared
+      // with a revision of that one, or a second loss would go unnoticed.
       if (seen.history !== guard.seen.history) reach(revision);
       listener.newest?.(revision);
     },

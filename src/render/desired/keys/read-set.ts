@@ -11,7 +11,8 @@ const MAX_DEPTH = 8;
 
 export function readSetOf(prefix: string, lookups: Dependencies): ReadSet {
   const keys = [...lookups.keys];
-  // A directory that was only passed on the way to one of its entries doesn't count as read.
+  // A directory counts as read if the template has tested that it exists, but not if it was only passed on the way to
+  // one of its entries. Otherwise reading `/web/port` would count as reading all of `/web`.
   const tested = [...lookups.foundDirectories].filter((name) => !lookups.records.has(name));
   const trees = [...new Set([...lookups.directories, ...lookups.trees, ...tested])];
   const escaped = prefix.replace(/[\\*?[]/g, '\\$&');

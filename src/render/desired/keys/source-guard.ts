@@ -96,7 +96,8 @@ export class SourceGuard {
     const change = changeBetween(history.store, found);
     if (change === undefined) history.store = merged(history.store, found);
     else this.#beginHistory(found, change);
-    // Whether the member only lags is open until `onNewest`.
+    // A snapshot that is older than what the host has seen comes from a member that lags, or from a restored store.
+    // Only the store's newest revision tells which, so the host isn't blocked before `onNewest`.
     if (this.#isBehind(found.revision, earlier)) history.neededRevision = earlier.revision;
     else this.#acceptsNext = false;
     this.#file.update(this.#record, true);

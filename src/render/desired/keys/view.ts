@@ -164,7 +164,8 @@ export class MirrorView implements KeyView {
     const isDirectory = first !== undefined || (!this.#isVisible(full) && this.#hasVisibleKeys(full));
     const { keys, trees, markers, records } = this.#lookups;
     records.add(this.#prefix + directory);
-    // A directory exists for as long as one of its keys does, so changes of the others don't matter.
+    // A directory exists for as long as one of its keys does. So the render depends on just one of them, the marker,
+    // and changes of the others cause no render. If there is no directory, any key below the name would create it.
     if (first === undefined) trees.add(full);
     else markers.add(first.key);
     (isDirectory && pair === undefined ? markers : keys).add(full);

@@ -21,7 +21,10 @@ export class Sensitivity {
   >();
   /** The number of sensitive files in each of the groups that {@link sharingGroups} names. */
   readonly #counts = new Map<string, number>();
-  /** The names of the resources with a `for_each` of which a file has been assessed. */
+  /**
+   * The names of the resources with a `for_each` of which a file has been assessed. Until then, or until its items are
+   * known, {@link subtreesOfFiles} has to assume that such a resource is sensitive.
+   */
   readonly #assessedParents = new Set<string>();
 
   /** `redactions` keeps the redacted texts, or is a function that discards them. */
