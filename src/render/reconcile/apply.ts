@@ -27,6 +27,7 @@ export type Stall = { readonly cause: Reason } & (
  * fails by itself before the swap leaves the batch, and the others go on. Never rejects.
  */
 export async function apply(batch: Batch, group: GroupParts): Promise<Stall | undefined> {
+  // No file is replaced, but a reload may be due: an earlier one has failed, or an operator has asked for one.
   if (batch.changes.length === 0) {
     await reloadIfDue(batch, group);
     return await finish(batch, group);
@@ -72,8 +73,10 @@ async function recover(batch: Batch, group: GroupParts): Promise<Stall | undefin
     return { step: 'recover', cause: reasonOf(error) };
   }
   try {
+    // The files aren't at fault, so they are restored without counting as failed, and rendered again at once.
     if (found === 'incomplete') throw new BatchError({ reason: APPLYING, cause: 'none' });
     if (found === 'interruptedTooOften') {
+      // The reload may be what ends confetd, as by restarting its unit. Another attempt could repeat that for ever.
       const reason = { code: 'ReloadInterrupted', isRepeated: true } as const;
       keepOrRollBack(batch, group, { reason, cause: 'rejection' });
     } else {
@@ -98,6 +101,8 @@ async function abandon(batch: Batch, group: GroupParts, found: BatchFailure): Pr
     try {
       await rollBack(batch, group, failure);
     } catch (error) {
+      // Callers learn why the change has failed. If it was only deferred, the error of the rollback is all there is to
+      // say.
       const cause = failure.cause === 'none' ? reasonOf(error) : failure.reason;
       batch.reportStall(cause);
       return { step: 'rollBack', failure, cause };

@@ -23,8 +23,9 @@ export class Batch {
   settings: ReloadSettings;
   /** The keys that the files were rendered from; undefined if the batch comes from a journal. */
   readonly keys: Mirror | undefined;
-  /** The failed changesets that are tried again, if the batch is a retry, and the kind of batch that goes first next time. */
+  /** The failed changesets that are tried again; undefined unless the batch is a retry. */
   readonly retry: RetryBatch | undefined;
+  /** The kind of batch that goes first once this one has had its turn. See `BatchPlan.next`. */
   readonly next: BatchKind;
   /** Files that match their keys, but have yet to pass their checks. */
   unchecked: readonly Unchecked[];
@@ -40,7 +41,10 @@ export class Batch {
   reloads: readonly Reload[] = [];
   /** How the service uses the changed files; undefined if it hasn't been asked. */
   uses: FileUses | undefined;
-  /** The results of the probes before the swap; undefined if the service hasn't been asked. */
+  /**
+   * The results of the probes before the swap; undefined if the service hasn't been asked. The reload after a rollback
+   * has to pass only those that passed then.
+   */
   probed: ProbeBaseline | undefined;
   /** Clock.monotonicMs() when deferred changes are to be tried again. */
   resumeAtMs: number | undefined;
@@ -69,7 +73,9 @@ export class Batch {
     return this.#changes;
   }
 
-  /** By destination, all changes that the batch began with. */
+  /**
+   * By destination, all changes that the batch began with. The rollback and the reports also need those that have left.
+   */
   get all(): ReadonlyMap<string, Change> {
     return this.#all;
   }

@@ -20,7 +20,11 @@ export interface Change extends ChangeFacts {
   readonly isDrift: boolean;
   /** Whether `check_cmd` has run on the staged file. If not, the combined check has to run after the swap. */
   isChecked: boolean;
-  /** The `blindCheckCmd`, if the previous file may be why it has failed. It then judges the new one after the swap. */
+  /**
+   * Set if a `check_cmd` that doesn't name the staged file (`blindCheckCmd`) has failed, perhaps because of the
+   * previous file, which is all that it can see. The command then runs again after the swap, where it judges the new
+   * file.
+   */
   recheckCmd: CommandSpec | undefined;
   /** Clock.monotonicMs() of the swap; undefined unless this process has swapped the file. */
   swappedAtMs: number | undefined;

@@ -65,14 +65,20 @@ export class Controller {
   readonly #redefinitions = new Map<ReloadGroup, Map<ManagedFile, Definition | undefined>>();
   /** The files in `#redefinitions`, by the keys that their new definitions may read. */
   readonly #awaitingRedefinition = new KeyIndex<ManagedFile>();
+  /** The run of each group that has one, including its wait for templates and items. A group never has two. */
   readonly #running = new Map<ReloadGroup, Promise<void>>();
-  /** Groups between the start of a reconcile and the recording of its results. */
+  /**
+   * Groups between the start of a reconcile and the recording of its results. A group is idle a little before that
+   * ends, and a file that was removed in between would still get its result and a timer for its retry.
+   */
   readonly #busy = new Set<ReloadGroup>();
   /** Groups that wait for their turn, because they are many: those with dirty files, and those with only a scan. */
   readonly #waiting = { dirty: new Set<ReloadGroup>(), scan: new Set<ReloadGroup>() };
   readonly #polled = new Set<ReloadGroup>();
+  /** The loop that starts the `#waiting` groups, while there are any. It has nothing to do with draining servers. */
   #draining: Promise<void> | undefined;
   readonly #timers: TimerQueue<Task>;
+  /** How many reconciles in a row each group has asked for without a delay. See {@link MAX_CHAINED}. */
   readonly #chained = new WeakMap<ReloadGroup, number>();
   /** Consecutive failures of the files that are retried with a backoff of their own. */
   readonly #failures = new WeakMap<ManagedFile, number>();
@@ -84,7 +90,7 @@ export class Controller {
     this.#groupDeps = deps.groups;
     this.files = deps.files;
     this.#timers = new TimerQueue(deps.groups.clock, (tasks) => this.#onDue(tasks));
-    // Nothing follows a one-shot run.
+    // A one-shot run ends after its reconciles, so it must schedule no retry.
     if (!deps.groups.policy.retries) this.#timers.close();
   }
 
@@ -181,6 +187,7 @@ export class Controller {
     const known = new Set(update.changed.flatMap(({ resource }) => this.files.get(resource.dest) ?? []));
     const files = this.define(update);
     const added = files.filter((file) => !known.has(file));
+    // The file of a new item didn't exist when its keys changed, so it learns only now which change has caused it.
     const causes = causesOfItems(new Set(added.map(({ resource }) => itemKeyOf(resource))), changes);
     for (const file of added) {
       const dirty = causes.get(itemKeyOf(file.resource));
@@ -245,6 +252,7 @@ export class Controller {
    */
   onKeysChanged(keys: KeysChanged): readonly Mark[] {
     const { names, range, isOtherHistory } = keys;
+    // All keys were loaded again, as at the start or after a lost watch, so any file may have changed.
     if (names === undefined) {
       if (isOtherHistory) for (const file of this.files) file.onOtherHistory();
       this.markDirty([...this.files], { trigger: 'keys', range }, this.#seemingCurrent([...this.files]));
@@ -261,6 +269,7 @@ export class Controller {
       if (read.length > 0) marks.push({ file, names: read });
       const { wait } = file.resource;
       if (isAffected) this.files.refresh(file);
+      // A file's first render doesn't wait, because there may be no file yet.
       if (isAffected && wait !== undefined && file.finished !== undefined) {
         // The files of a [[group]] change together, so they wait as one.
         const grouped = this.#groupOf.get(file)?.managedFiles.groupedWith(file);
@@ -272,6 +281,8 @@ export class Controller {
       } else if (isAffected || file.awaitsRevision) now.push(file);
     }
     this.markDirty(now, {});
+    // The group of these files is busy or stalled, so they still have their old definitions. Their new ones may read
+    // the keys, and a wait for this revision must not succeed before those are applied.
     this.markDirty([...this.awaitingRedefinition(names)], { range });
     return marks;
   }
@@ -279,7 +290,8 @@ export class Controller {
   /** If there are many files, those of them that are `expected` to be up to date are only scanned, and delay no others. */
   markDirty(files: readonly ManagedFile[], dirty: Dirty, expected: readonly ManagedFile[] = []): void {
     const isBulk = files.length > SLICE && this.#groupDeps.policy.scansInSlices;
-    // A [[group]] is never evaluated in parts.
+    // A scan takes a slice of files at a time, and could separate the files of a `[[group]]`. So those are never
+    // scanned.
     const scanned = new Set(
       isBulk ? expected.filter(({ resource }) => resource.groupName === undefined) : [],
     );
@@ -310,7 +322,11 @@ export class Controller {
     this.#timers.close();
   }
 
-  /** The files that probably match their records. If a file's keys are missing, their snapshot decides. */
+  /**
+   * Of many files, returns those that are probably up to date, so that they are only scanned while the others go first.
+   * A wrong guess only delays a file. One whose keys aren't loaded yet counts as current, because the snapshot that
+   * brings them marks it dirty again.
+   */
   #seemingCurrent(files: readonly ManagedFile[]): readonly ManagedFile[] {
     const { covers, snapshot } = this.#groupDeps;
     const current: ManagedFile[] = [];
@@ -322,7 +338,8 @@ export class Controller {
       else if (applied !== undefined && !resource.absent && !isRedefined(definition, applied))
         (hasSameKeys(resource, applied, snapshot().keys) ? current : doubtful).push(file);
     }
-    // Revisions single out nothing if the source has none per key, or if all keys were put again.
+    // If many files seem to have changed keys, the source may have no revisions per key, or all keys may have been put
+    // again with the same values. The revisions then say nothing, so these files are only scanned too.
     return doubtful.length > SLICE ? [...doubtful, ...current] : current;
   }
 
@@ -369,6 +386,7 @@ export class Controller {
       this.#waiting[group.hasWork ? 'dirty' : 'scan'].add(group);
       this.#draining ??= this.#drain();
     } else if (group.managedFiles.size === 0 && group.isIdle && this.#groups.get(group.key) === group) {
+      // The last file has left the group, and no journal remains.
       this.#groups.delete(group.key);
       for (const groups of [this.#serviceGroups, this.#polled, this.#timers]) groups.delete(group);
     }
@@ -402,6 +420,7 @@ export class Controller {
     const report = await group.exclusively(() => this.#reconcile(group));
     if (report !== undefined) this.#finish(group, report);
     this.#busy.delete(group);
+    // A one-shot run has no timers, so it waits for the end of `reload_splay` here.
     if (!policy.retries && report?.wakeAtMs !== undefined && report.files.some(isSplayed)) {
       await sleep(clock, report.wakeAtMs - clock.monotonicMs(), stopping);
       group.wake();
@@ -419,7 +438,8 @@ export class Controller {
     for (let update = pendingItems?.(group); update !== undefined; update = pendingItems?.(group))
       await update;
     if (!(group.hasWork || group.queue.isScanning) || this.#groupDeps.stopping.aborted) return undefined;
-    // A stalled group only finishes its journal, so its files keep their retries.
+    // The reconcile is about to render these files, so their debounce windows and retry timers are no longer needed. A
+    // stalled group only finishes its journal, so its files keep theirs.
     if (group.isIdle) for (const file of group.candidates) this.#timers.delete(file);
     this.#busy.add(group);
     return group.reconcile();
@@ -485,8 +505,10 @@ export class Controller {
       });
   }
 
+  /** When a file's own timer tries it again; undefined if it gets none. Failures in a batch are retried by the group. */
   #retryDelayMs({ file, result }: FileReport, jitter: number): number | undefined {
-    // Nothing reports that DNS answers again.
+    // No event says that DNS answers again, so a file with unanswered lookups is rendered again even if it hasn't
+    // failed.
     const lookupMs = file.renderer.unanswered.length > 0 ? LOOKUP_RETRY_MS : undefined;
     if (result.type !== 'failed') {
       this.#failures.delete(file);
@@ -494,6 +516,7 @@ export class Controller {
     }
     const failures = this.#failures.get(file) ?? 0;
     this.#failures.set(file, failures + 1);
+    // With the same input, a template that has timed out would only take the whole time again. It waits for a change.
     return file.renderer.hasTimedOut
       ? undefined
       : Math.max(

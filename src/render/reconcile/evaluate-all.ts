@@ -71,6 +71,8 @@ export async function evaluateAll(
     usable: new Set(),
   };
   const forEaches = new Set([...taken.keys()].flatMap(({ resource }) => resource.item?.of ?? []));
+  // A `for_each` is established once one of its files has been applied. At the very first start, existing files that
+  // match their keys cause no reload. Later, the file of a new item that is already there does: see `isFromElsewhere`.
   const established = new Set([...forEaches].filter((name) => managedFiles.hasApplied(name)));
 
   const classify = (
@@ -93,8 +95,9 @@ export async function evaluateAll(
       throw new Error(`the evaluation of ${dest} is incomplete`);
     if (differences.length > 0) {
       const change = newChange(file, dirty, { desired, observed, isDrift: evaluation.isDrift });
-      // If reloads end confetd, offering a change again at each start would never end. The rollback has to finish first,
-      // unless the restored files fail their check, so that only a change can lead to a reload.
+      // This same change has been rolled back, and a reload of the restored files was interrupted. If reloads are what
+      // ends confetd, offering the change again at each start would never end. So that reload has to finish first,
+      // unless the restored files fail their check, in which case only a change can lead to a reload.
       const { rolledBack, interruptions = 0, failure } = file.outdated ?? {};
       if (rolledBack === change.digest && interruptions > 0) {
         if (file.isReloadExhausted)
@@ -158,7 +161,9 @@ export async function evaluateAll(
     );
   }
   const found = await Promise.all(evaluating);
-  // A file that has failed may not have been restored, and a [[group]] is never reloaded in parts.
+  // `takeOver` has undone an interrupted change of some files, which the service may have read, so their reload is due.
+  // But if a file of the same `[[group]]` has failed, it may not have been restored yet. The reload then waits for a
+  // later reconcile, because it would load a mix of both versions.
   const failed = new Set(
     found.flatMap(({ type, changeset, dest }) => (type === 'failed' && changeset !== dest ? changeset : [])),
   );

@@ -57,9 +57,17 @@ interface Finding {
  */
 export class FailureWatch {
   readonly #deps: Deps;
-  /** Both are by destination. `digest` identifies the rest of the configuration in which the attempt has failed. */
+  /**
+   * By destination, the last attempt that has failed a check. `digest` identifies the rest of the configuration at that
+   * time. If that changes, as when somebody adds a missing `upstream` by hand, the same files may pass.
+   */
   readonly #attempts = new Map<string, Attempt & { readonly digest: string }>();
+  /** By destination, for the changesets that have failed alone. Only then is the error known to be theirs. */
   readonly #findings = new Map<string, Finding>();
+  /**
+   * The last failure, and the next look. The pause between looks is the age of the failure, so it doubles each time, up
+   * to {@link MAX_LOOK_INTERVAL_MS}.
+   */
   #failedAtMs = 0;
   #lookAtMs = 0;
 
@@ -79,6 +87,7 @@ export class FailureWatch {
 
   /** Must be called after the rollback. Returns whether the changes lack something that {@link look} will notice. */
   async onFailed({ changes, uses }: Batch, { reason, cause, output = '' }: BatchFailure): Promise<boolean> {
+    // Nothing has judged the files, so there is no cause to look for.
     if (cause === 'none' || cause === 'environment') return false;
     const dests = destsOf(changes);
     this.#lookAtMs = this.#failedAtMs = this.#deps.clock.monotonicMs();
@@ -97,7 +106,8 @@ export class FailureWatch {
     }
     // Of several changesets, none is known to be the cause.
     if (byChangeset(changes).size !== 1) return false;
-    // An error also names the file that it is in, which the rollback may have removed.
+    // An error also names the file that it is in. If that file is new, the rollback has removed it, and it must not be
+    // taken for something that the change lacks.
     const needed = prerequisitesIn(cause === 'unknown' ? '' : output).filter(
       (one) => !('path' in one && dests.includes(one.path)),
     );

@@ -101,6 +101,7 @@ export class FileTransaction {
     const isAsObserved =
       observed.version !== 'unknown' && (await files.version(file.dest)) === observed.version;
     const found = isAsObserved ? observed.file : await files.read(observed.path);
+    // Without a record, the file that the evaluation has found isn't an edit. `#backUp` has kept it as the original.
     const expected = file.record.value.applied?.sha256 ?? sha256(observed.file?.content);
     if (found === undefined || sha256(found.content) === expected) return;
     const path = await backups.keepEdit(file.dest, found);
@@ -229,7 +230,9 @@ export class FileTransaction {
         desired.revision,
         resource,
       );
-      // A bad file must not keep its own correction out. A check that fails for another reason keeps the new file out.
+      // A check that doesn't name the staged file sees the previous one. If that is broken, the check would keep its
+      // correction out for ever. So if the failure names the destination, or an operator insists, the check is repeated
+      // after the swap instead. Any other failure keeps the new file out.
       change.recheckCmd = failure && (namesPrevious || isForced) ? resource.blindCheckCmd : undefined;
       onChecked(change.recheckCmd === undefined ? command : undefined);
       if (failure !== undefined && change.recheckCmd === undefined) throw new ReasonError(failure);
@@ -295,7 +298,10 @@ export function isLoadAssumed({ file, observed }: Pick<Change, 'file' | 'observe
   return applied === undefined || !isKnown || !isProven || hasNewService(file.resource, applied);
 }
 
-/** An edit by hand is never restored if the applied content is at hand. */
+/**
+ * What a rollback puts back. If the file was edited by hand, that is the applied content, provided that this process
+ * still has it: the edit has passed no check, and the service would be reloaded with it.
+ */
 function previousOf({ file, observed: { file: found } }: Change): JournalEntry['previous'] {
   if (found === undefined) return undefined;
   const content = file.appliedContent && appliedContent(file, found);
@@ -330,7 +336,10 @@ function mayBeRejected(change: Change): boolean {
   );
 }
 
-/** A file that was created for an item must be recorded as such, or it would never be removed. */
+/**
+ * Whether a crash after the swap could leave something undone: a reload, a verification, the rest of a `[[group]]`, or
+ * the record of an item, without which its file would never be removed.
+ */
 function needsJournal({ file: { resource }, recheckCmd }: Change): boolean {
   const { verifyCmd, groupName, item } = resource;
   return (reloaderOf(resource) ?? recheckCmd ?? verifyCmd ?? groupName ?? item) !== undefined;

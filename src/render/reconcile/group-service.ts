@@ -19,6 +19,7 @@ export class GroupService {
   readonly #key: string;
   readonly #managedFiles: GroupFiles;
   readonly #deps: GroupServiceDeps;
+  /** The answer of the last health check, which the status shows. A reload clears it, because it may no longer hold. */
   #health: Health | undefined;
   /** The last answer about the service's processes, also from within a reconcile. A reload keeps only its generation. */
   #processes: Health | undefined;
@@ -47,7 +48,7 @@ export class GroupService {
     return `${this.#processes?.generation ?? ''}@${this.#managedFiles.reloadedAt}`;
   }
 
-  /** Differs whenever something else is known about the service. */
+  /** Changes whenever the last answers about the service do, so that `Controller.unreadyFiles` can cache its result. */
   get observed(): string {
     return JSON.stringify([this.#health, this.#processes]);
   }
@@ -162,7 +163,8 @@ export class GroupService {
     if (reloader?.spec === undefined) return false;
     const health = await reloader.service.health();
     if (this.#loads !== loads) return false;
-    // The first check after a change is compared with what the records say.
+    // A reload has cleared the last answer, or there has been none. The records then say whether the service was
+    // stopped.
     const known = this.#health?.status ?? (this.#managedFiles.awaitingStart.size > 0 ? 'stopped' : 'running');
     this.#health = health;
     this.#processes = health;

@@ -90,7 +90,8 @@ export class GroupWarnings {
     if (logged !== undefined) {
       const before = this.#previous.get('reload');
       this.#update('reload', logged, written, batch.keys);
-      // A part of the output doesn't show that the service has been without a warning.
+      // The output was cut off, so a warning that is missing from it may still exist. The earlier ones stay known, or
+      // the next change would be blamed for them.
       if (batch.reloads.at(-1)?.mayLackWarnings === true) {
         if (before === undefined) this.#previous.delete('reload');
         else this.#previous.set('reload', new Map([...before, ...countsOf(logged)]));
@@ -100,7 +101,8 @@ export class GroupWarnings {
         if (!isDeepStrictEqual(record.value.reloadWarnings, warnings))
           this.#write({ dest, type: 'ReloadWarned', warnings });
     }
-    // The batch has begun with a refresh, and its own reload calls for no other.
+    // `apply` has refreshed the warnings before staging. The new generation comes from the batch's own reload, whose
+    // warnings were just read, so it needs no further check.
     if (batch.stagedAtMs !== undefined) this.#generation = service.generation;
     await this.#save();
   }

@@ -37,8 +37,9 @@ export class InclusionTracker {
   readonly #shadowed = new Set<ManagedFile>();
   /** The generation for which the inclusion is known to hold. */
   #inclusionFor: string | undefined;
-  /** The service in whose configuration each file was last looked for, and its generation at that time. */
+  /** The ID of the service in whose configuration each file was last looked for. conf.d may give a file another one. */
   readonly #lookedFor = new WeakMap<ManagedFile, string>();
+  /** The service's generation at that time, so that repeated questions about a file read the configuration only once. */
   readonly #lookedForIn = new WeakMap<ManagedFile, string>();
   /** The files that the service's driver has found to be uncompiled scripts. */
   readonly #scripts = new WeakSet<ManagedFile>();
@@ -67,7 +68,8 @@ export class InclusionTracker {
       const files = [...certificates.map(({ file }) => file), ...this.#shadowed];
       this.#setShadowed(files, await this.#findShadowed(files));
     }
-    // If an unused file were only examined later, a link to it might be found that this reload hasn't read.
+    // Unused files are examined right after a reload. Later, somebody may have linked one into `sites-enabled`, and it
+    // would count as included although this reload hasn't read it.
     return batch.reloads.length > 0 && this.hasUnused;
   }
 

@@ -46,7 +46,11 @@ export class KeyPairs {
     this.#behind.delete(file);
   }
 
-  /** The files to evaluate together with these. Any change may complete a pair, since the configuration defines them. */
+  /**
+   * The files to evaluate together with these. A new certificate is refused while its key is the old one, and has to be
+   * tried again when the key arrives. A refused half (`KeyUnusable`) joins any change, since the configuration defines
+   * the pairs. Other files that are behind join only a file that is in PEM format, or is new and so may be.
+   */
   companionsOf(candidates: ReadonlySet<ManagedFile>): readonly ManagedFile[] {
     if (candidates.size === 0 || this.#behind.size === 0) return [];
     const mayBeHalf = [...candidates].some(
@@ -62,6 +66,7 @@ export class KeyPairs {
   check(
     evaluatedFiles: readonly EvaluatedFile<Change>[],
   ): Promise<readonly EvaluatedFile<Change>[]> | undefined {
+    // A change whose `[[group]]` is blocked won't be applied, so it must not count as the other half of a pair.
     const blocked = new Set(
       evaluatedFiles.flatMap((evaluated) => ('reason' in evaluated ? evaluated.changeset : [])),
     );

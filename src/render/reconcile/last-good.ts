@@ -45,7 +45,8 @@ async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<s
   const failures = new Map<string, Reason>();
   for (const file of group.managedFiles) {
     const { dest, record } = file;
-    // Only a journal tells which other files the change has replaced.
+    // A change was interrupted, so the files in place may be a mix of two versions. `takeOver` can restore a single
+    // file, but only a journal tells which other files the change has replaced.
     if (!group.isIdle || (group.managedFiles.size > 1 && (await deps.writer.isInterrupted(file.resource))))
       return `a change of ${dest} was interrupted`;
     await takeOver(file, deps);
@@ -59,7 +60,7 @@ async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<s
     const resource = inRole(file.resource, [content]);
     const revision = record.value.applied?.revision ?? 0;
     inPlace.push({ file, resource, revision, isChecked: false });
-    // `checkInPlace` leaves these out, as confd does.
+    // `checkInPlace` leaves out the `check_cmd` of a file without a service, so that command runs here.
     if (resource.service !== undefined || resource.checkCmd === undefined) continue;
     const { failure } = await checker.check(file, dest, content, revision, resource);
     if (failure !== undefined) failures.set(dest, failure);

@@ -116,11 +116,13 @@ export class Pacing {
     const awaited = Math.max(
       ...[...this.#drains].flatMap(([{ aborted }, revision]) => (aborted ? [] : revision)),
     );
+    // A drain can't end before its change is loaded, so that change waits less for old workers (see `rate-limiter.ts`).
     const isForDrain = changes.some(
       ({ file }) => (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= awaited,
     );
     const delay = reloadDelay(changes, settings, pressure, this.#loop, nowMs, isForDrain);
     if (delay !== undefined) return delay;
+    // The splay is drawn once. If each reconcile drew it again, a file that keeps changing might never be applied.
     this.#splayEndsAtMs ??= nowMs + random * settings.splayMs;
     if (this.#splayEndsAtMs <= nowMs) return undefined;
     return { untilMs: this.#splayEndsAtMs, reason: { code: 'RateLimited', limit: 'splay' } };
@@ -172,11 +174,14 @@ export class Pacing {
     // A batch that all changes have left has had its turn too, or files that stay out could starve the others.
     if (changes.length === 0) this.#first = batch.next;
     if (cause === 'none') return defer(batch, reason, failure.resumeAtMs ?? at.nowMs);
+    // An error of the disk, or a service that can't be reached, says nothing about the content. Trying the batch in
+    // parts would find nothing, so each file gets a backoff of its own.
     if (cause === 'environment') {
       this.forget(changes);
       const retryInMs = batch.hasSwapped ? REST_FACTOR * attempt.durationMs : 0;
       return changes.map(({ dest }) => ({ dest, type: 'failed', reason, retryInMs }));
     }
+    // The content has failed its probe. Its record keeps it out (`rules/failed-probes.ts`), so no retry is scheduled.
     if (staysOut(reason)) {
       this.forget(changes);
       return changes.map(({ dest }) => ({
@@ -190,6 +195,7 @@ export class Pacing {
     const wasCombined = this.#retries.isCombinedDue;
     this.#retries = afterFailure(this.#retries, attempt, failure, at);
     const { isCombinedDue, failed } = this.#retries;
+    // The combined attempt, and then a part of it that is due, go ahead of changes that have arrived meanwhile.
     if (wasCombined || isCombinedDue) this.#first = 'retry';
     // The changes are tried together with the other failed changesets at once, and callers wait for that result.
     if (isCombinedDue) return defer(batch, APPLYING, at.nowMs);
@@ -236,6 +242,9 @@ export class Pacing {
     if (resumeAtMs !== undefined) return resumeAtMs;
     const nowMs = this.#clock.monotonicMs();
     const reloads = isReloadDue && settings.reload === 'now';
+    // A file that is deferred as `Applying` has only lost its turn to another kind of batch, and follows at once. One
+    // with another reason waits for the reload after its rollback, if that is due. Without this distinction, the group
+    // would spin throughout the backoff of that reload.
     const isWaiting =
       this.#retries.isCombinedDue ||
       results.some((result) => result.type === 'deferred' && (result.reason.code === 'Applying' || !reloads));

@@ -95,11 +95,54 @@ type State =
     };
 
 /**
- * Files that are reloaded together. One reconcile runs at a time: it evaluates the dirty files, chooses a batch of those
- * that differ, and hands that to `apply.ts`. Files that become dirty meanwhile are left to the next reconcile, which renders
- * only the newest revision.
+ * The files that are reloaded together: those of one service, of one `[[group]]`, or with the same `reload_cmd`. The
+ * group works in *reconciles*, which `Controller` starts when a file is dirty or the group's timer fires. A reconcile
+ * renders the dirty files, lets `Pacing` choose a *batch* of those that differ from the disk, takes the batch through
+ * the steps of `apply.ts`, and returns a result for each file.
+ *
+ * ## States
+ * - `idle` → `busy`: a reconcile begins. Files that become dirty from now on wait for the next one.
+ * - `busy` → `idle`: the batch has been applied, rolled back or deferred. A failed change doesn't hold up the group:
+ *   `rules/retries.ts` keeps it out of later batches, and says when it is tried again.
+ * - `busy` → `stalled`: the journal of the batch can't be finished, for example because the disk is full. The step that
+ *   has failed is the rollback, the recovery after a crash, or saving the records and deleting the journal.
+ * - `stalled` → `busy`: a backoff of 1 s to 1 min has passed, or a file has become dirty. This reconcile renders
+ *   nothing, and only repeats the failed step. If that fails again, each dirty file gets the cause as its result.
+ *   `confetctl accept FILE` gives up a stalled rollback, and has the new files recovered as after a crash.
+ *
+ * A group begins as `idle`, or as `stalled` in the step `recover` if an earlier process has left a journal for it.
+ * Recovery verifies and loads the new files if all of them were swapped, and otherwise restores the previous ones.
+ *
+ * ## Invariants
+ * - One reconcile runs at a time, within {@link exclusively}. Health checks and polls run beside it, and drop what they
+ *   have seen if a reconcile has overtaken them.
+ * - All files of a reconcile are rendered from one revision. That is the newest, so revisions in between are skipped.
+ *   The exception is a new host in a rollout, which may render the last good revision (`rollout/rollout.ts`).
+ * - No batch begins while the journal of another exists. A second change would replace files that the first may still
+ *   have to restore. A journal is only left behind when confetd stops or crashes.
+ * - Files may join at any time, but leave or get a new definition only while the group is `idle`.
+ * - Each file that a reconcile takes gets exactly one result. A `deferred` file stays dirty and joins the next
+ *   reconcile, and its callers go on waiting.
+ * - A due reload is a fact in a file's record (`model/loaded.ts`), not a state of the group. So a reconcile may reload
+ *   without changing a file. The state directory keeps the records across restarts, but not the schedule of retries.
+ *
+ * ## Example
+ * nginx has two sites: `a.conf` reads `/web/a`, and `b.conf` reads `/web/b`. Both are up to date at revision 6.
+ *
+ * 1. At revision 7, `/web/a` is put. The group becomes `busy`, swaps `a.conf`, and reloads nginx.
+ * 2. During that reload, `/web/b` is put at revision 8, and again, with a mistake, at 9. `b.conf` only becomes dirty.
+ * 3. `a.conf` gets the result `written`, and the next reconcile renders `b.conf` at revision 9. No file ever has the
+ *    value of 8. `nginx -t` fails, so the `b.conf` of revision 6 is restored. Its result is `failedInBatch`, and the
+ *    group is `idle`. No timer repeats content that is known to be at fault.
+ * 4. At revision 10, `/web/a` is put, and `a.conf` is applied alone. That may be what `b.conf` has lacked, so a retry
+ *    of `b.conf` follows. It fails again, and this time the disk refuses the rollback. The group is `stalled`.
+ * 5. At revision 11, `/web/a` is put. The reconcile only repeats the rollback, in vain. `a.conf` stays at 10 with the
+ *    reason `GroupBlocked`, so `put --wait` fails at once and names `b.conf`.
+ * 6. The disk is repaired, and the next repetition restores `b.conf`. The group is `idle`, queues `a.conf` again, and
+ *    applies it at revision 11. `b.conf` stays failed until `/web/b` is corrected.
  */
 export class ReloadGroup {
+  /** See `groupKeyOf`. The key also names the group's journal, which is how the next process finds it. */
   readonly key: string;
   readonly managedFiles = new GroupFiles();
   readonly queue = new WorkQueue<ManagedFile>();
@@ -115,13 +158,22 @@ export class ReloadGroup {
   #state: State = { is: 'idle', wakeAtMs: undefined };
   /** Whether a reconcile is due without a dirty file. `accepted`: an operator prefers the new files to a stalled rollback. */
   #wake: 'no' | 'yes' | 'accepted' = 'no';
-  /** Files that were dirty while the group was stalled. */
+  /**
+   * The files that were dirty while the group was stalled. They have got the stall as their result without being
+   * rendered, so nothing else would bring their changes back. They are queued again when the stall ends.
+   */
   readonly #stalled = new Set<ManagedFile>();
-  /** See {@link requestReload}. */
+  /**
+   * The destinations of {@link requestReload}. They reach the records only when the next reconcile begins, because a
+   * reload that is running now would clear the request when it ends.
+   */
   readonly #requested = new Set<string>();
   /** See {@link signal}. */
   #isSignalled = false;
-  /** The generation of the service in which all files were last looked at. */
+  /**
+   * The generation of the service (see `Loaded`) in which {@link poll} has last looked at all files. While it lasts,
+   * the service has loaded nothing new, so a poll needn't look at all files again.
+   */
   #scannedGeneration: string | undefined;
 
   constructor(key: string, deps: ReloadGroupDeps) {
@@ -161,6 +213,7 @@ export class ReloadGroup {
       stopping,
     };
 
+    // A journal means that an earlier process has ended during a change. As a stall, its recovery precedes new changes.
     const journal = deps.transactions.journals.take(key);
     if (journal === undefined) return;
     const batch = new Batch(new FileTransaction(key, journal, deps.transactions), this.#settings());
@@ -208,9 +261,11 @@ export class ReloadGroup {
     const { resources, unknown, size } = this.managedFiles;
     if (!this.#deps.policy.runsCommands) return false;
     if (resources.some(({ service }) => service !== undefined)) return true;
+    // The rest is about groups without a service. Their generation is the time of confetd's last reload.
     const { generation } = this;
     if (unknown.size + this.#pacing.retries.failed.size > 0) return true;
     if (this.#scannedGeneration === generation) return false;
+    // The reload of a large group doesn't look at all files (see `alsoLoaded`), so a poll has to follow it.
     if (size > SLICE) return Number.isFinite(this.managedFiles.reloadedAt);
     // A reload looks at all files of a small group. But the generation also changes with the set of files, and with the clock.
     const isOfEarlierGeneration = ({ record: { value } }: ManagedFile): boolean =>
@@ -218,7 +273,11 @@ export class ReloadGroup {
     return [...this.managedFiles].some(isOfEarlierGeneration);
   }
 
-  /** The rejected files that were last evaluated while the service was stopped, if the service runs now. */
+  /**
+   * The files to try again because their service runs now. While it was stopped, a rejected file was kept as it is
+   * (`keptWhileStopped`), or its rejection couldn't end (`#endedRejections`). No key changes when a service starts, so
+   * nothing else would make these files dirty.
+   */
   get releasedByStart(): readonly ManagedFile[] {
     if (this.health?.status !== 'running') return [];
     return [...this.managedFiles.rejected].filter(
@@ -230,6 +289,7 @@ export class ReloadGroup {
   /** What a deferred file waits for; undefined if it isn't deferred, or if a reconcile has begun to replace files. */
   deferralOf({ deferral }: ManagedFile): Reason | undefined {
     const state = this.#state;
+    // A file keeps its last deferral until its next result. From staging on, "rate-limited" would no longer be true.
     const isWaiting = state.is === 'idle' || (state.is === 'busy' && state.batch?.stagedAtMs === undefined);
     return isWaiting ? deferral : undefined;
   }
@@ -335,7 +395,8 @@ export class ReloadGroup {
   }
 
   #recordSignal(): void {
-    // A reload that is due for another reason stays as it is.
+    // A reload that is due for another reason stays as it is. Marked as only signalled, it would lose its right to
+    // restart the service, and the file would count as loaded already.
     const files = this.#service.reloadableFiles.filter(
       (file) => file.outdated?.isOnlySignalled === true || !this.#service.awaitsReload(file),
     );
@@ -347,14 +408,19 @@ export class ReloadGroup {
   /** Asks the service whether it runs, unless it is being reloaded. Returns whether the answer has changed. */
   async checkHealth(): Promise<boolean> {
     const isChanged = await this.#service.checkHealth();
-    // The warning says that the service may not start with the file, which it now has.
+    // A file that was written for a stopped service after a rejection has the warning that the service may not start
+    // with it. The service has now started.
     if (isChanged && this.health?.status === 'running')
       for (const file of this.managedFiles) setWarning(file, 'rejection', undefined, this.#deps.listener);
     await this.#recordStart();
     return isChanged;
   }
 
-  /** If the service runs, erases from the records that it was stopped. */
+  /**
+   * If the service runs, erases from the records that it was stopped when their files were written. Otherwise those
+   * files would have the warning `NotRunning` again whenever the service's health isn't known, as after a restart of
+   * confetd.
+   */
   async #recordStart(): Promise<void> {
     const files = [...this.managedFiles.awaitingStart];
     for (let start = 0; start < files.length && this.#service.isRunning; start += SLICE) {
@@ -398,7 +464,8 @@ export class ReloadGroup {
    * link in `sites-enabled`, is neither checked nor loaded yet, so its reload becomes due.
    */
   async refreshInclusion(): Promise<void> {
-    // Only a warning that may have ended is worth waiting for a reconcile.
+    // The caller would have to wait for the running reconcile. That is only worth it if a file has the warning
+    // `NotIncluded`, which may have ended.
     if (!this.isIdle && !this.#inclusion.hasUnused) return;
     await this.exclusively(async () => {
       if (!this.isIdle || this.#deps.stopping.aborted) return;
@@ -439,7 +506,7 @@ export class ReloadGroup {
     }
     if (isComplete) this.#scannedGeneration = generation;
     if (this.isIdle) this.#records.write(this.#missed([...files, ...managedFiles.notInEffect]));
-    // During a backoff, a timer is set already.
+    // During a backoff, the group's timer is already set for the reload.
     if (this.#service.hasDueReload && this.#pacing.reloadAtMs <= clock.monotonicMs()) this.wake();
   }
 
@@ -486,6 +553,8 @@ export class ReloadGroup {
     const taken = new Map<ManagedFile, Dirty>();
     const { batch, evaluated } =
       before.is === 'stalled' ? await this.#resume(before, isAccepted) : await this.#evaluateAndApply(taken);
+    // A check such as `nginx -t` reads all files, so a bad edit by hand of `a.conf` fails a good change of `b.conf`.
+    // Without this, the change would stay failed until the next resync repairs the edit.
     const edits = this.#mayBeHeldUp(batch) ? await findBrokenEdits(batch, this.#parts) : [];
     await this.#release(batch);
     const results = this.#resultsOf(this.#repair(edits, batch.results), taken);
@@ -521,6 +590,8 @@ export class ReloadGroup {
       return undefined;
     });
     const settings = this.#settings();
+    // confetd is stopping, or the evaluation has hit a bug. After a bug, the files are failed so that callers get an
+    // answer, and the timer makes sure that a due reload isn't forgotten.
     if (evaluated === undefined) {
       this.#state = { is: 'idle', wakeAtMs: clock.monotonicMs() + RETRY_BACKOFF.maxMs };
       const batch = new Batch(transaction, settings);
@@ -528,6 +599,8 @@ export class ReloadGroup {
       return { batch };
     }
 
+    // The backoff belongs to a reload that keeps failing. A requested retry skips it, and once no reload is due, it
+    // must not delay an unrelated one.
     const isRetry = [...taken.values()].some(({ request }) => request === 'retry');
     if (isRetry || !this.#service.hasDueReload) this.#pacing.endBackoff();
     const plan = this.#pacing.plan(evaluated.files, due, settings);
@@ -544,10 +617,13 @@ export class ReloadGroup {
     // If the operator accepts the new files, they are taken over like those that a crash has left.
     const next: Stall =
       isAccepted && stall.step === 'rollBack' ? { step: 'recover', cause: stall.cause } : stall;
+    // Recovery fills a new batch from the journal. The other steps go on with the changes that the stalled batch still
+    // has.
     const batch = next.step === 'recover' ? new Batch(stalled.transaction, this.#settings()) : stalled;
     batch.clearReports();
     this.#state = { is: 'busy', batch };
     const again = await resume(next, batch, this.#parts);
+    // A stall in another step is a new problem, so its backoff starts from the beginning.
     this.#end(batch, again, again?.step === stall.step && next === stall ? failures : 0);
     return { batch };
   }
@@ -595,6 +671,9 @@ export class ReloadGroup {
     const { files: candidates, scanned } = earlier
       ? { ...earlier, scanned: new Set() }
       : this.#candidates(due);
+    // After an edit of conf.d, a resource may need keys that are still being loaded. Rendered now, its file would lack
+    // them. So the file isn't taken, and neither is the rest of its `[[group]]`. The snapshot with those keys queues
+    // them.
     const uncovered = new Set(
       managedFiles.resources.filter(({ subtrees }) => !covers(subtrees)).map(changesetOf),
     );
@@ -608,10 +687,13 @@ export class ReloadGroup {
 
     const snapshot = earlier?.snapshot ?? currentKeys();
     const evaluated = await evaluateAll(taken, snapshot, managedFiles, evaluation);
+    // The service may have loaded an edit of these files. If the edit has been undone, their reload is due, and can
+    // share that of this batch.
     const others = [...managedFiles.unknown].filter((file) => !evaluated.observed.has(file));
     await scan(others, disk);
     if (stopping.aborted) return undefined;
-    // A file that is blocked because the source is behind is evaluated again if the source has moved on meanwhile.
+    // A file that is blocked because the source is behind waits for any newer revision. One that has arrived during the
+    // evaluation has found the file not yet waiting, and may be the last for a long time.
     if (currentKeys() !== snapshot) for (const file of taken.keys()) if (file.awaitsRevision) queue.add(file);
     // A scanned file that differs waits for the end of the scan, so that all such files share one reload.
     const found = evaluated.files.filter(({ dest, type }) => {
@@ -623,10 +705,13 @@ export class ReloadGroup {
     const checking = policy.runsCommands ? this.#pairs.check(found) : undefined;
     const evaluatedFiles = checking === undefined ? found : await checking;
 
-    // An earlier generation is safe for a file that hasn't been touched, and saves asking the service.
+    // A file that has been written to counts as loaded only if the service hasn't been reloaded since, perhaps by
+    // somebody else. So such a file needs the current generation. For the others, the last one that was seen is safe,
+    // and saves asking the service.
     const observed = [...evaluated.observed].filter(({ resource }) => reloaderOf(resource) !== undefined);
     const touched = new Set(observed.filter(isTouched));
-    // The first look shows whether the main process is still the one that has loaded the files.
+    // If the records have an earlier activation, the service is asked once after confetd's start: its main process may
+    // no longer be the one that has loaded the files (see `hasMissedFile`).
     const isFirstLook = !this.#service.isObserved && observed.some(({ record }) => record.value.service);
     if (touched.size > 0 || isFirstLook || managedFiles.awaitingStart.size > 0)
       await this.#service.readGeneration();
@@ -666,7 +751,10 @@ export class ReloadGroup {
   #settings(): ReloadSettings {
     const { clock, policy, defersReload } = this.#deps;
     const { resources, reloadedAt } = this.managedFiles;
+    // The resources share each reload, so the longest interval and the longest splay apply to all of them.
     const intervals = resources.flatMap(({ minReloadIntervalMs }) => minReloadIntervalMs ?? []);
+    // The last reload has a wall-clock time, so that its interval survives a restart. If the clock has been set back,
+    // this is negative, and the reload delays nothing.
     const sinceMs = clock.wallMs() - reloadedAt;
     const when = !policy.runsCommands || defersReload?.(this.key) === true ? 'later' : 'now';
     return {
@@ -690,8 +778,9 @@ export class ReloadGroup {
     const { isCombinedDue, failed } = this.#pacing.retries;
     const strict = results.map((result): Result => {
       const file = this.managedFiles.get(result.dest);
-      // A change that has failed halts the rollout even if it is about to be tried with other files. This host still
-      // gets a slot for that attempt.
+      // A change that has failed is only `deferred` if it is about to be tried together with other failed ones. It
+      // still has to halt the rollout, or the next host would get it meanwhile. This host still gets a slot for that
+      // attempt.
       const failure = isCombinedDue && file ? failed.get(changesetOf(file.resource))?.reason : undefined;
       // Nothing shows that a file which isn't in effect is safe for the other hosts.
       const reason = failure ?? (result.type === 'written' ? file?.notInEffect : undefined);
@@ -730,7 +819,8 @@ export class ReloadGroup {
     const results = new Map<ManagedFile, Result>();
     for (const file of taken.keys())
       results.set(file, { dest: file.dest, type: 'deferred', reason: APPLYING });
-    // Files that have got an earlier revision have yet to be compared with the current one.
+    // The batch has rendered a rollout's last good revision, so its results say nothing about the current keys. The
+    // files stay deferred, or a wait for the current revision would succeed, and another reconcile follows at once.
     if (this.rollout.isEarlier) this.wake();
     for (const result of this.rollout.isEarlier ? [] : ofBatch) {
       const file = this.managedFiles.get(result.dest);
@@ -753,6 +843,8 @@ export class ReloadGroup {
       stall.step === 'rollBack' ? destsOf(entriesToRestore(batch, stall.failure)) : [],
     );
     const [by] = restoring;
+    // A scan can't advance during a stall, and would start one reconcile after another. So its files get the result
+    // too.
     queue.endScan();
     for (const file of queue.peek().files) {
       const { dest } = file;
@@ -775,6 +867,7 @@ function hasFailedCheck(result: Result): boolean {
   );
 }
 
+/** Whether a file has been written to since its service was known to have it, or is seen for the first time. */
 function isTouched({ record: { value }, destination: { disk } }: ManagedFile): boolean {
   return value.loaded === undefined || (value.loaded.is === 'Known' && value.loaded.stat !== disk?.stat);
 }

@@ -14,9 +14,11 @@ export interface Candidates<File> {
  * become dirty when the scan ends, so that they share one reload.
  */
 export class WorkQueue<File> {
-  /** Files that start a reconcile, and files that only join the next one. */
+  /** The files that start a reconcile. */
   readonly #dirty = new Set<File>();
+  /** The files that only join the next reconcile. They wait, as for a rate limit, so the group's timer starts it. */
   readonly #deferred = new Set<File>();
+  /** The files that the scan has yet to evaluate, and those that it has found to differ, which wait for its end. */
   readonly #unscanned = new Set<File>();
   readonly #differing = new Set<File>();
 
@@ -34,7 +36,8 @@ export class WorkQueue<File> {
   }
 
   scan(file: File): void {
-    // Otherwise, scans that keep beginning before the last has ended would delay them for ever.
+    // A new scan releases the files that the last one has found to differ. If each resync began before the previous one
+    // had ended, they would otherwise never be repaired.
     for (const differing of this.#differing) this.add(differing);
     if (!this.#dirty.has(file)) this.#unscanned.add(file);
   }

@@ -218,6 +218,10 @@ export class Activator {
     return { result, verdict };
   }
 
+  /**
+   * Whether confetd's own shutdown has cut the reload short. That says nothing about the files, so they aren't rolled
+   * back, and the next process repeats the reload. A `reload_cmd` that has exited by itself has given a real answer.
+   */
   #isInterrupted({ status, exit }: ServiceResult): boolean {
     const { stopping, stopped } = this.#deps;
     if (status === 'active' || status === 'stopped') return false;

@@ -123,7 +123,10 @@ export class Checker {
     return { updates, failure: undefined };
   }
 
-  /** Runs a verify command that has failed again after the rollback. One for a file that is gone counts as passed. */
+  /**
+   * After the rollback, repeats a verify command that has failed, and returns whether the previous files pass. A
+   * command for a file that the rollback has removed counts as passed: it would fail only because that file is missing.
+   */
   async repeat({ command, text }: VerifyFailure, isRemoved: (dest: string) => boolean): Promise<boolean> {
     const { dest } = command.resource;
     if (isRemoved(dest) && (text.includes(dest) || PER_FILE.test(text))) return true;
@@ -138,6 +141,8 @@ export class Checker {
     const failures = new Map<string, Reason>();
     for (const { file, resource = file.resource, revision } of inPlace) {
       const { dest, checkCmd, combinedVerifyCmd, service } = resource;
+      // Without a service, `check_cmd` examines only new files, as in confd. A `combinedVerifyCmd` takes the place of
+      // the check, and runs below, once for all files.
       if (service === undefined || checkCmd === undefined || combinedVerifyCmd !== undefined) continue;
       const { command, failure } = await this.check(file, dest, Buffer.alloc(0), revision, resource).catch(
         (error: unknown) => ({ command: undefined, failure: reasonOf(error) }),

@@ -38,7 +38,11 @@ export type Admission =
   | { readonly deadlineMs: number }
   | { readonly reason: Reason; readonly retryInMs: number };
 
-/** The part that the running reconcile has in the rollout. */
+/**
+ * The part that the running reconcile has in the rollout. The usual way is `None` → `Asking` → `Changing` (it has a
+ * slot) → `Ended` → `None`, where the last step reports the outcome and so releases the slot. A reconcile that gets no
+ * slot ends in `Asking`. One that recovers a journal begins with `Changing`.
+ */
 type Turn =
   | { readonly is: 'None' }
   /** The reconcile has asked for a slot for these files. */
@@ -59,7 +63,11 @@ export class GroupRollout {
   readonly #managedFiles: GroupFiles;
   readonly #deps: GroupRolloutDeps;
   #turn = NONE;
-  /** For the next reconcile, unless the templates change until then. */
+  /**
+   * The keys of the last good revision, for the next reconcile. A new host that gets no slot renders those, so that its
+   * service has files that are known to work. They are dropped if the templates or definitions no longer have the
+   * `digests` that the rollout was asked about.
+   */
   #earlier: { readonly keys: EarlierKeys; readonly digests: Digests } | undefined;
   /** When the last good revision was last tried, and why that has failed. */
   #lastEarlier: { readonly atMs: number; readonly problem: string | undefined } | undefined;
@@ -134,6 +142,7 @@ export class GroupRollout {
     const deadlineMs = clock.monotonicMs() + swapWithinMs(this.#managedFiles.resources);
     this.#turn = { is: 'Asking', files };
     const decision = await unlessAborted(slots.acquire(request), stopping);
+    // The decision is undefined if confetd has begun to stop. The caller then drops the batch.
     if (decision !== undefined && decision.status !== 'granted') return this.#deny(decision, request);
     this.#turn = { is: 'Changing', rollout, dests: new Set(destsOf(files)) };
     return isReadOnly ? NO_DEADLINE : { deadlineMs };
@@ -187,6 +196,7 @@ export class GroupRollout {
   ): Promise<Admission> {
     const { goodRevision, retryMs: retryInMs } = decision;
     if (goodRevision !== undefined) await this.#prepareEarlier(goodRevision, request);
+    // The last good revision has been loaded, and the next reconcile renders it at once.
     if (this.#earlier !== undefined) return { reason: { code: 'Applying' }, retryInMs: 0 };
     const problem = goodRevision === undefined ? undefined : this.#lastEarlier?.problem;
     const detail =

@@ -110,8 +110,10 @@ export function slotOutcome(results: readonly Result[], reload: Reload | undefin
   const [first] = written;
   if (first === undefined) return { type: 'unchanged' };
   const warning = reload && activationWarning(reload.reloader, reload.result);
+  // The other warning is `NotRunning`: the files were written, but a stopped service has tested nothing.
   if (warning !== undefined)
     return warning.code === 'Unverified' ? failed(first.dest, warning) : { type: 'untested' };
+  // If some files were left out, this host hasn't tried the whole change, and must not report it as passed.
   return { type: written.length === results.length ? 'passed' : 'unchanged' };
 }
 
@@ -178,7 +180,11 @@ function settingsOf({ resource }: ManagedFile, version?: Pick<FileVersion, 'scop
   return scope === current ? JSON.stringify([src, prefix, pattern.glob, pattern.subtrees, attributes]) : '';
 }
 
-/** The revision is the newest one that is known to lack the change, because old ones are compacted first. */
+/**
+ * What the files in place were rendered from; undefined if there are none, or if they come from another store, whose
+ * revisions can't be compared. The revision is the newest one that is known to lack the change, because old ones are
+ * compacted first, and a new host may have to load it.
+ */
 function previousContent(
   changes: readonly Change[],
   managedFiles: GroupFiles,
@@ -193,9 +199,11 @@ function previousContent(
     const { matchedRevision: matched, finished } = file;
     const { applied } = file.record.value;
     const newest = newestChange(file);
+    // No key of the file has changed since it last matched, so the change is one of its template or its definition.
     if (matched >= keys.since && newest <= matched) return keys.revision;
     const from = dirtyFrom.get(file) ?? 0;
     const isNewItem = applied === undefined && finished === undefined && from > keys.since;
+    // This process has seen the item being added, so the revision before that lacks it.
     if (isNewItem) return from - 1;
     return Math.max(
       matched,

@@ -13,6 +13,7 @@ export interface ChangedTogether {
  * if one transaction has changed keys of both. If that isn't known for any file, all are in one set, with revision 0.
  */
 export function atomicSets(files: readonly ChangedTogether[]): ReadonlyMap<string, number> {
+  // A union-find over revisions: those that have changed the same changeset form a set, whose root is the oldest.
   const parents = new Map<number, number>();
   const rootOf = (revision: number): number => {
     let root = revision;

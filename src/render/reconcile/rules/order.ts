@@ -49,6 +49,9 @@ export function orderOf<File extends OrderedFile>(files: readonly File[]): reado
   return steps;
 }
 
+/**
+ * Whether two neighbors may be reconciled at the same time: they are items of one resource, or neither runs a command.
+ */
 function mayOverlap(earlier: OrderedFile | undefined, later: OrderedFile): boolean {
   return earlier?.resource === later.resource || (earlier?.hasCommands === false && !later.hasCommands);
 }

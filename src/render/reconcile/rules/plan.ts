@@ -50,6 +50,7 @@ export function plan<Change extends ChangeFacts>(
     done.filter((result) => 'reason' in result),
   );
   const changesets = changesetsOf(changes);
+  // A failed changeset that has no change now leaves the retries: its keys were put back, or it has another result.
   const resolved = [...files.map(({ changeset }) => changeset), ...(due?.changesets ?? [])].filter(
     (changeset) => !changesets.has(changeset),
   );
@@ -68,10 +69,12 @@ export function plan<Change extends ChangeFacts>(
     digest: string,
     failed: FailedChangeset | undefined,
   ): BatchKind | undefined => {
+    // A requested retry counts as a new change, so that it waits for no backoff.
     if (failed === undefined || (requested.has(changeset) && !retries.isCombinedDue)) return 'new';
     if (dueChangesets.has(changeset) && (failed.digest === digest || retries.isCombinedDue)) return 'retry';
     // The same content has failed before, and its retry isn't due, so the changeset is left out.
     if (failed.digest === digest) return undefined;
+    // The content is new. If the changeset has only failed among others, nothing shows that it was at fault.
     return failed.batchSize === 1 ? 'correction' : 'new';
   };
   const kinds = new Map(
@@ -84,6 +87,8 @@ export function plan<Change extends ChangeFacts>(
   const chosen = present.find((kind) => KINDS.indexOf(kind) >= KINDS.indexOf(first)) ?? present[0];
   const isChosen = ({ changeset }: ChangeFacts): boolean =>
     chosen !== undefined && kinds.get(changeset) === chosen;
+  // The changes that aren't in this batch. Content that has failed keeps its failure, so that callers get an answer
+  // without another attempt. The rest has only lost its turn, and is deferred to the next reconcile.
   const others = changes
     .filter((change) => !isChosen(change))
     .map(({ dest, changeset }): Result => {

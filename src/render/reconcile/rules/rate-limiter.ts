@@ -46,9 +46,11 @@ export function reloadDelay(
   isForDrain = false,
 ): Delay | undefined {
   const pollAtMs = nowMs + PRESSURE.pollMs;
+  // The service has no room for another generation of workers. Even a drain has to wait until old ones exit.
   if (pressure?.isFull === true)
     return { untilMs: pollAtMs, reason: { code: 'RateLimited', limit: 'noRoom', setting: pressure.setting } };
   const isAdaptive = minIntervalMs === undefined && pressure !== undefined;
+  // Old workers may exit at any time, which shortens the interval. So an adaptive delay is decided again at each poll.
   const allowedAtMs = isAdaptive
     ? Math.min(reloadedAtMs + intervalAt(pressure, isForDrain), pollAtMs)
     : reloadedAtMs + (minIntervalMs ?? DEFAULT_INTERVAL_MS);

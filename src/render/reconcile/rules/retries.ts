@@ -118,6 +118,13 @@ export function changesetsOf(
   );
 }
 
+/**
+ * Records a failed attempt, and schedules what follows from rules 2 to 4.
+ *
+ * An *outage* is a time in which the verification fails whatever the files are, for example because it needs a server
+ * that is down. Changes that fail meanwhile are *undecided*. The first *clear* result, which does depend on the files,
+ * ends the outage: the undecided changesets are then tried together, without the backoff that they have built up.
+ */
 export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Failure, at: Moment): Retries {
   const { batch } = attempt;
   const { cause } = failure;
@@ -125,7 +132,8 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   // The check of a staged file doesn't show that the verification works.
   const isClear = cause !== 'unknown' && failure.reason.code !== 'CheckFailed';
   const endsOutage = isClear && [...known.failed.values()].some(({ isUndecided }) => isUndecided);
-  // The previous files may fail only because they lack the first version of a pair, of which the other half is undecided.
+  // Whether rule 2 applies. During an outage it doesn't, unless another changeset is undecided too: on a new host, the
+  // verification fails without the certificate and its key, and with either alone, which only looks like an outage.
   const mayNeedOthers = [...known.failed].some(
     ([changeset, { isUndecided }]) => !tried.has(changeset) && (cause !== 'unknown' || isUndecided),
   );
@@ -138,8 +146,11 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   const restMs = cause === 'command' ? 0 : REST_FACTOR * attempt.durationMs;
   const after = (backoff: Backoff): number =>
     at.nowMs + Math.max(restMs, backoffMs(failures, backoff, jitter));
+  // Each repetition would cost a rejected reload, or put files in place with which the service couldn't start.
   const isHarmful = cause === 'rejection' || (cause === 'content' && mayHeal(failure.reason));
   const repeatAtMs = after(isHarmful ? SLOW_BACKOFF : RETRY_BACKOFF);
+  // The parts of the batch are tried at `dueAtMs`. If the content is at fault, each attempt narrows the search, so the
+  // delay doesn't grow. After other failures, the parts may all fail alike, so they back off.
   const isSlow = failures >= MAX_FAST_FAILURES;
   const dueAtMs =
     cause === 'content'
@@ -147,6 +158,7 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
       : repeatAtMs;
   // The parts of a batch take up to two checks for each of its changesets.
   const reconsideredMs = batch?.isReconsidered ? RECONSIDER_REST_MS * Math.min(tried.size, 2) : 0;
+  // Only a retry from the queue delays other retries. A new change, and the combined attempt that follows it, don't.
   const isPaced = !known.isCombinedDue && batch !== undefined;
   const rests = isPaced && (cause !== 'command' || failure.reason.code === 'CheckFailed');
   const restsUntilMs = rests ? Math.max(after(RETRY_BACKOFF), at.nowMs + reconsideredMs) : 0;
@@ -163,6 +175,7 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   if (retries.isCombinedDue) return retries;
   if (isSlow && cause === 'rejection') return withRepetitions({ ...retries, queue: [] }, repeatAtMs);
 
+  // After a combined attempt, a changeset that has already been found at fault alone isn't tried alone again.
   const isDecided = ([changeset = '', ...others]: readonly string[]): boolean =>
     known.isCombinedDue &&
     others.length === 0 &&
@@ -209,7 +222,10 @@ export function forget(known: Retries, changesets: readonly string[], at: Moment
   return withRepetitions({ ...known, failed, queue }, at.nowMs + RETRY_BACKOFF.initialMs);
 }
 
-/** Something has changed that the failed changesets may depend on. Makes sure that each is tried again. */
+/**
+ * Something has changed that the failed changesets may depend on, so each is tried again. Those that the service has
+ * rejected cost a reload and rest longer. The others don't wait for that, and get an earlier batch of their own.
+ */
 export function reconsider(known: Retries, { nowMs }: Moment): Retries {
   const all = [...known.failed.keys()];
   const others = all.filter((changeset) => !known.failed.get(changeset)?.isRejected);
@@ -322,6 +338,7 @@ function withFailed(
       isUndecided: cause === 'unknown',
       isRejected: cause === 'rejection' || before?.isRejected === true,
     };
+    // A new failure moves the changeset to the end of the map, whose order `halvesOf` relies on.
     if (before === undefined) failed.delete(changeset);
     failed.set(changeset, before === undefined ? now : merged(before, now));
   }

@@ -56,13 +56,16 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
     activateChanges(batch, group, prepared),
   );
   const { status, notified, reason: outcome, output, mayHeal, hasFailedProbe } = reload.result;
+  // The deferred check hasn't passed. The rollback needs a reload only if the service had been signalled by then.
   if (refusal !== undefined) {
     batch.isNotified = notified;
     throw new BatchError(refusal);
   }
+  // confetd is stopping, and the result isn't known. The next process finds the journal, and repeats the reload.
   if (reload.isInterrupted) throw new BatchError({ ...STOPPING, keepsJournal: true });
 
-  // The service has been stopped since the batch was prepared, or the host has been rebooted.
+  // `prepare` keeps a rejected file from a stopped service. But the service may have stopped since, or this batch comes
+  // from a journal after a reboot. The files are then rolled back, or the service might fail at its next start.
   const kept = status === 'stopped' ? keptWhileStopped(changes) : [];
   if (kept.length > 0) {
     batch.isNotified = notified;
@@ -70,6 +73,7 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
     throw new BatchError(TRY_AGAIN);
   }
   const failure = failureOfChange(reload);
+  // The service couldn't be reached, so this attempt hasn't made it read anything, and calls for no second reload.
   if (failure?.cause === 'environment') {
     batch.isNotified = isNotified;
     throw new BatchError(failure);
@@ -78,6 +82,7 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
   if (failure === undefined) return;
   const command = reload.isService ? undefined : { command: reload.reloader, outcome };
   const reason = judgeProbe(failure.reason, changes, reload.result.hasPassedProbeBefore === true);
+  // `FailureWatch` searches this for a missing file or host name, whose arrival may let the same files pass.
   const said = mayHeal && !hasFailedProbe ? output : '';
   // The output of a probe is a response, whose paths say nothing about the files.
   const likelyCauses = hasFailedProbe ? [] : findLikelyCauses(unredactedOutput, changes);
@@ -174,12 +179,14 @@ async function reloadInPlace(
 ): Promise<Reload | undefined> {
   const { service, checker, records, disk, listener, stopping } = group;
   const due = service.dueFiles;
+  // The reload after a rollback may also come in a later reconcile, if its first attempt has failed or was interrupted.
   const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
   // Restored files have passed their checks before. But a reload also reads what others have edited, and a service that is
   // restarted for it doesn't survive a broken file.
   const examined = await (isRestored ? findEditedFiles(batch, group) : asInPlace(due, batch, disk));
   const { updates, failures } = await checker.checkInPlace(examined);
-  // A service that may be down, or run with rejected files, is left so only for an edit that a check shows to be broken.
+  // After a rollback, the service may be down or run with the rejected files, so the reload is urgent. Only a check
+  // that has run and failed prevents it, and not one that couldn't be started.
   const failure = [...failures.values()].find(
     (one) => !isRestored || (one.code === 'CheckFailed' && one.exit.type !== 'notStarted'),
   );
@@ -197,7 +204,7 @@ async function reloadInPlace(
   const files = await Promise.all(due.map((file) => describeInPlace(file, batch, reloader, group)));
   const purpose = isRestored ? 'rollback' : 'change';
   const isResumed = !isRollback || !batch.hasReloaded;
-  // A rollback can only bring back what has worked before the change.
+  // A rollback can only bring back what has worked before the change. A probe that was failing then must not fail it.
   const before = isRollback && batch.probed?.size ? batch.probed : undefined;
   const probes = service.probesFor([]).filter((probe) => before === undefined || before.get(probeKey(probe)));
   return (await observedReload({ reloader, files, purpose, probes, isResumed }, batch, group, due, undefined))
@@ -252,6 +259,7 @@ async function observedReload(
     const hasLostBase = isRuntimeUpdate && result.status !== 'stopped' && baseGeneration !== generation;
     for (const [index, { dest, record, destination }] of observed.entries()) {
       const isNamed = index < files.length;
+      // A runtime update reads no files, so it shows nothing about the other files of the group.
       if (!isNamed && (isRuntimeUpdate || destination.disk === undefined)) continue;
       const sha256 = isNamed ? files[index]?.sha256 : record.value.applied?.sha256;
       const isInDoubt = hasLostBase || files[index]?.isUnreadable === true;
@@ -281,6 +289,7 @@ async function describeInPlace(
   if (isUnreadable) file.destination.invalidate();
   const after = isUnreadable ? undefined : found?.content;
   const isOnlySignalled = file.outdated?.isOnlySignalled === true;
+  // If only a SIGHUP has made the reload due, the service already runs with this content, unless it has been edited.
   const isLoaded = isOnlySignalled && file.destination.disk?.sha256 === applied?.sha256;
   const loaded = isLoaded ? after : undefined;
   return {
@@ -307,6 +316,7 @@ function alsoLoaded(managedFiles: GroupFiles, spec: ServiceSpec | undefined): re
   const readsAll = Object.values(spec?.roles ?? {}).every(({ reload }) =>
     isDeepStrictEqual(reload, spec?.reload),
   );
+  // Some roles have a reload of their own, so this one isn't known to have read the other files.
   if (!readsAll) return [];
   const files = spec === undefined && managedFiles.size <= SLICE ? managedFiles : managedFiles.touched;
   return [...files].filter(

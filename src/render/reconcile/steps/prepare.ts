@@ -145,6 +145,8 @@ async function askService(
   const preparation = mayDefer ? answer : { ...answer, defersCheck: false };
   if (preparation.triesUpdate !== true) return preparation;
 
+  // A runtime update sends only the difference from the files that the service is assumed to run with. If somebody has
+  // written to one since its evaluation, or reloads the service before the update, `load` falls back to a reload.
   const generation = await service.readGeneration();
   await refreshAll(
     changes.map(({ file }) => file),

@@ -45,11 +45,13 @@ export async function record(
   try {
     if (!keepsJournal) await transaction.end(unsaved);
   } catch (error) {
+    // The journal is still there, so the group stalls, and the next process would recover it. No file counts as done
+    // yet.
     const reason = reasonOf(error);
     batch.fail(new Map(batch.results.map(({ dest }) => [dest, reason])));
     return reason;
   }
-  // The next process wouldn't know what has become of these files.
+  // A file whose record can't be saved counts as failed, because the next process wouldn't know what has become of it.
   batch.fail(unsaved);
   return undefined;
 }

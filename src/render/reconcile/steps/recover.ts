@@ -73,7 +73,8 @@ export async function readJournal(
   batch.stagedAtMs = clock.monotonicMs();
   batch.hasSwapped = true;
   batch.isNotified = true;
-  // The new group of a file that has moved reloads its service.
+  // conf.d has moved a file to another group, which may be reloading the same service now. So this group only restores
+  // the files, and leaves their reload due.
   if (isRegrouped) batch.settings = { ...batch.settings, reload: 'later' };
   if (!isSwapped) return 'incomplete';
   return isExhausted ? 'interruptedTooOften' : 'swapped';

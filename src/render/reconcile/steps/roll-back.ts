@@ -45,6 +45,8 @@ export async function rollBack(
       isNotified,
     }),
   );
+  // If confetd has notified the service, `Restored` makes a reload due. If not, the service may still have read the new
+  // files while they were in place: through somebody else's reload, or because it reads them without one.
   const observed =
     isNotified || settings.reload === 'never'
       ? []

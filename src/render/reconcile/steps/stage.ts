@@ -54,7 +54,9 @@ export async function stage(
     const reason = unstaged.get(dest) ?? uncopied.get(dest);
     return reason === undefined ? [] : { dest, changeset, reason };
   });
-  // A main file may fail its check only because another file is missing, so it is retried together with failed ones.
+  // A main file may fail its check only because it needs another file, whose change has failed earlier. If it left the
+  // batch like other files, it would only ever be retried alone. As a failure of the batch, it is tried together with
+  // the failed changesets (rule 2 of `rules/retries.ts`).
   const reason = changes.length === 1 && changes[0]?.hasCombinedCheck ? failed[0]?.reason : undefined;
   if (reason?.code === 'CheckFailed') throw new BatchError({ reason, cause: 'command' });
 
@@ -62,6 +64,8 @@ export async function stage(
   await leaveConflicting(batch, group, prepared);
   if (batch.changes.length === 0) throw new BatchError(TRY_AGAIN);
   const nowMs = clock.monotonicMs();
+  // Staging has taken so long that the slot could expire before the change ends, and another host would get it too
+  // early.
   if (nowMs > deadlineMs) throw new BatchError({ ...TRY_AGAIN, resumeAtMs: nowMs + EXPIRED_SLOT_DELAY_MS });
 }
 

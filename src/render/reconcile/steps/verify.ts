@@ -39,6 +39,7 @@ export async function runVerifyCommands(
     ({ resource, command }) =>
       selection === 'all' || isDeferrable(resource, command) === (selection === 'deferred'),
   );
+  // The shutdown may have cancelled the command. The files are rolled back, but don't count as failed.
   if (failure !== undefined && stopping.aborted) return TRY_AGAIN;
   const edit = updates.length === 0 ? undefined : await findEdit(changes, disk);
   records.write(updates);
