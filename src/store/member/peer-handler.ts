@@ -80,7 +80,12 @@ export class MemberPeerHandler implements PeerHandler {
   }
 
   onCalled(caller: Hello): void {
-    this.#deps.foreignClaims.onCalled(caller);
+    try {
+      this.#deps.foreignClaims.onCalled(caller);
+    } catch (error) {
+      // Peers still call while this member stops, when its list of members can no longer be read.
+      if (codeOf(error) !== 'unavailable') throw error;
+    }
   }
 
   onRejected(by: bigint, handshake: HandshakeResult): void {

@@ -1,0 +1,14 @@
+import { expect, test } from 'vitest';
+import { Hello } from '../../../../src/proto/generated/peer.js';
+import { MemberPeerHandler, type MemberPeerHandlerDeps } from '../../../../src/store/member/peer-handler.js';
+import { stateClosedError } from '../../../../src/store/mvcc/backend/backend.js';
+
+test('a peer that calls after the state was closed does not crash the stopping member', () => {
+  const foreignClaims = {
+    onCalled: (_: Hello): void => {
+      throw stateClosedError();
+    },
+  };
+  const handler = new MemberPeerHandler({ foreignClaims } as MemberPeerHandlerDeps);
+  expect(() => handler.onCalled(Hello.create())).not.toThrow();
+});
