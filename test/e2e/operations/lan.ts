@@ -131,7 +131,7 @@ export class Lan {
   }
 
   log(host: string): Promise<string> {
-    return this.run(host, 'touch /var/log/confetd.log; tail -n 20 /var/log/confetd.log');
+    return this.run(host, 'touch /var/log/confetd.log; journalctl | tail -n 20');
   }
 
   async write(host: string, path: string, text: string): Promise<void> {
