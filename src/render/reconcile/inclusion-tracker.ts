@@ -35,6 +35,11 @@ export class InclusionTracker {
   readonly #deps: Deps;
   /** The files that another certificate shadows. */
   readonly #shadowed = new Set<ManagedFile>();
+  /**
+   * The files that the service was found not to include, so that a reload doesn't have to visit all files to ask for them.
+   * {@link hasUnused} drops those that have been included since, or have left the group.
+   */
+  readonly #unused = new Set<ManagedFile>();
   /** The generation for which the inclusion is known to hold. */
   #inclusionFor: string | undefined;
   /** The ID of the service in whose configuration each file was last looked for. conf.d may give a file another one. */
@@ -74,7 +79,11 @@ export class InclusionTracker {
   }
 
   get hasUnused(): boolean {
-    return [...this.#managedFiles].some(({ isUnused }) => isUnused);
+    for (const file of this.#unused) {
+      if (file.isUnused && this.#managedFiles.get(file.dest) === file) return true;
+      this.#unused.delete(file);
+    }
+    return false;
   }
 
   async #updateInclusion(
@@ -173,6 +182,7 @@ export class InclusionTracker {
     const warning =
       isIncluded || absent ? undefined : service && ({ code: 'NotIncluded', service: service.name } as const);
     setWarning(file, 'inclusion', warning, listener);
+    if (warning !== undefined) this.#unused.add(file);
     const detail = unverified?.get(file.dest);
     const doubt =
       service && detail ? ({ code: 'Unverified', service: service.name, detail } as const) : undefined;
