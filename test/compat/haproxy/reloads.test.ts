@@ -59,9 +59,9 @@ describe.each(await haproxyPrograms())('HAProxy $version, which loads slowly', (
 
     test('rejects a change that only the reload fails on, and takes the next one', async () => {
       const { haproxy, files, ask } = await start(program, { ...setup, env: { SECRET: 'swordfish' } });
-      const { status, output } = await haproxy.apply(files('new', UNBINDABLE));
+      const { status, reason, output } = await haproxy.apply(files('new', UNBINDABLE));
       expect(status).toBe('rejected');
-      if (setup.hasMasterSocket === false) expect(output).toContain('-S /run/haproxy-master.sock');
+      if (setup.hasMasterSocket === false) expect(reason).toContain('-S /run/haproxy-master.sock');
       else if (!program.version.startsWith('2.'))
         expect(output).toMatch(/^\[ALERT\].* cannot bind UNIX socket .*\/missing\/\$\{SECRET\}\.sock/);
       expect(await ask()).toBe('old');
