@@ -36,8 +36,11 @@ export async function memory(bench: Bench): Promise<void> {
       for (const kind of round % 2 === 1 ? bench.kinds : [...bench.kinds].reverse())
         await bench.attempt(PEAK.name, kind, async () => {
           const server = await Server.start(kind, []);
-          const peak = await peakDuringPuts(server, bench.quick ? 0.1 : 1).finally(() => server.remove());
-          bench.report.add(PEAK, kind, peak / MiB);
+          try {
+            bench.report.add(PEAK, kind, (await peakDuringPuts(server, bench.quick ? 0.1 : 1)) / MiB);
+          } finally {
+            await server.remove();
+          }
         });
     if (bench.wants(VARIABLES))
       await bench.attempt(VARIABLES.name, 'confetd', async () =>

@@ -23,7 +23,7 @@ const KNOWN_VARIABLES = [
 
 /** Runs a command line and resolves with the exit code that etcdctl would have. Never rejects. */
 export async function runConfetctl(argv: readonly string[], rawDeps: CliDeps): Promise<number> {
-  const deps = withPrintableMessages({ ...rawDeps, stderr: withLoginAdvice(rawDeps.stderr) });
+  const deps = withPrintableMessages({ ...rawDeps, stderr: withLoginAdvice((text) => rawDeps.stderr(text)) });
   try {
     if (isForApi2(argv, deps.env) || (await hasFlagOfApi2(argv)))
       return await (await import('../etcdctl-v2/run.js')).runApi2(argv, deps);

@@ -12,7 +12,7 @@ import { NodeClock } from '../../lib/node/index.js';
 import { usesColor } from '../../lib/text/index.js';
 import { isWithin, type Source, storeOf, subtreesToRequest } from '../../render/backends/index.js';
 import { type Configuration, load, logProblems, type Resource } from '../../render/confdir/index.js';
-import { type OnceFile, type OnceResult, type OnceSettings } from '../../render/index.js';
+import type { OnceFile, OnceResult, OnceSettings } from '../../render/index.js';
 import { execAtExit } from './exec.js';
 import { commandLog } from './log.js';
 import type { openRollouts } from './onetime-rollouts.js';

@@ -22,7 +22,7 @@ import {
   readsStandardInput,
   requireDefinitions,
 } from '../../render/confdir/index.js';
-import { type RenderDeps } from '../../render/index.js';
+import type { RenderDeps } from '../../render/index.js';
 import {
   changedDests,
   Keyless,

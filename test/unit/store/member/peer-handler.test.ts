@@ -4,8 +4,8 @@ import { MemberPeerHandler, type MemberPeerHandlerDeps } from '../../../../src/s
 import { stateClosedError } from '../../../../src/store/mvcc/backend/backend.js';
 
 test('a peer that calls after the state was closed does not crash the stopping member', () => {
-  const foreignClaims = {
-    onCalled: (_: Hello): void => {
+  const foreignClaims: MemberPeerHandlerDeps['foreignClaims'] = {
+    onCalled: () => {
       throw stateClosedError();
     },
   };

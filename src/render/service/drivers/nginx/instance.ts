@@ -119,7 +119,7 @@ export class Instance {
 
   /** The options that the unit has, or else the last master, or else those that are expected. */
   async #nextStart(spec: ServiceSpec, build: Build | undefined) {
-    const { args = [], directory = '.' } = await this.#inspector
+    const { args, directory = '.' } = await this.#inspector
       .context(spec, UNIT_USER, undefined)
       .catch(() => ({ args: [], directory: undefined }));
     const startCmd = commandText(spec.startCmd ?? '').replace(/['"]/g, '');
