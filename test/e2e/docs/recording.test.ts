@@ -6,7 +6,7 @@ import { run } from '../../support/child.js';
 import { claimPort, scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
-import { hasTerminals, onTerminal, remainingLines } from '../../support/terminal.js';
+import { hasTerminals, onTerminal, pidOf, remainingLines } from '../../support/terminal.js';
 import { PROMPT, type Step, terminalSvg } from '../../support/terminal-svg.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
@@ -67,6 +67,9 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
       expect(readFileSync(join(directory, 'out/nginx.conf'), 'utf8')).toBe(checked);
     } finally {
       await run(peer('nginx') ?? '', ['-p', 'out', '-c', 'nginx.conf', '-s', 'stop'], { cwd: directory });
+      // Killing only the terminal would leave the daemon writing its state while the directory is removed.
+      process.kill(await pidOf(daemon), 'SIGTERM');
+      await daemon.exited;
     }
 
     const recorded = terminalSvg(LABEL, TITLES, steps);
