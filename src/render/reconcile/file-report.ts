@@ -21,8 +21,8 @@ export function reportOf(
     file.record.value.applied?.sha256 === applied.desired.version.sha256 &&
     (result.type === 'written' || (result.type === 'failed' && result.reason.code === 'StateFailed'));
   const wasTried = result.type === 'failedInBatch' ? result.wasTried : result.type === 'failed';
-  // These decide `isUsable`. A file that differs is usable as it is while its change is only put off. One that needs no
-  // change, or that a guard keeps, is usable unless it has just failed its check.
+  // Whether the file is usable: a file that differs is usable as it is while its change is only put off. One that needs
+  // no change, or that a guard keeps, is usable unless it has just failed its check.
   const isKept = change?.observed.file !== undefined && !wasTried;
   const isBroken = result.type === 'failed' && result.reason.code === 'CheckFailed';
   const isAsFound = evaluated?.usable.has(file) === true && !isBroken;

@@ -17,7 +17,7 @@ export interface OperatingSystem {
   readonly accounts: OsAccounts;
   /** Whether confetd runs a command once the files are there, which may be any of the services. */
   readonly startsCommand?: boolean;
-  /** That command. */
+  /** The command that {@link startsCommand} refers to. */
   readonly command?: CommandSpec | undefined;
   /** The same command, if confetd stays to supervise it. */
   readonly supervised?: SupervisedProgram;

@@ -11,7 +11,7 @@ const MAX_STEPS = 1_000_000;
 const MAX_DEPTH = 100;
 const STEPS_PER_SLICE = 250;
 const VARIABLE = /\$(?:\{(\w+)\}|(\w+))/;
-/** These begin with a slash, and so end a host. */
+/** The variables whose values begin with a slash, so that they end the host in a URL. */
 const PATH_VARIABLES = ['uri', 'request_uri', 'document_uri'];
 const MAP_BLOCKS = ['map', 'geo', 'split_clients'];
 const MAP_PARAMETERS = ['hostnames', 'volatile'];

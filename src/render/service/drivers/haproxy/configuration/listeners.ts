@@ -29,7 +29,7 @@ export interface UnixListener extends Place {
 
 export interface Listeners {
   readonly network: readonly NetworkListener[];
-  /** Those with `interface` or `namespace`, whose ports aren't shared with the rest of the host. */
+  /** The listeners with `interface` or `namespace`, whose ports aren't shared with the rest of the host. */
   readonly confined: readonly NetworkListener[];
   readonly unix: readonly UnixListener[];
 }
