@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type Disk, type DiskFile, readFile } from '../../src/lib/io/disk.js';
 import { Prng } from '../../src/store/raft/prng.js';
 import { VirtualClock } from './clock.js';
@@ -35,7 +35,7 @@ async function settles(promise: Promise<unknown>): Promise<boolean> {
 }
 
 describe('SimDisk', () => {
-  it('keeps synced data after a power loss, and all written data after the end of a process', async () => {
+  test('keeps synced data after a power loss, and all written data after the end of a process', async () => {
     for (let seed = 0; seed < 50; seed++) {
       let disk = await prepared(seed);
       await withFile(disk, '/d/f', async (file) => {
@@ -50,7 +50,7 @@ describe('SimDisk', () => {
     }
   });
 
-  it('keeps what was written through a durable handle, but guarantees nothing about earlier writes', async () => {
+  test('keeps what was written through a durable handle, but guarantees nothing about earlier writes', async () => {
     const lost = new Set<boolean>();
     for (let seed = 0; seed < 50; seed++) {
       let disk = await prepared(seed);
@@ -69,7 +69,7 @@ describe('SimDisk', () => {
     expect(lost).toEqual(new Set([true, false]));
   });
 
-  it('loses, keeps or tears an unsynced write, at sectors only', async () => {
+  test('loses, keeps or tears an unsynced write, at sectors only', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 300; seed++) {
       let disk = await prepared(seed);
@@ -97,7 +97,7 @@ describe('SimDisk', () => {
     expect(seen.size).toBe(16);
   });
 
-  it('never keeps a later write of a sector without the earlier ones', async () => {
+  test('never keeps a later write of a sector without the earlier ones', async () => {
     for (let seed = 0; seed < 200; seed++) {
       let disk = await prepared(seed);
       await withFile(disk, '/d/f', async (file) => {
@@ -112,7 +112,7 @@ describe('SimDisk', () => {
     }
   });
 
-  it('loses or keeps unsynced sizes, with zeros where data was lost', async () => {
+  test('loses or keeps unsynced sizes, with zeros where data was lost', async () => {
     const sizes = new Set<number>();
     for (let seed = 0; seed < 100; seed++) {
       let disk = await prepared(seed);
@@ -125,7 +125,7 @@ describe('SimDisk', () => {
     expect(sizes).toEqual(new Set([0, SECTOR]));
   });
 
-  it('a name is durable after its directory was synced, and kept or lost before that', async () => {
+  test('a name is durable after its directory was synced, and kept or lost before that', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 100; seed++) {
       let disk = await prepared(seed);
@@ -143,7 +143,7 @@ describe('SimDisk', () => {
     expect([...seen].sort()).toEqual(['f', 'f,new', 'g', 'g,new']);
   });
 
-  it('a file replaced by rename has the old or the new content at whatever point the power is lost', async () => {
+  test('a file replaced by rename has the old or the new content at whatever point the power is lost', async () => {
     const [old, updated] = [Buffer.alloc(2000, 1), Buffer.alloc(1500, 2)];
     for (let step = 1; step < 12; step++) {
       for (let seed = 0; seed < 30; seed++) {
@@ -159,7 +159,7 @@ describe('SimDisk', () => {
     }
   });
 
-  it.each(['write', 'durable'] as const)(
+  test.each(['write', 'durable'] as const)(
     'detects bytes that change while they are written (%s)',
     async (mode) => {
       const clock = new VirtualClock();
@@ -173,7 +173,7 @@ describe('SimDisk', () => {
     },
   );
 
-  it('a sync makes everything durable that was written before it began, but not what is written meanwhile', async () => {
+  test('a sync makes everything durable that was written before it began, but not what is written meanwhile', async () => {
     let kept = 0;
     for (let seed = 0; seed < 60; seed++) {
       const clock = new VirtualClock();
@@ -193,7 +193,7 @@ describe('SimDisk', () => {
     expect(kept).toBeLessThan(60);
   });
 
-  it('settles no promises of a process that has ended, and ignores its calls', async () => {
+  test('settles no promises of a process that has ended, and ignores its calls', async () => {
     const disk = await prepared(1);
     const file = await disk.open('/d/f', 'write');
     const before = file.write(0, Buffer.from('x'));
@@ -204,7 +204,7 @@ describe('SimDisk', () => {
     expect((await readFile(next, '/d/f')).toString()).toBe('x');
   });
 
-  it('fails as configured: a full disk after writing what fits, an error at the selected step', async () => {
+  test('fails as configured: a full disk after writing what fits, an error at the selected step', async () => {
     const disk = await prepared(1);
     disk.setCapacity(1000);
     const file = await disk.open('/d/f', 'write');
@@ -217,7 +217,7 @@ describe('SimDisk', () => {
     await file.sync();
   });
 
-  it('equal seeds produce equal disks', async () => {
+  test('equal seeds produce equal disks', async () => {
     const run = async (seed: number) => {
       let disk = await prepared(seed);
       await withFile(disk, '/d/f', (file) => file.write(0, Buffer.alloc(8 * SECTOR, 5)));
@@ -232,7 +232,7 @@ describe('SimDisk', () => {
     );
   });
 
-  it('fails with the error codes of a real file system', async () => {
+  test('fails with the error codes of a real file system', async () => {
     const disk = await prepared(1);
     await expect(disk.open('/d/f', 'create')).rejects.toMatchObject({ code: 'EEXIST' });
     await expect(disk.open('/d/none', 'read')).rejects.toMatchObject({ code: 'ENOENT' });

@@ -357,14 +357,7 @@ export class SimDisk implements Disk {
 
 /** The operations that count for faults and crashes: those that change the disk or make data durable. */
 export type DiskOperation =
-  | 'create'
-  | 'write'
-  | 'truncate'
-  | 'sync'
-  | 'rename'
-  | 'remove'
-  | 'makeDirectory'
-  | 'syncDirectory';
+  'create' | 'write' | 'truncate' | 'sync' | 'rename' | 'remove' | 'makeDirectory' | 'syncDirectory';
 
 /** An operation that is about to be executed. */
 export interface DiskStep {

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../src/lib/fs/disk.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Wal } from '../../../src/store/wal/wal.js';
@@ -14,7 +14,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('the WAL format', () => {
       encoding: 'utf8',
     });
 
-  it('confetd reads etcd’s WAL, and etcd recovers the same keys from a WAL that confetd wrote', async () => {
+  test('confetd reads etcd’s WAL, and etcd recovers the same keys from a WAL that confetd wrote', async () => {
     const etcd = await startEtcd();
     try {
       for (let count = 0; count < 20; count++)

@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
 // A recipe's check sees what the service sees under its own unit, and leaves nothing behind that harms it.
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
 import { portUsedBy } from '../../support/messages.js';
 import { wholeFiles } from './whole-files.js';
@@ -41,7 +41,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
     const backend = (text: string) =>
       `backend extra\n  http-request return status 200 content-type text/plain string ${text}\n`;
 
-    it('has the variables and the further files of /etc/default/haproxy', async () => {
+    test('has the variables and the further files of /etc/default/haproxy', async () => {
       await host.write('/etc/haproxy/conf.d/extra.cfg', backend('extra'));
       await host.write(
         '/etc/default/haproxy',
@@ -54,7 +54,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       await host.sh('confetctl put --check /lb "$(cat)"', `${main}\n# checked`);
     });
 
-    it('the value of a variable is neither in the status nor in the log', async () => {
+    test('the value of a variable is neither in the status nor in the log', async () => {
       const error = await put('lb', `${main}\n  maxconn 1 "$PASSWORD"`);
       expect(error).toContain('${PASSWORD}');
       expect(
@@ -62,7 +62,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       ).not.toContain('correct-horse');
     });
 
-    it('is not reloaded for an address that the host lacks, unless it can bind that', async () => {
+    test('is not reloaded for an address that the host lacks, unless it can bind that', async () => {
       const reloads = () => host.sh('systemctl show --property StateChangeTimestampMonotonic haproxy');
       const before = await reloads();
       expect(await put('lb', `${main}\n  bind "\${LACKED}:81"`)).toContain(
@@ -74,7 +74,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       ).toBe('');
     });
 
-    it('needs a restart for a variable that its master keeps, but not for what a socket already has', async () => {
+    test('needs a restart for a variable that its master keeps, but not for what a socket already has', async () => {
       const config = (line: string, options: string): string =>
         `global\n  ${line}\n  description "v\${KEPT}"\n  stats socket /run/haproxy/kept.sock ${options}\n${main}`;
       expect(await put('lb', config('setenv KEPT 1', ''))).toBe('');
@@ -84,7 +84,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       expect(await put('lb', main)).toBe('');
     });
 
-    it('has the account and the drop-ins of each instance of a unit', async () => {
+    test('has the account and the drop-ins of each instance of a unit', async () => {
       await host.write('/etc/systemd/system/lb@.service', INSTANCE_UNIT);
       for (const [name, port] of [
         ['a', 8201],
@@ -113,7 +113,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       expect(await put('a', main)).toBe('');
     });
 
-    it('keeps its file while an environment file is missing', async () => {
+    test('keeps its file while an environment file is missing', async () => {
       await host.sh('mv /etc/lb/b.env /root');
       expect(await put('b', `${main}\n# new`)).toContain(
         "lb@b.service needs the environment file /etc/lb/b.env, which doesn't exist",
@@ -127,7 +127,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
     const main = `user www-data;\n${NGINX}`;
     const taken = (text: string) => text.replace('listen 80;', 'listen 80; listen 8104;');
 
-    it('has the directives of -g', async () => {
+    test('has the directives of -g', async () => {
       await host.sh('systemctl start nginx');
       await declare('web', '/etc/nginx/nginx.conf', '"nginx"', main);
       expect(await put('web', `daemon off;\n${main}`)).toMatch(
@@ -135,18 +135,18 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       );
     });
 
-    it('keeps its directories if a change of its user is refused', async () => {
+    test('keeps its directories if a change of its user is refused', async () => {
       expect(await put('web', taken(`user daemon;\n${NGINX}`))).toContain(portUsedBy(8104, 'haproxy'));
       expect(await host.sh('stat -c %U /var/lib/nginx/* | sort -u')).toBe('www-data\n');
     });
 
-    it('keeps the PID file of its unit', async () => {
+    test('keeps the PID file of its unit', async () => {
       expect(await put('web', main.replace('nginx.pid', 'other.pid'))).toContain(
         'nginx.service has PIDFile=/run/nginx.pid',
       );
     });
 
-    it('gets no taken port while it is stopped', async () => {
+    test('gets no taken port while it is stopped', async () => {
       // After a rejected change, a stopped service would keep its last good file.
       await put('web', main);
       await host.sh('systemctl stop nginx');

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { askHaproxy } from '../../support/ask-haproxy.js';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
 import { expectPasswordsArrive, formsOf } from '../how-to/password-forms.js';
@@ -61,7 +61,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
   }, FIRST_BOOT_TIMEOUT_MS);
   afterAll(() => host?.stop());
 
-  it.each(formsOf('systemd'))('the documented form of a password works in $place', async (form) => {
+  test.each(formsOf('systemd'))('the documented form of a password works in $place', async (form) => {
     await expectPasswordsArrive(form, async (text, password) => {
       await host.write('/srv/password', `P=${text}\n`);
       const line =
@@ -77,7 +77,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     });
   });
 
-  it('a changed ExecReload= runs, and the state that it saves doesn’t undo the change', async () => {
+  test('a changed ExecReload= runs, and the state that it saves doesn’t undo the change', async () => {
     const ask = (command: string): string => askHaproxy('/run/haproxy-master.sock', command);
     const packaged = await host.sh('cat /etc/haproxy/haproxy.cfg');
     await host.write(
@@ -114,7 +114,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(await host.sh('cat /srv/ran')).toBe('haproxy\nnginx\nhaproxy\n');
   });
 
-  it('a masked service isn’t started, although it has left its PID file behind', async () => {
+  test('a masked service isn’t started, although it has left its PID file behind', async () => {
     await host.sh('systemctl mask --now haproxy; test -s /run/haproxy.pid');
     const printed = await put('/haproxy', 'second');
     expect(await processes('haproxy')).toBe('');
@@ -122,7 +122,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(await host.sh('tail -1 /etc/haproxy/haproxy.cfg')).toBe('# second\n');
   });
 
-  it('a service that has crashed is started in its unit, but not once it is disabled', async () => {
+  test('a service that has crashed is started in its unit, but not once it is disabled', async () => {
     await crash('nginx');
     await put('/nginx', 'second');
     expect(await host.sh('cat /proc/$(cat /run/nginx.pid)/cgroup')).toContain('/nginx.service');
@@ -133,7 +133,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(printed).toContain('nginx.service is failed and disabled');
   });
 
-  it('a separate instance is started in its own unit, although the resource doesn’t name the unit', async () => {
+  test('a separate instance is started in its own unit, although the resource doesn’t name the unit', async () => {
     const main = 'pid nginx.pid;\nerror_log error.log;\nevents {}';
     await host.write('/srv/own/nginx.conf', main);
     await host.write('/etc/systemd/system/own.service', OWN_UNIT);
@@ -147,7 +147,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(await host.sh('cat /proc/$(cat /srv/own/nginx.pid)/cgroup')).toContain('/own.service');
   });
 
-  it('the correction of a crash loop isn’t rolled back', async () => {
+  test('the correction of a crash loop isn’t rolled back', async () => {
     await host.write('/etc/systemd/system/slow.service', SLOW_UNIT);
     await host.sh('touch /etc/slow.conf; systemctl start slow; confetctl put /slow first');
     await declare('slow', '/etc/slow.conf', '"slow.service"', '');
@@ -160,19 +160,19 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(await host.sh('ps -o args= $(systemctl show -P MainPID slow)')).toBe('sleep infinity\n');
   });
 
-  it('a rollback doesn’t hit systemd’s start limit', async () => {
+  test('a rollback doesn’t hit systemd’s start limit', async () => {
     for (let round = 0; round < 4; round++) {
       expect((await host.run(`confetctl put --wait /app bad-${round}`)).code).toBe(1);
       expect(await host.sh('systemctl is-active app; tail -1 /etc/app.conf')).toBe('active\n# first\n');
     }
   });
 
-  it('more restarts than systemd allows in ten seconds don’t hit the limit either', async () => {
+  test('more restarts than systemd allows in ten seconds don’t hit the limit either', async () => {
     await host.sh('for round in $(seq 7); do confetctl put --wait /app good-$round; done');
     expect(await host.sh('systemctl is-active app; tail -1 /etc/app.conf')).toBe('active\n# good-7\n');
   });
 
-  it('without root, a reload of HAProxy is verified, and a file that it refuses is rolled back', async () => {
+  test('without root, a reload of HAProxy is verified, and a file that it refuses is rolled back', async () => {
     const config = '/srv/lb/haproxy.cfg';
     const defaults =
       'defaults\n timeout client 1s\n timeout server 1s\n timeout connect 1s\nlisten web\n bind';

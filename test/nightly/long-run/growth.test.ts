@@ -1,5 +1,5 @@
 // Finds leaks: three members repeat the same work with new names, and what they hold after each round must level off.
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import { peers } from '../../support/peers.js';
 import { Host } from './host.js';
@@ -50,7 +50,7 @@ function growthOfMinimum(values: readonly number[]): number {
   return (Math.min(...values.slice(-half)) - Math.min(...values.slice(WARM_UP_ROUNDS, -half))) / half;
 }
 
-it.skipIf(!peers('nginx', 'haproxy'))(
+test.skipIf(!peers('nginx', 'haproxy'))(
   'keeps memory, descriptors, state and metrics level while names come and go',
   { timeout: TIMEOUT_MS },
   async () => {

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
 import { backendNames } from '../../../src/config/layers.js';
 import {
   parsePreviewCommandLine,
@@ -20,14 +20,14 @@ const line = (argv: readonly string[], env: Readonly<Record<string, string>> = {
 };
 
 describe('the command line of confetd render', () => {
-  it('reads from ETCDCTL_ENDPOINTS unless it is given another source, and ignores etcd’s variables', () => {
+  test('reads from ETCDCTL_ENDPOINTS unless it is given another source, and ignores etcd’s variables', () => {
     const env = { ETCDCTL_ENDPOINTS: 'a:1,b:2', ETCD_PREFIX: '/app' };
     expect(line([], env).flags).toMatchObject({ layers: [{ node: ['a:1', 'b:2'] }], prefix: '' });
     expect(line(['--node=c:3'], env).flags.layers[0]?.node).toEqual(['c:3']);
     expect(line(['consul'], env).flags.layers[0]?.node).toEqual([]);
   });
 
-  it('takes flags before and after destinations, and a backend as its first argument', () => {
+  test('takes flags before and after destinations, and a backend as its first argument', () => {
     const { flags, commandFlags, args } = line([
       'file',
       '--file=k.yaml',
@@ -45,7 +45,7 @@ describe('the command line of confetd render', () => {
     );
   });
 
-  it('takes the daemon’s settings from the environment and the file, and its own flags from the command line only', () => {
+  test('takes the daemon’s settings from the environment and the file, and its own flags from the command line only', () => {
     const file = join(directory, 'confd.toml');
     writeFileSync(file, 'confdir = "/c"\ninterval = 5\nonetime = true\ndiff = true\nnodes = ["a:1"]\n');
     const { flags, commandFlags, warnings } = line(['--config-file', file], {
@@ -65,23 +65,23 @@ describe('the command line of confetd render', () => {
     ]);
   });
 
-  it('reads from the member on this host by default', () => {
+  test('reads from the member on this host by default', () => {
     expect(backendNames(line([]).flags)).toBe('embedded');
   });
 
-  it('rejects flags that only the daemon has', () => {
+  test('rejects flags that only the daemon has', () => {
     expect(() => line(['--onetime'])).toThrow('unknown flag: --onetime');
     expect(() => line(['--data-dir', 'x'])).toThrow('unknown flag: --data-dir');
     expect(() => parsePreviewCommandLine(VALIDATE_FLAGS, ['--diff'], {})).toThrow('unknown flag: --diff');
   });
 
-  it('--help overrides all other arguments', () => {
+  test('--help overrides all other arguments', () => {
     expect(parsePreviewCommandLine(RENDER_FLAGS, ['--diff', '-h'], {})).toBeUndefined();
   });
 });
 
 describe('--between', () => {
-  it('takes two arguments, or one with both revisions', () => {
+  test('takes two arguments, or one with both revisions', () => {
     const { commandFlags, args } = line(['--between', '5', '9', 'a.toml']);
     expect([parseRevisionRange(commandFlags.between), args]).toEqual([{ from: 5, to: 9 }, ['a.toml']]);
     expect(parseRevisionRange(line(['--between=5..9']).commandFlags.between)).toEqual({ from: 5, to: 9 });
@@ -89,13 +89,13 @@ describe('--between', () => {
     expect(parseRevisionRange('')).toBeUndefined();
   });
 
-  it.each(['5', 'a..b', '0..3', '1..99999999999999999999'])('rejects %s', (text) => {
+  test.each(['5', 'a..b', '0..3', '1..99999999999999999999'])('rejects %s', (text) => {
     expect(() => parseRevisionRange(text)).toThrow(
       '--between takes two revisions of at least 1, as in --between 5 9',
     );
   });
 
-  it('rejects revisions in descending order, and suggests the right order', () => {
+  test('rejects revisions in descending order, and suggests the right order', () => {
     expect(() => parseRevisionRange('9..5')).toThrow('the earlier revision comes first: write --between 5 9');
   });
 });

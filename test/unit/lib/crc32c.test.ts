@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { crc32c, crc32cOfString } from '../../../src/lib/crc32c.js';
 
 /** Bit by bit, from the definition. */
@@ -13,7 +13,7 @@ function slow(crc: number, bytes: Uint8Array): number {
 }
 
 describe('crc32c', () => {
-  it('gives the known values (RFC 3720 B.4, and the check value)', () => {
+  test('gives the known values (RFC 3720 B.4, and the check value)', () => {
     const ascending = Buffer.from(Array.from({ length: 32 }, (_, i) => i));
     expect(crc32c(0, Buffer.from('123456789'))).toBe(0xe3069283);
     expect(crc32c(0, Buffer.alloc(0))).toBe(0);
@@ -23,7 +23,7 @@ describe('crc32c', () => {
     expect(crc32c(0, ascending.reverse())).toBe(0x113fdb5c);
   });
 
-  it('agrees with the definition for any bytes, start and end', () => {
+  test('agrees with the definition for any bytes, start and end', () => {
     fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 200 }),
@@ -41,7 +41,7 @@ describe('crc32c', () => {
     );
   });
 
-  it('rolls: two pieces give what the whole gives', () => {
+  test('rolls: two pieces give what the whole gives', () => {
     fc.assert(
       fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
         expect(crc32c(crc32c(0, a), b)).toBe(crc32c(0, Buffer.concat([a, b])));

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { runInSlices, runToCompletion, SliceBudget, type Sliced } from '../../../src/lib/sliced.js';
 
 function* count(to: number, pace: SliceBudget): Sliced<number> {
@@ -11,7 +11,7 @@ function* count(to: number, pace: SliceBudget): Sliced<number> {
 }
 
 describe('work in slices', () => {
-  it('comes to the same at once and in slices, and says at once what is short', async () => {
+  test('comes to the same at once and in slices, and says at once what is short', async () => {
     let turns = 0;
     const breathe = async (): Promise<void> => {
       turns++;
@@ -23,7 +23,7 @@ describe('work in slices', () => {
     expect(turns).toBe(14);
   });
 
-  it('rejects with what a later slice throws', async () => {
+  test('rejects with what a later slice throws', async () => {
     const work = function* (): Sliced<void> {
       yield;
       throw new Error('later');
@@ -31,7 +31,7 @@ describe('work in slices', () => {
     await expect(runInSlices(work(), () => Promise.resolve())).rejects.toThrow('later');
   });
 
-  it('cuts by rows and by bytes', () => {
+  test('cuts by rows and by bytes', () => {
     const pace = new SliceBudget(10);
     expect([pace.consume(9), pace.consume(1), pace.consume(9)]).toEqual([false, true, false]);
     expect(pace.consume(0, 4_096)).toBe(true);

@@ -1,6 +1,6 @@
 import * as reference from '@bufbuild/protobuf/wire';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { BinaryReader, BinaryWriter, takeWriter } from '../../../src/proto/wire.js';
 import { anyText } from '../../support/any-text.js';
@@ -84,7 +84,7 @@ function outcomes(reader: Reader, steps: readonly (Type | number)[]): unknown[] 
   return found;
 }
 
-it('writes the same bytes as the package that it extends', () => {
+test('writes the same bytes as the package that it extends', () => {
   fc.assert(
     fc.property(fields, (message) => {
       const bytes = written(takeWriter(), message);
@@ -93,7 +93,7 @@ it('writes the same bytes as the package that it extends', () => {
   );
 });
 
-it('reads any bytes like that package', () => {
+test('reads any bytes like that package', () => {
   // It also skips varints of more than ten bytes.
   const step = fc.constantFrom(...(Object.keys(VALUES) as Type[]), 1, 2, 4, 5, 6, 7);
   const message = fields.map((found) => written(new BinaryWriter(), found));
@@ -107,7 +107,7 @@ it('reads any bytes like that package', () => {
   );
 });
 
-it('skips varints and groups', () => {
+test('skips varints and groups', () => {
   const group = new BinaryWriter()
     .tag(1, 0)
     .int64(-1n)
@@ -128,7 +128,7 @@ it('skips varints and groups', () => {
   expect(() => new BinaryReader(Buffer.alloc(200, 0x0b)).skip(3, 1)).toThrow('recursion');
 });
 
-it('reads numbers that are too large as the nearest safe integer', () => {
+test('reads numbers that are too large as the nearest safe integer', () => {
   const read = (value: bigint) => {
     const bytes = new BinaryWriter().int64(value).finish();
     return [new BinaryReader(bytes).int64Number(), new BinaryReader(bytes).uint64Number()];
@@ -141,13 +141,13 @@ it('reads numbers that are too large as the nearest safe integer', () => {
   expect(read(2n ** 40n + 7n)).toEqual([2 ** 40 + 7, 2 ** 40 + 7]);
 });
 
-it('writes the whole part of a number, and the lower 64 bits of a bigint', () => {
+test('writes the whole part of a number, and the lower 64 bits of a bigint', () => {
   const again = (value: number | bigint) => new BinaryReader(takeWriter().uint64(value).finish()).int64();
   expect([1.9, 2 ** 32 - 0.5, 2 ** 40 + 0.5, -1.5].map(again)).toEqual([1n, 2n ** 32n - 1n, 2n ** 40n, -1n]);
   expect([-1n, 2n ** 64n - 1n, 2n ** 64n + 3n].map(again)).toEqual([-1n, -1n, 3n]);
 });
 
-it('copies bytes unless the reader may share them', () => {
+test('copies bytes unless the reader may share them', () => {
   const bytes = new BinaryWriter().bytes(Buffer.from('abc')).finish();
   const copy = new BinaryReader(bytes).bytes();
   const view = new BinaryReader(bytes, true).bytes();
@@ -155,7 +155,7 @@ it('copies bytes unless the reader may share them', () => {
   expect([copy.toString(), view.toString()]).toEqual(['abc', 'xxx']);
 });
 
-it.each<[string, number[]]>([
+test.each<[string, number[]]>([
   ['illegal tag 0', [0x0a, 1, 97, 0, 0, 0x12, 1, 49]],
   ['wrong wireType = 4 for field 1', [0x0a, 1, 97, 0x0c, 0x12, 1, 49]],
   ['wrong wireType = 0 for field 2', [0x0a, 1, 97, 0x10, 5]],
@@ -164,7 +164,7 @@ it.each<[string, number[]]>([
   expect(() => PutRequest.decode(Buffer.from(bytes))).toThrow(message);
 });
 
-it('refuses tags and lengths that are longer than 32 bits, instead of reading their lower half', () => {
+test('refuses tags and lengths that are longer than 32 bits, instead of reading their lower half', () => {
   const length = (value: bigint) => new BinaryWriter().int64(value).finish();
   const key = (bytes: bigint) => Buffer.concat([Buffer.from([0x0a]), length(bytes), Buffer.from('a')]);
   expect(PutRequest.decode(key(1n)).key.toString()).toBe('a');
@@ -176,7 +176,7 @@ it('refuses tags and lengths that are longer than 32 bits, instead of reading th
   expect(() => reader.skip(2, 1)).toThrow('more than 32 bits');
 });
 
-it.each(['uint32', 'int32', 'bool', 'int64', 'uint64', 'string', 'bytes'] as const)(
+test.each(['uint32', 'int32', 'bool', 'int64', 'uint64', 'string', 'bytes'] as const)(
   'refuses a varint of eleven bytes: %s',
   (type) => {
     const bytes = Buffer.concat([Buffer.alloc(10, 0x80), Buffer.alloc(2)]);
@@ -184,20 +184,20 @@ it.each(['uint32', 'int32', 'bool', 'int64', 'uint64', 'string', 'bytes'] as con
   },
 );
 
-it('refuses a field that is longer than its message', () => {
+test('refuses a field that is longer than its message', () => {
   // The key's length is 3, but its message ends after one more byte.
   const bytes = [0x12, 5, 0x12, 3, 0x0a, 3, 97, 0x12, 0, 0x12, 0];
   expect(() => TxnRequest.decode(Buffer.from(bytes))).toThrow('premature EOF');
 });
 
-it('refuses messages that are nested too deeply', () => {
+test('refuses messages that are nested too deeply', () => {
   let bytes: Buffer = Buffer.alloc(0);
   for (let depth = 0; depth < 60; depth++)
     bytes = new BinaryWriter().tag(2, 2).bytes(new BinaryWriter().tag(4, 2).bytes(bytes).finish()).finish();
   expect(() => TxnRequest.decode(bytes)).toThrow('recursion limit');
 });
 
-it('a writer that was abandoned does not disturb the next ones', () => {
+test('a writer that was abandoned does not disturb the next ones', () => {
   const abandoned = takeWriter().uint32(1);
   const other = takeWriter().uint32(2);
   abandoned.uint32(3);
@@ -205,7 +205,7 @@ it('a writer that was abandoned does not disturb the next ones', () => {
   expect(abandoned.finish()).toEqual(Buffer.from([1, 3]));
 });
 
-it.each([10, 1_000])('a message of %i bytes stays as it is when its writer is reused', (length) => {
+test.each([10, 1_000])('a message of %i bytes stays as it is when its writer is reused', (length) => {
   const writer = takeWriter();
   const first = writer.raw(Buffer.alloc(length, 1)).finish();
   expect(takeWriter()).toBe(writer);
@@ -213,7 +213,7 @@ it.each([10, 1_000])('a message of %i bytes stays as it is when its writer is re
   expect(first).toEqual(Buffer.alloc(length, 1));
 });
 
-it("a writer isn't kept after a long message", () => {
+test("a writer isn't kept after a long message", () => {
   const writer = takeWriter();
   writer.raw(Buffer.alloc(3 * 1024 * 1024)).finish();
   expect(takeWriter()).not.toBe(writer);

@@ -1,5 +1,5 @@
 import net from 'node:net';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KVService, PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { Prng } from '../../../src/store/raft/prng.js';
 import { repeats } from '../../support/nightly.js';
@@ -321,7 +321,7 @@ describe('malformed input', () => {
     await harness.stop();
   });
 
-  it(`on ${CONNECTIONS} connections never crashes the server, and leaks no watchers`, async () => {
+  test(`on ${CONNECTIONS} connections never crashes the server, and leaks no watchers`, async () => {
     const seed = Number(process.env.TEST_SEED ?? 20261121);
     const fuzzer = new Fuzzer(seed);
     let remaining = CONNECTIONS;

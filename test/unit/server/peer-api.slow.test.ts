@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import http from 'node:http';
 import https from 'node:https';
 import { json } from 'node:stream/consumers';
-import { afterAll, afterEach, assert, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, assert, beforeAll, describe, expect, test } from 'vitest';
 import type { Log } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { HandshakeResult, type PeerRequest } from '../../../src/proto/generated/peer.js';
@@ -77,7 +77,7 @@ async function listen(id: bigint, tls?: ListenerTls, dialTls: PeerTls | undefine
 const DESCRIBE: PeerRequest = { hello: undefined, to: 0n, kind: { $case: 'describe', value: { about: 0n } } };
 
 describe('the peer port', () => {
-  it('serves requests that offer another protocol, and rejects direct connections without a ticket', async () => {
+  test('serves requests that offer another protocol, and rejects direct connections without a ticket', async () => {
     const { url } = await listen(1n);
     const offerUpgrade = (path: string, upgrade: string): Promise<http.IncomingMessage> =>
       new Promise((resolve, reject) => {
@@ -93,7 +93,7 @@ describe('the peer port', () => {
     await once(rejected.socket, 'close');
   });
 
-  it('responds before there is a member, and then as the member', async () => {
+  test('responds before there is a member, and then as the member', async () => {
     const first = await listen(1n);
     const caller = await listen(2n);
     expect((await fetch(`${first.url}/version`)).status).toBe(200);
@@ -110,7 +110,7 @@ describe('the peer port', () => {
     });
   });
 
-  it('delivers messages, and disconnects its peers when it closes', async () => {
+  test('delivers messages, and disconnects its peers when it closes', async () => {
     const first = await listen(1n);
     const second = await listen(2n);
     const transport = first.connect();
@@ -144,7 +144,7 @@ describe('TLS', () => {
     return tls;
   }
 
-  it('carries messages, calls and HTTP/1 between members with mutual TLS', async () => {
+  test('carries messages, calls and HTTP/1 between members with mutual TLS', async () => {
     const tls = await load(good, authority, true);
     const first = await listen(1n, tls);
     const second = await listen(2n, tls);
@@ -173,7 +173,7 @@ describe('TLS', () => {
     expect(body).toBe('{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}');
   });
 
-  it.each<[string, string, (names: Certificates) => Promise<[ListenerTls, PeerTls]>, RegExp, RegExp]>([
+  test.each<[string, string, (names: Certificates) => Promise<[ListenerTls, PeerTls]>, RegExp, RegExp]>([
     [
       'a server of another CA',
       'the caller',
@@ -260,7 +260,7 @@ describe('TLS', () => {
     expect(server.host.received).toEqual([]);
   });
 
-  it('explains a mismatch between http:// and https:// on both sides', async () => {
+  test('explains a mismatch between http:// and https:// on both sides', async () => {
     const secure = await listen(1n, await load(good, authority));
     const plain = await listen(2n, undefined, await load(good, authority));
     await expect(
@@ -277,7 +277,7 @@ describe('TLS', () => {
     });
   });
 
-  it.each<[string, () => Promise<TlsFiles>, RegExp]>([
+  test.each<[string, () => Promise<TlsFiles>, RegExp]>([
     [
       'a missing certificate',
       async () => ({ certFile: '/nowhere.crt', keyFile: good.keyFile }),
@@ -338,7 +338,7 @@ describe('TLS', () => {
     });
   });
 
-  it('warns about an expired certificate, and is disabled without flags', async () => {
+  test('warns about an expired certificate, and is disabled without flags', async () => {
     const log = new Lines();
     await load(await files.issue('old', authority, 'IP:127.0.0.1', true), authority, false, log);
     expect(log.warnings).toEqual([

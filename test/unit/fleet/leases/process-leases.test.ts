@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { currentProcess, ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 
 const MAX_INT64 = 2n ** 63n - 1n;
 
-it('generates distinct positive lease IDs that identify their holder', () => {
+test('generates distinct positive lease IDs that identify their holder', () => {
   const running = new Set([4_194_303, 12]);
   const isRunning = (pid: number): boolean => running.has(pid);
   const own = new ProcessLeases({ pid: 4_194_303, host: 0xffffff, isRunning }, 2 ** 32 - 1);
@@ -19,7 +19,7 @@ it('generates distinct positive lease IDs that identify their holder', () => {
   expect(elsewhere.holder(ids[0] as bigint)).toBe('another host or program');
 });
 
-it('detects which processes of this host are running', () => {
+test('detects which processes of this host are running', () => {
   const { pid, host, isRunning } = currentProcess();
   expect([pid, isRunning(pid), isRunning(4_194_304)]).toEqual([process.pid, true, false]);
   expect(host).toBe(currentProcess().host);

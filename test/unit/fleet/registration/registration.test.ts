@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 import {
   Registration,
@@ -55,7 +55,7 @@ function service(error?: string) {
 }
 
 describe('a registration', () => {
-  it('puts the key with a lease, keeps it beyond the TTL, and removes it on closing', async () => {
+  test('puts the key with a lease, keeps it beyond the TTL, and removes it on closing', async () => {
     const registration = register();
     await clock.advance(50);
     expect(store.get(KEY)).toEqual({ value: Buffer.from(VALUE), lease: expect.any(BigInt), modRevision: 2 });
@@ -68,7 +68,7 @@ describe('a registration', () => {
     expect(value()).toBeUndefined();
   });
 
-  it('sends no requests after it is closed', async () => {
+  test('sends no requests after it is closed', async () => {
     const registration = register({ check: service().check });
     await clock.advance(1_000);
     await clock.until(registration.remove(5_000));
@@ -77,7 +77,7 @@ describe('a registration', () => {
     expect(store.requests.length).toBe(length);
   });
 
-  it('registers when the check succeeds, deregisters after 3 failures, and returns with the next success', async () => {
+  test('registers when the check succeeds, deregisters after 3 failures, and returns with the next success', async () => {
     const web = service('connection refused');
     const registration = register({ check: web.check });
     await clock.advance(5_000);
@@ -97,7 +97,7 @@ describe('a registration', () => {
     expect(value()).toBe(VALUE);
   });
 
-  it('reports that the key remains until the store has actually removed it', async () => {
+  test('reports that the key remains until the store has actually removed it', async () => {
     const web = service();
     const registration = register({ check: web.check });
     await clock.advance(100);
@@ -112,7 +112,7 @@ describe('a registration', () => {
     expect([value(), registration.state.status]).toEqual([undefined, 'unhealthy']);
   });
 
-  it('reports a failing check once however it is worded, and keeps the newest wording in its state', async () => {
+  test('reports a failing check once however it is worded, and keeps the newest wording in its state', async () => {
     const reported: string[] = [];
     const web = service('port 1001');
     const registration = register({ check: web.check }, { onChange: ({ status }) => reported.push(status) });
@@ -130,7 +130,7 @@ describe('a registration', () => {
     expect(reported).toEqual(['starting', 'registered', 'unhealthy']);
   });
 
-  it('survives a single failed check', async () => {
+  test('survives a single failed check', async () => {
     const web = service();
     register({ check: web.check });
     await clock.advance(100);
@@ -141,7 +141,7 @@ describe('a registration', () => {
     expect(store.get(KEY)?.modRevision).toBe(2);
   });
 
-  it('returns soon after minutes without a quorum, with the same lease or a new one', async () => {
+  test('returns soon after minutes without a quorum, with the same lease or a new one', async () => {
     const registration = register();
     await clock.advance(100);
     store.condition = 'no quorum';
@@ -161,7 +161,7 @@ describe('a registration', () => {
     expect(value()).toBe(VALUE);
   });
 
-  it('retries an unreachable store about once a second', async () => {
+  test('retries an unreachable store about once a second', async () => {
     store.condition = 'no quorum';
     register();
     await clock.advance(300_000);
@@ -169,7 +169,7 @@ describe('a registration', () => {
     expect(store.requests.length).toBeLessThan(300);
   });
 
-  it('puts the key again if it is deleted, its lease revoked or the cluster restored from a backup', async () => {
+  test('puts the key again if it is deleted, its lease revoked or the cluster restored from a backup', async () => {
     store.backUp();
     register();
     const repairs = async (damage: () => void): Promise<void> => {
@@ -191,7 +191,7 @@ describe('a registration', () => {
     }
   });
 
-  it('reports no removal if the store has rejected every put', async () => {
+  test('reports no removal if the store has rejected every put', async () => {
     store.txn = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
     const registration = register();
     await clock.advance(1_000);
@@ -199,14 +199,14 @@ describe('a registration', () => {
     expect(await clock.until(registration.remove(5_000))).toBe(0);
   });
 
-  it('assumes that the key may exist if the put has timed out', async () => {
+  test('assumes that the key may exist if the put has timed out', async () => {
     store.txn = () => Promise.reject(new ConfetdError('deadline_exceeded', 'no response'));
     const registration = register();
     await clock.advance(1_000);
     expect(await clock.until(registration.remove(5_000))).toBeGreaterThan(0);
   });
 
-  it('explains on closing why the key remains', async () => {
+  test('explains on closing why the key remains', async () => {
     const registration = register();
     await clock.advance(100);
     store.leaseRevoke = () =>
@@ -217,7 +217,7 @@ describe('a registration', () => {
     );
   });
 
-  it('gives up the removal at the timeout if the store is unreachable; the key then expires', async () => {
+  test('gives up the removal at the timeout if the store is unreachable; the key then expires', async () => {
     const registration = register();
     await clock.advance(100);
     store.condition = 'partitioned';
@@ -230,7 +230,7 @@ describe('a registration', () => {
 });
 
 describe('a key that exists already', () => {
-  it('is left alone if another host owns it, with the owner in the state, and is taken over once it is free', async () => {
+  test('is left alone if another host owns it, with the owner in the state, and is taken over once it is free', async () => {
     store.addLease(5n, 3);
     store.set(KEY, '10.0.0.6:8001', 5n);
     const registration = register();
@@ -244,7 +244,7 @@ describe('a key that exists already', () => {
     expect(value()).toBe(VALUE);
   });
 
-  it('is taken over at once, even with another value, if its owner on this host has exited', async () => {
+  test('is taken over at once, even with another value, if its owner on this host has exited', async () => {
     const previous = leasesOf(200).next();
     store.addLease(previous, 60);
     store.set(KEY, '10.0.0.5:8000', previous);
@@ -257,7 +257,7 @@ describe('a key that exists already', () => {
     expect(value()).toBe(VALUE);
   });
 
-  it('is taken over at once if it has the same value, as after a crash of another container', async () => {
+  test('is taken over at once if it has the same value, as after a crash of another container', async () => {
     const previous = register({}, { leases: leasesOf(200, 8) });
     await clock.advance(100);
     const next = register();
@@ -275,7 +275,7 @@ describe('a key that exists already', () => {
     expect([value(), previous.state.status]).toEqual([VALUE, 'registered']);
   });
 
-  it('gets a lease if it was put by hand with the same value, and stays as it is otherwise', async () => {
+  test('gets a lease if it was put by hand with the same value, and stays as it is otherwise', async () => {
     store.set(KEY, 'maintenance');
     const registration = register();
     await clock.advance(60_000);
@@ -294,7 +294,7 @@ const EVENTS = [
 type Event = (typeof EVENTS)[number];
 
 describe('in any history', () => {
-  it('within TTL + 1 s, the key exists if and only if the service is healthy and the store reachable', async () => {
+  test('within TTL + 1 s, the key exists if and only if the service is healthy and the store reachable', async () => {
     const step = fc.tuple(fc.constantFrom(...EVENTS), fc.integer({ min: 0, max: 30_000 }));
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), fc.integer(), async (steps, seed) => {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { build } from 'rolldown';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { lockDirectory } from '../../../../src/lib/fs/directory-lock.js';
 import { DIRECTORY_LOCKED } from '../../../support/messages.js';
 
@@ -66,7 +66,7 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 describe('the lock of a data directory', () => {
-  it('is held by one process; another is told which one', async () => {
+  test('is held by one process; another is told which one', async () => {
     const holder = await contend();
     expect(holder.said).toBe('locked');
     const other = await contend();
@@ -77,7 +77,7 @@ describe('the lock of a data directory', () => {
     await expect(lockDirectory(directory)).rejects.toMatchObject({ code: 'data_dir_in_use' });
   });
 
-  it('ends with its process: after kill -9 the next one takes over, again and again', async () => {
+  test('ends with its process: after kill -9 the next one takes over, again and again', async () => {
     for (let round = 0; round < 3; round++) {
       const { child, said } = await contend();
       expect(said).toBe('locked');
@@ -87,7 +87,7 @@ describe('the lock of a data directory', () => {
     expect((await readdir(directory)).length).toBe(0);
   });
 
-  it('ends with release, in the same process too', async () => {
+  test('ends with release, in the same process too', async () => {
     for (let round = 0; round < 3; round++) {
       const lock = await lockDirectory(directory);
       await expect(lockDirectory(directory)).rejects.toMatchObject({ code: 'data_dir_in_use' });
@@ -96,7 +96,7 @@ describe('the lock of a data directory', () => {
   });
 
   for (const inTheWay of ['nothing', 'the lock of a killed process']) {
-    it(`of 20 processes that race with ${inTheWay} in the way, exactly one wins`, async () => {
+    test(`of 20 processes that race with ${inTheWay} in the way, exactly one wins`, async () => {
       if (inTheWay !== 'nothing') await kill((await contend()).child);
       const all = await Promise.all(Array.from({ length: 20 }, contend));
       const winners = all.filter(({ said }) => said === 'locked');
@@ -106,7 +106,7 @@ describe('the lock of a data directory', () => {
     });
   }
 
-  it('of 20 that race in one process over a dead lock, exactly one wins', async () => {
+  test('of 20 that race in one process over a dead lock, exactly one wins', async () => {
     for (let round = 0; round < 20; round++) {
       const all = await Promise.allSettled(Array.from({ length: 20 }, () => lockDirectory(directory)));
       const winners = all.filter((each) => each.status === 'fulfilled');
@@ -115,7 +115,7 @@ describe('the lock of a data directory', () => {
     }
   });
 
-  it('a directory that is missing is a sentence', async () => {
+  test('a directory that is missing is a sentence', async () => {
     await expect(lockDirectory(join(directory, 'none'))).rejects.toMatchObject({
       code: 'data_dir',
       message: expect.stringContaining('ENOENT'),

@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, readlink, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../../src/lib/fs/disk.js';
 
 describe('NodeDisk', () => {
@@ -12,7 +12,7 @@ describe('NodeDisk', () => {
   });
   afterEach(() => rm(directory, { recursive: true }));
 
-  it('writes anywhere in a file and reads it back, short only at its end', async () => {
+  test('writes anywhere in a file and reads it back, short only at its end', async () => {
     const file = await disk.open(join(directory, 'f'), 'create');
     await file.write(5, Buffer.from('abc'));
     await file.write(0, Buffer.from('xy'));
@@ -27,7 +27,7 @@ describe('NodeDisk', () => {
     await file.close();
   });
 
-  it.each([0, 1, 4096, 5000, 256 * 1024, 600_001, 1024 * 1024])(
+  test.each([0, 1, 4096, 5000, 256 * 1024, 600_001, 1024 * 1024])(
     'streams a file of %d bytes, each piece over the one before',
     async (bytes) => {
       const path = join(directory, 'f');
@@ -46,7 +46,7 @@ describe('NodeDisk', () => {
     },
   );
 
-  it('closes a file whose stream is left early, and knows one that is missing', async () => {
+  test('closes a file whose stream is left early, and knows one that is missing', async () => {
     const path = join(directory, 'f');
     const file = await disk.open(path, 'create');
     await file.write(0, Buffer.alloc(1024 * 1024, 1));
@@ -65,11 +65,11 @@ describe('NodeDisk', () => {
     await expect(disk.stream(join(directory, 'none')).next()).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('says why a file can’t be removed', async () => {
+  test('says why a file can’t be removed', async () => {
     await expect(disk.remove('/proc/self/comm')).rejects.toMatchObject({ code: 'EPERM' });
   });
 
-  it('makes files and directories that nobody else may read', async () => {
+  test('makes files and directories that nobody else may read', async () => {
     await disk.makeDirectory(join(directory, 'a/b'));
     await (await disk.open(join(directory, 'a/b/f'), 'create')).close();
     expect((await stat(join(directory, 'a'))).mode & 0o777).toBe(0o700);
@@ -77,14 +77,14 @@ describe('NodeDisk', () => {
     await disk.makeDirectory(join(directory, 'a/b'));
   });
 
-  it('create refuses a file that exists; read and write one that is missing', async () => {
+  test('create refuses a file that exists; read and write one that is missing', async () => {
     await (await disk.open(join(directory, 'f'), 'create')).close();
     await expect(disk.open(join(directory, 'f'), 'create')).rejects.toMatchObject({ code: 'EEXIST' });
     await expect(disk.open(join(directory, 'g'), 'read')).rejects.toMatchObject({ code: 'ENOENT' });
     await expect(disk.open(join(directory, 'g'), 'write')).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('lists sorted, renames, removes whole directories and what is missing', async () => {
+  test('lists sorted, renames, removes whole directories and what is missing', async () => {
     for (const name of ['b', 'a', 'c']) await (await disk.open(join(directory, name), 'create')).close();
     await disk.rename(join(directory, 'c'), join(directory, 'a'));
     expect(await disk.list(directory)).toEqual(['a', 'b']);
@@ -95,7 +95,7 @@ describe('NodeDisk', () => {
     expect(await disk.list(directory)).toEqual(['a', 'b']);
   });
 
-  it('knows what exists, also below something that is no directory', async () => {
+  test('knows what exists, also below something that is no directory', async () => {
     await (await disk.open(join(directory, 'f'), 'create')).close();
     expect(await disk.exists(join(directory, 'f'))).toBe(true);
     expect(await disk.exists(join(directory, 'g'))).toBe(false);

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Log } from '../../../../src/lib/io/log.js';
 import { SdNotify } from '../../../../src/lib/linux/sd-notify.js';
 import { ManualClock } from '../../../support/clocks.js';
@@ -18,14 +18,14 @@ function notifier(env: Readonly<Record<string, string>>, failures: string[] = []
   return { notify: new SdNotify({ env, pid: 42, send, clock, log }), clock, warnings, said: () => said };
 }
 
-it('tells systemd when it is ready, how it is, and when it stops', async () => {
+test('tells systemd when it is ready, how it is, and when it stops', async () => {
   const { notify, said } = notifier({ NOTIFY_SOCKET: '/run/s' });
   await notify.ready('3 files\nin sync');
   await notify.stopping();
   expect(said()).toBe('/run/s READY=1\nSTATUS=3 files; in sync\n/run/s STOPPING=1\n');
 });
 
-it('does nothing outside of systemd', async () => {
+test('does nothing outside of systemd', async () => {
   const { notify, clock, said } = notifier({ WATCHDOG_USEC: '1000000' });
   await notify.ready('x');
   notify.startWatchdog(() => Promise.resolve(true));
@@ -33,7 +33,7 @@ it('does nothing outside of systemd', async () => {
   expect(said()).toBe('');
 });
 
-it.each([
+test.each([
   [{ WATCHDOG_USEC: '60000000' }, 60_000],
   [{ WATCHDOG_USEC: '60000000', WATCHDOG_PID: '42' }, 60_000],
   [{ WATCHDOG_USEC: '60000000', WATCHDOG_PID: '41' }, undefined],
@@ -43,7 +43,7 @@ it.each([
   expect(notifier({ NOTIFY_SOCKET: '/run/s', ...env }).notify.watchdogMs).toBe(expected);
 });
 
-it('feeds the watchdog twice in its time, and not while it is not well', async () => {
+test('feeds the watchdog twice in its time, and not while it is not well', async () => {
   const { notify, clock, said } = notifier({ NOTIFY_SOCKET: '/run/s', WATCHDOG_USEC: '10000000' });
   let looks = 0;
   let well: () => Promise<boolean> = () => Promise.resolve(true);
@@ -66,14 +66,14 @@ it('feeds the watchdog twice in its time, and not while it is not well', async (
   expect(clock.timers).toBe(0);
 });
 
-it('says once that systemd can’t be told, and goes on', async () => {
+test('says once that systemd can’t be told, and goes on', async () => {
   const { notify, warnings } = notifier({ NOTIFY_SOCKET: '/run/s' }, ['ENOENT', 'ENOENT']);
   await notify.ready('x');
   await notify.stopping();
   expect(warnings).toEqual(['the state of this process was not reported to systemd']);
 });
 
-it('retries while the queue of systemd is full, and keeps the order', async () => {
+test('retries while the queue of systemd is full, and keeps the order', async () => {
   const { notify, clock, said, warnings } = notifier({ NOTIFY_SOCKET: '/run/s' }, ['EAGAIN']);
   const sent = Promise.all([notify.status('a', 'EINVAL'), notify.stopping()]);
   await expect.poll(() => clock.timers).toBe(1);

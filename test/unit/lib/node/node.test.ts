@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
 
 // Not with fake timers: Vitest restores each spy again after the file, which would leave the fake to later files.
-it('NodeClock passes no negative delay to Node, which would warn', () => {
+test('NodeClock passes no negative delay to Node, which would warn', () => {
   const spy = vi.spyOn(globalThis, 'setTimeout');
   new NodeClock().schedule(-5_000, () => {}).cancel();
   expect(spy.mock.calls.map(([, delayMs]) => delayMs)).toEqual([0]);
@@ -22,7 +22,7 @@ describe('NodeClock', () => {
   const clock = new NodeClock();
   const DAY_MS = 86_400_000;
 
-  it('runs a task once, after its delay; not when cancelled', () => {
+  test('runs a task once, after its delay; not when cancelled', () => {
     const ran: string[] = [];
     clock.schedule(100, () => ran.push('a'));
     const cancelled = clock.schedule(100, () => ran.push('b'));
@@ -34,7 +34,7 @@ describe('NodeClock', () => {
     cancelled.cancel();
   });
 
-  it('keeps delays longer than a Node timer takes', () => {
+  test('keeps delays longer than a Node timer takes', () => {
     let ran = 0;
     clock.schedule(60 * DAY_MS, () => ran++);
     const cancelled = clock.schedule(60 * DAY_MS, () => ran++);
@@ -46,7 +46,7 @@ describe('NodeClock', () => {
     expect(ran).toBe(1);
   });
 
-  it('never falls', () => {
+  test('never falls', () => {
     vi.useRealTimers();
     let last = clock.monotonicMs();
     for (let count = 0; count < 1000; count++) {
@@ -59,7 +59,7 @@ describe('NodeClock', () => {
     expect(wallMs).toBeLessThanOrEqual(after);
   });
 
-  it('has the same time in all threads', async () => {
+  test('has the same time in all threads', async () => {
     vi.useRealTimers();
     const before = clock.monotonicMs();
     const thread = new Worker(
@@ -71,7 +71,7 @@ describe('NodeClock', () => {
     expect(there).toBeLessThanOrEqual(clock.monotonicMs());
   });
 
-  it('yield lets what is due have its turn', async () => {
+  test('yield lets what is due have its turn', async () => {
     vi.useRealTimers();
     const order: string[] = [];
     setImmediate(() => order.push('due'));
@@ -82,7 +82,7 @@ describe('NodeClock', () => {
 });
 
 describe('NodeRandom', () => {
-  it('stays in its ranges and does not repeat', () => {
+  test('stays in its ranges and does not repeat', () => {
     const random = new NodeRandom();
     const seen = new Set<number>();
     for (let count = 0; count < 1000; count++) {

@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/index.js';
 import { invocationOf } from '../../../../src/lib/subprocess/context.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
@@ -20,25 +20,25 @@ async function outputOf(script: string, more: Partial<CommandContext>): Promise<
 }
 
 describe('a command with a context', () => {
-  it('gets its variables, directory and arguments as they are', async () => {
+  test('gets its variables, directory and arguments as they are', async () => {
     const context = { variables: { A: "it's $HOME\n`x`" }, directory: '/usr', args: ['-g', 'a b;'] };
     expect(await outputOf('printf "[%s]" "$A" "$PWD" "$@" "$CONFETD_SETUP"', context)).toBe(
       "[it's $HOME\n`x`][/usr][-g][a b;][]",
     );
   });
 
-  it('gets the variables of this process only if it inherits them', async () => {
+  test('gets the variables of this process only if it inherits them', async () => {
     vi.stubEnv('VAULT_TOKEN', 'token');
     expect(await outputOf('echo "$VAULT_TOKEN"', {})).toBe('\n');
     expect(await outputOf('echo "$VAULT_TOKEN"', { inheritsVariables: true })).toBe('token\n');
     vi.unstubAllEnvs();
   });
 
-  it('keeps the search path, and runs in / if its directory is missing', async () => {
+  test('keeps the search path, and runs in / if its directory is missing', async () => {
     expect(await outputOf('env pwd', { variables: { PATH: '/nowhere' }, directory: '/nowhere' })).toBe('/\n');
   });
 
-  it('sets the variables only after it has dropped the privileges', () => {
+  test('sets the variables only after it has dropped the privileges', () => {
     const { argv, env } = invocationOf('true', undefined, {
       ...CONTEXT,
       credentials,
@@ -49,7 +49,7 @@ describe('a command with a context', () => {
     expect(argv.join(' ')).not.toContain('/x.so');
   });
 
-  it.skipIf(process.getuid?.() !== 0)(
+  test.skipIf(process.getuid?.() !== 0)(
     'has the groups of its account, and can open its output by name',
     async () => {
       expect(await outputOf('id -u; id -G >/dev/stderr', { credentials })).toBe('1234\n1235 1236\n');

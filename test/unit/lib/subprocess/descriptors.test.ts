@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync } from 'node:fs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { describeExit } from '../../../../src/lib/subprocess/exit.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
@@ -22,7 +22,7 @@ function exhaust(free: number): readonly number[] {
   }
 }
 
-it('a command fails without free descriptors, leaks none, and works again when there are some', async () => {
+test('a command fails without free descriptors, leaks none, and works again when there are some', async () => {
   const limit = prlimit('--nofile', '--output=SOFT', '--noheadings');
   prlimit('--nofile=256:');
   onTestFinished(() => void prlimit(`--nofile=${limit}:`));

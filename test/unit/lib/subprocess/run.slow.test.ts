@@ -2,7 +2,7 @@ import { existsSync, symlinkSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { describeExit } from '../../../../src/lib/subprocess/exit.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
@@ -38,7 +38,7 @@ async function gone(pid: number): Promise<boolean> {
 }
 
 describe('a command', () => {
-  it('runs a string in /bin/sh and a list without a shell', async () => {
+  test('runs a string in /bin/sh and a list without a shell', async () => {
     expect(await run('echo $((1 + 2)) && exit 3', { timeoutMs: 5000 })).toMatchObject({
       ok: false,
       exit: { type: 'exited', code: 3 },
@@ -51,7 +51,7 @@ describe('a command', () => {
     });
   });
 
-  it('gets the environment added, and the input', async () => {
+  test('gets the environment added, and the input', async () => {
     const { output } = await run('echo "$ADDED"; cat', {
       timeoutMs: 5000,
       env: { ADDED: 'a b' },
@@ -60,11 +60,11 @@ describe('a command', () => {
     expect(output).toBe('a b\nline\nnext');
   });
 
-  it('has an empty standard input where none is given', async () => {
+  test('has an empty standard input where none is given', async () => {
     expect(await run('cat; echo end', { timeoutMs: 5000 })).toMatchObject({ ok: true, output: 'end\n' });
   });
 
-  it('may leave its input unread', async () => {
+  test('may leave its input unread', async () => {
     const input = 'x'.repeat(4 << 20);
     expect(await run('exit 0', { timeoutMs: 5000, input })).toMatchObject({ ok: true });
     expect(await run('exec <&-; sleep 0.05; exit 4', { timeoutMs: 5000, input })).toMatchObject({
@@ -72,7 +72,7 @@ describe('a command', () => {
     });
   });
 
-  it('gets input in pieces, which are produced only as fast as it reads', async () => {
+  test('gets input in pieces, which are produced only as fast as it reads', async () => {
     let produced = 0;
     function* pieces(count: number) {
       for (produced = 0; produced < count; produced++) yield 'x'.repeat(1 << 20);
@@ -82,7 +82,7 @@ describe('a command', () => {
     expect(produced).toBeLessThan(20);
   });
 
-  it('fails if its input breaks off, whatever its exit code', async () => {
+  test('fails if its input breaks off, whatever its exit code', async () => {
     function* pieces() {
       yield 'first';
       throw new Error('no second piece');
@@ -93,35 +93,35 @@ describe('a command', () => {
     });
   });
 
-  it('is told of by what it printed on both outputs', async () => {
+  test('is told of by what it printed on both outputs', async () => {
     const { output } = await run('echo out; sleep 0.05; echo err >&2; sleep 0.05; echo again', {
       timeoutMs: 5000,
     });
     expect(output).toBe('out\nerr\nagain\n');
   });
 
-  it('may open its outputs by name, as nginx does in a container', async () => {
+  test('may open its outputs by name, as nginx does in a container', async () => {
     const { exit, output } = await run('echo out > /dev/stdout; echo err > /dev/stderr', {
       timeoutMs: 5000,
     });
     expect([describeExit(exit), output]).toEqual(['exit 0', 'out\nerr\n']);
   });
 
-  it('gets its pipe without a temporary directory or other programs', async () => {
+  test('gets its pipe without a temporary directory or other programs', async () => {
     vi.stubEnv('TMPDIR', join(directory, 'missing'));
     vi.stubEnv('PATH', directory);
     const fresh = commandRunner(new NodeClock());
     expect(await fresh('echo out > /dev/stdout', { timeoutMs: 5000 })).toMatchObject({ output: 'out\n' });
   });
 
-  it('searches the directories of daemons after those of PATH', async () => {
+  test('searches the directories of daemons after those of PATH', async () => {
     vi.stubEnv('PATH', '/usr/bin:/sbin:/bin');
     expect((await run(['printenv', 'PATH'], { timeoutMs: 5000 })).output).toBe(
       '/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/sbin\n',
     );
   });
 
-  it('leaves no timer behind, which would delay the exit of a one-shot', async () => {
+  test('leaves no timer behind, which would delay the exit of a one-shot', async () => {
     const clock = new NodeClock();
     const schedule = clock.schedule.bind(clock);
     const pending = new Set<unknown>();
@@ -135,13 +135,13 @@ describe('a command', () => {
     expect(pending.size).toBe(0);
   });
 
-  it('loses no output if many end at the same time', async () => {
+  test('loses no output if many end at the same time', async () => {
     const runs = Array.from({ length: 20 }, () => run('seq 10000', { timeoutMs: 5000 }));
     const expected = Array.from({ length: 10_000 }, (_, at) => `${at + 1}\n`).join('');
     for (const { output } of await Promise.all(runs)) expect(output).toBe(expected);
   });
 
-  it('keeps the last 64 KiB of output, at a whole character', async () => {
+  test('keeps the last 64 KiB of output, at a whole character', async () => {
     const script = 'process.stdout.write("é".repeat(500_000) + "end")';
     const { output, ok } = await run([node, '-e', script], { timeoutMs: 20_000 });
     expect(ok).toBe(true);
@@ -152,7 +152,7 @@ describe('a command', () => {
     expect(bytes).toBeGreaterThan(64 * 1024 - 4);
   });
 
-  it('says in words why it could not run', async () => {
+  test('says in words why it could not run', async () => {
     const file = join(directory, 'plain');
     await writeFile(file, 'text');
     const outcome = async (...words: string[]) => describeExit((await run(words, { timeoutMs: 5000 })).exit);
@@ -168,7 +168,7 @@ describe('a command', () => {
 });
 
 describe('a timeout', () => {
-  it('ends the whole process group', async () => {
+  test('ends the whole process group', async () => {
     const result = await run('sleep 300 & echo $!; sleep 301 & echo $!; wait', { timeoutMs: 150 });
     expect(result).toMatchObject({ ok: false, exit: { type: 'timedOut', timeoutMs: 150 } });
     const children = result.output.trim().split('\n').map(Number);
@@ -176,7 +176,7 @@ describe('a timeout', () => {
     for (const pid of children) expect(await gone(pid)).toBe(true);
   });
 
-  it('kills what ignores SIGTERM, after the grace, also where the leader has gone', async () => {
+  test('kills what ignores SIGTERM, after the grace, also where the leader has gone', async () => {
     const script = 'sh -c \'trap "" TERM; echo $$; while :; do sleep 0.05; done\' & wait';
     const result = await run(script, { timeoutMs: 150, killGraceMs: 200 });
     expect(describeExit(result.exit)).toBe('timed out after 150ms');
@@ -184,7 +184,7 @@ describe('a timeout', () => {
     expect(await gone(Number(result.output.trim()))).toBe(true);
   });
 
-  it('leaves time to end in good order', async () => {
+  test('leaves time to end in good order', async () => {
     const script = 'trap "echo bye; exit 0" TERM; echo up; while :; do sleep 0.02; done';
     const result = await run(script, { timeoutMs: 150 });
     expect(result).toMatchObject({
@@ -196,7 +196,7 @@ describe('a timeout', () => {
 });
 
 describe('a child left in the background', () => {
-  it('holds nothing up, though it keeps the pipe open, and goes on running', async () => {
+  test('holds nothing up, though it keeps the pipe open, and goes on running', async () => {
     const file = join(directory, 'late');
     const waits = `while [ ! -e ${file}.go ]; do sleep 0.02; done`;
     const result = await run(`(${waits}; echo noise; echo noise >&2; echo done > ${file}) & echo started`, {
@@ -208,13 +208,13 @@ describe('a child left in the background', () => {
     await expect.poll(() => readFile(file, 'utf8')).toBe('done\n');
   });
 
-  it('holds nothing up if it prints without a pause', async () => {
+  test('holds nothing up if it prints without a pause', async () => {
     const file = join(directory, 'flood');
     expect(await run(`yes & echo $! > ${file}; sleep 0.05`, { timeoutMs: 5000 })).toMatchObject({ ok: true });
     process.kill(Number(await readFile(file, 'utf8')));
   });
 
-  it('keeps a reader on a host without cat', async () => {
+  test('keeps a reader on a host without cat', async () => {
     const bin = await mkdtemp(join(directory, 'bin-'));
     for (const program of ['sleep', 'seq']) symlinkSync(`/usr/bin/${program}`, join(bin, program));
     vi.stubEnv('PATH', bin);
@@ -227,7 +227,7 @@ describe('a child left in the background', () => {
 });
 
 describe('a cancelled run', () => {
-  it('ends the group, and is not begun where it was cancelled before', async () => {
+  test('ends the group, and is not begun where it was cancelled before', async () => {
     const controller = new AbortController();
     const began = join(directory, 'began');
     const running = run(`echo $$; touch ${began}; sleep 300`, {

@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
 import { replacingShell } from '../../../../src/lib/subprocess/shell.js';
 
-it.each([
+test.each([
   'app',
   'nginx -g "daemon off;"',
   `app 'a; b | c' "it's $HOME" a\\;b`,
@@ -17,11 +17,11 @@ it.each([
   expect(replacingShell(text)).toBe(`exec ${text}`);
 });
 
-it('assignments stay in front', () => {
+test('assignments stay in front', () => {
   expect(replacingShell(' A=1 B="a b" C= app x=y')).toBe(' A=1 B="a b" C= exec app x=y');
 });
 
-it.each([
+test.each([
   ...['', ' ', 'a; b', 'a && b', 'a || b', 'a | b', 'a &', 'a &>log', 'a\nb', 'a <<E\nx\nE'],
   ...['(a)', '{ a; }', '! a', 'f() (a)', 'time a', '[ -f a ]', '-a', '>log a', '2>/dev/null a'],
   ...['cd /', 'exit 3', 'exec a', '. ./a', 'kill -HUP 1', 'echo a', 'true', 'A=1 cd /', 'A=/a', 'A=1 B=/b'],
@@ -31,12 +31,12 @@ it.each([
   expect(replacingShell(text)).toBe(text);
 });
 
-it('a long text is read once', () => {
+test('a long text is read once', () => {
   const text = `${'A=1 '.repeat(30_000)};`;
   expect(replacingShell(text)).toBe(text);
 });
 
-it('the program is the child, with its variables and redirections', async () => {
+test('the program is the child, with its variables and redirections', async () => {
   const text = `A="a b" sh -c 'echo $PPID "$A" >&2' 2>&1`;
   const { output } = await commandRunner(new NodeClock())(text, { timeoutMs: 30_000 });
   expect(output).toBe(`${process.pid} a b\n`);

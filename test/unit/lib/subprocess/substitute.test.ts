@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { substitute, withQuotedPaths } from '../../../../src/lib/subprocess/substitute.js';
 
 const plain = { src: '/t/.a.conf123', dest: '/etc/a.conf' };
 
 describe('substitute', () => {
-  it('replaces the two names in all their spellings, and nothing else', () => {
+  test('replaces the two names in all their spellings, and nothing else', () => {
     expect(substitute('nginx -c {{.src}} {{ .dest }} {{src}} {{dest}}', plain)).toBe(
       'nginx -c /t/.a.conf123 /etc/a.conf /t/.a.conf123 /etc/a.conf',
     );
@@ -14,7 +14,7 @@ describe('substitute', () => {
     expect(substitute(other, plain)).toBe(other);
   });
 
-  it('puts values into words as they are', () => {
+  test('puts values into words as they are', () => {
     expect(substitute(['cp', '{{src}}', 'x={{.dest}}'], { src: "a 'b", dest: '$c' })).toEqual([
       'cp',
       "a 'b",
@@ -22,18 +22,18 @@ describe('substitute', () => {
     ]);
   });
 
-  it('does not read a placeholder out of a value', () => {
+  test('does not read a placeholder out of a value', () => {
     expect(substitute(['{{src}}'], { src: '{{dest}}', dest: 'x' })).toEqual(['{{dest}}']);
     expect(substitute('{{src}}', { src: '{{dest}}', dest: 'x' })).toBe('{{dest}}');
   });
 
-  it('inserts paths into a shell command verbatim, as confd does', () => {
+  test('inserts paths into a shell command verbatim, as confd does', () => {
     expect(substitute(`cp "{{.src}}" {{.dest}}`, { src: "/a b/it's", dest: '/$HOME/$&' })).toBe(
       `cp "/a b/it's" /$HOME/$&`,
     );
   });
 
-  it('keeps any path one word in the command of a recipe', () => {
+  test('keeps any path one word in the command of a recipe', () => {
     const value = fc.string({
       unit: fc.constantFrom('a', ' ', "'", '"', '$', '`', '\\', '!', '*', ';', '\n', 'é'),
       maxLength: 8,

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
 import type { KeyUpdate, Pair } from '../../../../src/render/backends/source.js';
 import { cleanKey, inSubtree } from '../../../../src/render/backends/subtree.js';
@@ -20,7 +20,7 @@ const batch = (revision: number, ...changes: KeyUpdate[]) => ({
 });
 
 describe('Mirror', () => {
-  it('knows since when a key has had its value', () => {
+  test('knows since when a key has had its value', () => {
     const mirror = mirrorOf('/a');
     const revisions = ['x', 'x', 'x', 'y'].map((value, index) => {
       mirror.apply(batch(index + 2, put('/a', value, index + 2)));
@@ -29,7 +29,7 @@ describe('Mirror', () => {
     expect([...revisions, mirror.valueRevision('/b')]).toEqual([2, 2, 2, 5, undefined]);
   });
 
-  it('has the origin and revision of its snapshot, and is replaced by the next one', () => {
+  test('has the origin and revision of its snapshot, and is replaced by the next one', () => {
     const mirror = new Mirror();
     expect([mirror.origin, mirror.revision, mirror.withPrefix('').length]).toEqual(['', 0, 0]);
     mirror.load({ origin: 'a', revision: 7, pairs: [pair('/x')] });
@@ -38,7 +38,7 @@ describe('Mirror', () => {
     expect([mirror.origin, mirror.revision, all(mirror)]).toEqual(['b', 3, [['/y', '/y']]]);
   });
 
-  it('sorts an unsorted snapshot, in which the last of equal keys wins', () => {
+  test('sorts an unsorted snapshot, in which the last of equal keys wins', () => {
     const mirror = new Mirror({
       origin: 'o',
       revision: 1,
@@ -50,7 +50,7 @@ describe('Mirror', () => {
     ]);
   });
 
-  it('applies a batch and returns the changed names', () => {
+  test('applies a batch and returns the changed names', () => {
     const mirror = mirrorOf('/a', '/b');
     const changed = mirror.apply(batch(4, put('/a', 'new'), remove('/b'), put('/c'), remove('/never')));
     expect([...changed].sort()).toEqual(['/a', '/b', '/c']);
@@ -61,13 +61,13 @@ describe('Mirror', () => {
     ]);
   });
 
-  it('rejects a batch of an earlier revision', () => {
+  test('rejects a batch of an earlier revision', () => {
     const mirror = mirrorOf('/a');
     mirror.apply(batch(5));
     expect(() => mirror.apply(batch(4))).toThrow('came after revision 5');
   });
 
-  it('shows an unclean key under its clean name', () => {
+  test('shows an unclean key under its clean name', () => {
     const mirror = mirrorOf('/a//b', '/c/', 'd');
     expect(all(mirror)).toEqual([
       ['/a/b', '/a//b'],
@@ -77,7 +77,7 @@ describe('Mirror', () => {
     expect(mirror.get('/a/b')?.key).toBe('/a/b');
   });
 
-  it('hides keys with `..`, which would let whoever may write one directory write into all others', () => {
+  test('hides keys with `..`, which would let whoever may write one directory write into all others', () => {
     const mirror = mirrorOf('/web/../db/a', '/web/..', '/web/..a');
     expect([...mirror.apply(batch(2, put('/web//../db/b', 'x'), remove('/web/../db/a')))]).toEqual([]);
     expect(all(mirror)).toEqual([['/web/..a', '/web/..a']]);
@@ -85,7 +85,7 @@ describe('Mirror', () => {
     expect(inSubtree('/db', '/web/../db/a')).toBe(false);
   });
 
-  it('prefers the key with exactly the clean name, and falls back when it is deleted', () => {
+  test('prefers the key with exactly the clean name, and falls back when it is deleted', () => {
     const mirror = mirrorOf('/a', '/a/');
     expect(mirror.get('/a')?.value).toBe('/a');
     expect([...mirror.apply(batch(2, put('/a/', 'hidden')))]).toEqual([]);
@@ -97,7 +97,7 @@ describe('Mirror', () => {
     expect(mirror.withPrefix('').length).toBe(0);
   });
 
-  it('lists children by skipping over what lies below them', () => {
+  test('lists children by skipping over what lies below them', () => {
     const mirror = mirrorOf('/s/a', '/s/a-b/x', '/s/a/x', '/s/a/y/z', '/s/c', '/t', '/s0');
     expect(mirror.children('/s')).toEqual({ leaves: ['a', 'c'], directories: ['a', 'a-b'] });
     expect(mirror.children('/s/')).toEqual(mirror.children('/s'));
@@ -106,7 +106,7 @@ describe('Mirror', () => {
     expect(mirror.children('/none')).toEqual({ leaves: [], directories: [] });
   });
 
-  it('scans from a prefix on, until the visitor returns false', () => {
+  test('scans from a prefix on, until the visitor returns false', () => {
     const mirror = mirrorOf('/a', '/b/1', '/b/2', '/b/3', '/c');
     const seen: string[] = [];
     mirror.scan('/b/', ({ key }) => {
@@ -116,7 +116,7 @@ describe('Mirror', () => {
     expect(seen).toEqual(['/b/1', '/b/2']);
   });
 
-  it('keeps a clone at its revision', () => {
+  test('keeps a clone at its revision', () => {
     const mirror = mirrorOf('/a', '/b/');
     const copy = mirror.clone();
     mirror.apply(batch(9, put('/a', 'new'), remove('/b/'), put('/b//', 'other')));
@@ -131,7 +131,7 @@ describe('Mirror', () => {
     expect(mirror.get('/a')?.value).toBe('new');
   });
 
-  it('agrees with a plain map after any changes', () => {
+  test('agrees with a plain map after any changes', () => {
     const key = fc
       .array(fc.constantFrom('a', 'b', '', '.', '..', 'a-b', '\u{1f600}'), { maxLength: 4 })
       .map((parts) => `/${parts.join('/')}`);
@@ -185,7 +185,7 @@ describe('Mirror', () => {
     );
   });
 
-  it('loads 50,000 sorted pairs', () => {
+  test('loads 50,000 sorted pairs', () => {
     const pairs = Array.from({ length: 50_000 }, (_, at) =>
       pair(`/services/u${1000 + (at % 100)}/s${100_000 + at}`),
     );
@@ -197,13 +197,13 @@ describe('Mirror', () => {
 describe('Mirror.pairsIn', () => {
   const keysIn = (mirror: Mirror, directory: string) => mirror.pairsIn(directory).map(({ key }) => key);
 
-  it('returns the pairs directly in a directory, sorted as bytes', () => {
+  test('returns the pairs directly in a directory, sorted as bytes', () => {
     const mirror = mirrorOf('/a', '/a/😀', '/a/\uffff', '/a/b', '/a/c/d', '/ab');
     expect(keysIn(mirror, '/a/')).toEqual(['/a/b', '/a/\uffff', '/a/😀']);
     expect(keysIn(mirror, '/')).toEqual(['/a', '/ab']);
   });
 
-  it('searches only the changed directory again, also in a later clone', () => {
+  test('searches only the changed directory again, also in a later clone', () => {
     const directories = Array.from({ length: 100 }, (_, at) => `/web-${at}/`);
     const mirror = mirrorOf(...directories.map((directory) => `${directory}a`));
     const searchesOf = (clone: Mirror) => {
@@ -216,7 +216,7 @@ describe('Mirror.pairsIn', () => {
     expect(searchesOf(mirror.clone())).toEqual(['/web-7/']);
   });
 
-  it('is right in every clone, whichever of them are changed or loaded', () => {
+  test('is right in every clone, whichever of them are changed or loaded', () => {
     const key = fc.constantFrom('/', '/a', '/a/', '/a/x', '/a//x', '/a/y', '/a/x/z', '/b/x');
     const step = fc.tuple(fc.constantFrom('put', 'delete', 'clone', 'load', 'list', 'list'), fc.nat(), key);
     fc.assert(

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { openSource } from '../../../../src/render/backends/registry.js';
 import { isUnreachable, withRetries } from '../../../../src/render/backends/retry.js';
@@ -39,7 +39,7 @@ async function settled(promise: Promise<unknown>, clock: ManualClock): Promise<u
 }
 
 describe('a load from an unreachable store', () => {
-  it('is retried up to loadAttempts, with delays that double up to the maximum', async () => {
+  test('is retried up to loadAttempts, with delays that double up to the maximum', async () => {
     const clock = new ManualClock();
     const { source, count } = failing(9, unreachable);
     const timing = { loadAttempts: 4, initialRetryMs: 100, maxRetryMs: 150 };
@@ -54,7 +54,7 @@ describe('a load from an unreachable store', () => {
     expect([count(), delays]).toEqual([4, [100, 150, 150]]);
   });
 
-  it('is retried twice a second if only time limits the attempts', async () => {
+  test('is retried twice a second if only time limits the attempts', async () => {
     const clock = new ManualClock();
     const { source } = failing(6, unreachable);
     const timing = { loadAttempts: Number.POSITIVE_INFINITY, initialRetryMs: 100, maxRetryMs: 5_000 };
@@ -64,14 +64,14 @@ describe('a load from an unreachable store', () => {
     expect(schedule.mock.calls.map(([delayMs]) => delayMs)).toEqual([100, 200, 400, 500, 500, 500]);
   });
 
-  it('returns the first successful attempt', async () => {
+  test('returns the first successful attempt', async () => {
     const { source, count } = failing(2, unreachable);
     const retrying = withRetries(source, { loadAttempts: 3 }, deps);
     expect(await settled(retrying.load([], signal), deps.clock)).toMatchObject({ origin: 'c1' });
     expect(count()).toBe(3);
   });
 
-  it('is not retried after a permission error, or once the signal has aborted', async () => {
+  test('is not retried after a permission error, or once the signal has aborted', async () => {
     const denied = new ConfetdError('source', 'vault: permission denied');
     const { source, count } = failing(9, denied);
     await expect(withRetries(source, { loadAttempts: 3 }, deps).load([], signal)).rejects.toBe(denied);
@@ -136,26 +136,26 @@ describe('isUnreachable', () => {
     return error;
   }
 
-  it.each(BACKENDS)('is true for a refused connection to %s', async (backend) => {
+  test.each(BACKENDS)('is true for a refused connection to %s', async (backend) => {
     expect(await loadError(backend, `127.0.0.1:${await refusingPort()}`)).toSatisfy(isUnreachable);
   });
 
-  it.each(BACKENDS)('is true if a proxy in front of %s closes the connection', async (backend) => {
+  test.each(BACKENDS)('is true if a proxy in front of %s closes the connection', async (backend) => {
     expect(await loadError(backend, await serve((socket) => socket.end()))).toSatisfy(isUnreachable);
   });
 
-  it.each(['consul', 'redis', 'vault'] as const)('is true if %s doesn’t respond', async (backend) => {
+  test.each(['consul', 'redis', 'vault'] as const)('is true if %s doesn’t respond', async (backend) => {
     expect(await loadError(backend, await serve(() => {}), 100)).toSatisfy(isUnreachable);
   });
 
-  it.each([
+  test.each([
     ['etcdv3', 'unix:///nonexistent/socket'],
     ['redis', '/nonexistent/socket'],
   ] as const)('is true if the socket of %s doesn’t exist', async (backend, node) => {
     expect(await loadError(backend, node)).toSatisfy(isUnreachable);
   });
 
-  it.each([
+  test.each([
     ['consul', 500, true],
     ['consul', 403, false],
     ['vault', 503, true],

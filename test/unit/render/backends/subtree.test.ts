@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type KeyRange, prefixEnd, utf8ToByteString } from '../../../../src/lib/bytes.js';
 import {
   containsSubtree,
@@ -14,7 +14,7 @@ import {
 import { anyText } from '../../../support/any-text.js';
 
 describe('subtrees', () => {
-  it('contain the key itself and the keys below it, but not its siblings', () => {
+  test('contain the key itself and the keys below it, but not its siblings', () => {
     expect(inSubtree('/a', '/a')).toBe(true);
     expect(inSubtree('/a', '/a/b')).toBe(true);
     expect(inSubtree('/a', '/a//b')).toBe(true);
@@ -22,13 +22,13 @@ describe('subtrees', () => {
     expect(inSubtree('', 'anything')).toBe(true);
   });
 
-  it('are dropped by outermost if another one contains them', () => {
+  test('are dropped by outermost if another one contains them', () => {
     expect(outermostSubtrees(['/a/c', '/a-b', '/a', '/a'])).toEqual(['/a', '/a-b']);
     expect(outermostSubtrees(['/x', ''])).toEqual(['']);
     expect(outermostSubtrees(['/a-b', '/a//', '/a', '/b'])).toEqual(['/a//', '/b']);
   });
 
-  it('are found in a set exactly if they contain the other one', () => {
+  test('are found in a set exactly if they contain the other one', () => {
     const path = fc
       .array(fc.constantFrom('/a', '/ab', '/a-b', '/b', '/.c'), { minLength: 1, maxLength: 3 })
       .map((segments) => segments.join(''));
@@ -45,7 +45,7 @@ describe('subtrees', () => {
     );
   });
 
-  it('are reduced in linear time', () => {
+  test('are reduced in linear time', () => {
     // Comparing all pairs would take minutes.
     const many = Array.from({ length: 50_000 }, (_, index) => `/app/${index}`);
     expect(outermostSubtrees(many)).toHaveLength(many.length);
@@ -66,7 +66,7 @@ describe('ranges of subtrees', () => {
   const inRange = ({ key: from, end }: KeyRange, wanted: string): boolean =>
     end === '' ? wanted === from : end === '\0' ? wanted >= from : wanted >= from && wanted < end;
 
-  it('contain each selected key exactly once, and lie inside the spanning range', () => {
+  test('contain each selected key exactly once, and lie inside the spanning range', () => {
     fc.assert(
       fc.property(fc.array(path, { minLength: 1, maxLength: 5 }), key, (subtrees, wanted) => {
         // etcd has no empty key.
@@ -83,7 +83,7 @@ describe('ranges of subtrees', () => {
     );
   });
 
-  it('are the key and its directory, without its siblings', () => {
+  test('are the key and its directory, without its siblings', () => {
     expect(keyRanges(['/a'])).toEqual([
       { key: '/a', end: '' },
       { key: '/a/', end: prefixEnd('/a/') },

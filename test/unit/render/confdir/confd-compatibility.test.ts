@@ -1,16 +1,16 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { load } from '../../../../src/render/confdir/load.js';
 import { loadResource, root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 
 describe('as in confd', () => {
-  it('an empty text counts as unset', async () => {
+  test('an empty text counts as unset', async () => {
     const unset = ['mode', 'owner', 'group', 'check_cmd', 'reload_cmd'].map((key) => `${key} = ""`);
     expect(await loadResource(template(unset.join('\n')))).toEqual(await loadResource(template()));
   });
 
-  it.each([
+  test.each([
     ['0644', 0o644],
     ['0o644', 0o644],
     ['0_644', 0o644],
@@ -23,7 +23,7 @@ describe('as in confd', () => {
     expect(await loadResource(template(`mode = "${text}"`))).toMatchObject({ mode });
   });
 
-  it('keys are case-insensitive, but may not occur twice', async () => {
+  test('keys are case-insensitive, but may not occur twice', async () => {
     const resource = await loadResource(
       '[Template]\nSrc = "x.tmpl"\nDEST = "/tmp/x"\nKeys = ["/a"]\nReload_Cmd = "r"',
     );
@@ -34,7 +34,7 @@ describe('as in confd', () => {
     ]);
   });
 
-  it('src may have a leading slash', async () => {
+  test('src may have a leading slash', async () => {
     const resource = await loadResource('[template]\nsrc = "/x.tmpl"\ndest = "/tmp/x"');
     expect(resource?.srcPath).toBe(`${root}/templates/x.tmpl`);
   });
@@ -47,15 +47,15 @@ describe('keys select what they do in confd', () => {
     return [resource?.prefix, ...(resource?.subtrees ?? [])];
   };
 
-  it('by path in etcd', async () => {
+  test('by path in etcd', async () => {
     expect(await selected('keys = ["/app", "b/*", "/"]')).toEqual(['', '/app', '/b', '']);
   });
 
-  it('by text prefix in files and in Consul', async () => {
+  test('by text prefix in files and in Consul', async () => {
     expect(await selected('keys = ["/app", "/"]', 'text', 'p')).toEqual(['/p', '/p/app//', '/p']);
   });
 
-  it('by the variable’s name in the environment', async () => {
+  test('by the variable’s name in the environment', async () => {
     expect(await selected('keys = ["SERVERS", "/broker_id"]', 'variables')).toEqual([
       '',
       '/servers//',
@@ -68,12 +68,12 @@ describe('keys select what they do in confd', () => {
 });
 
 describe('as in the fork of confd', () => {
-  it('a timeout of 0 doesn’t end a command early', async () => {
+  test('a timeout of 0 doesn’t end a command early', async () => {
     const resource = await loadResource(template('check_cmd_timeout = "0"\nreload_cmd_timeout = 0'));
     expect(resource).toMatchObject({ checkTimeoutMs: 86_400_000, reloadTimeoutMs: 86_400_000 });
   });
 
-  it('uid takes precedence over owner, unless it is -1', async () => {
+  test('uid takes precedence over owner, unless it is -1', async () => {
     await write('a.toml', template('owner = "a"\nuid = 7\ngroup = "b"\ngid = -1'));
     const { resources } = await load(root);
     expect(resources).toMatchObject([{ owner: undefined, uid: 7, group: 'b', gid: undefined }]);

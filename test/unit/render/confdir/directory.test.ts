@@ -1,6 +1,6 @@
 import { chmod, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatProblem, load } from '../../../../src/render/confdir/load.js';
 import { DANGLING_LINK, FILE_TOO_LONG, NOT_REGULAR, NOT_UTF8 } from '../../../support/messages.js';
 import { root, template, useDirectory, write } from './temporary-confdir.js';
@@ -8,13 +8,13 @@ import { root, template, useDirectory, write } from './temporary-confdir.js';
 useDirectory();
 
 describe('the directory', () => {
-  it('without files is a warning', async () => {
+  test('without files is a warning', async () => {
     expect((await load(root)).problems).toMatchObject([
       { severity: 'warning', message: expect.stringMatching('^Found no templates') },
     ]);
   });
 
-  it('that is missing is a warning, and one that is a file is an error', async () => {
+  test('that is missing is a warning, and one that is a file is an error', async () => {
     await rm(join(root, 'conf.d'), { recursive: true });
     expect((await load(root)).problems).toMatchObject([
       { severity: 'warning', message: expect.stringContaining('does not exist') },
@@ -25,7 +25,7 @@ describe('the directory', () => {
     ]);
   });
 
-  it('whose parent is a file, and recipes that are a file, are reported with what was expected', async () => {
+  test('whose parent is a file, and recipes that are a file, are reported with what was expected', async () => {
     await writeFile(join(root, 'services'), '');
     expect((await load(root)).problems[0]).toMatchObject({
       file: join(root, 'services'),
@@ -37,7 +37,7 @@ describe('the directory', () => {
     ]);
   });
 
-  it('is read through links, each directory once, without hidden directories and editors’ files', async () => {
+  test('is read through links, each directory once, without hidden directories and editors’ files', async () => {
     await write('..data/web.toml', template());
     await symlink('..data/web.toml', join(root, 'conf.d/web.toml'));
     await symlink('.', join(root, 'conf.d/loop'));
@@ -49,7 +49,7 @@ describe('the directory', () => {
     expect(resources.map(({ name }) => name)).toEqual(['.old', 'web']);
   });
 
-  it('reports dangling links and special files', async () => {
+  test('reports dangling links and special files', async () => {
     await symlink('nowhere', join(root, 'conf.d/a.toml'));
     await symlink('/dev/null', join(root, 'conf.d/b.toml'));
     const { problems } = await load(root);
@@ -59,14 +59,14 @@ describe('the directory', () => {
     ]);
   });
 
-  it.skipIf(process.getuid?.() === 0)('reports unreadable files', async () => {
+  test.skipIf(process.getuid?.() === 0)('reports unreadable files', async () => {
     await chmod(await write('a.toml', template()), 0);
     expect((await load(root)).problems).toMatchObject([
       { message: expect.stringContaining('no permission') },
     ]);
   });
 
-  it('reports binary, oversized and invalid files by name, and reads the others', async () => {
+  test('reports binary, oversized and invalid files by name, and reads the others', async () => {
     await write(
       'garbage.toml',
       Buffer.from(Array.from({ length: 4096 }, (_, at) => (at * 2_654_435_761) >>> 24)),

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { readExec } from '../../../../src/render/confdir/exec.js';
 import { Fields } from '../../../../src/render/confdir/toml/fields.js';
 import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
@@ -14,7 +14,7 @@ function read(text: string, command?: readonly string[]) {
   return { settings, problems: problems.map(({ line, column, message }) => `${line}:${column} ${message}`) };
 }
 
-it('reads every key, and the command line takes precedence', () => {
+test('reads every key, and the command line takes precedence', () => {
   const text =
     'command = "nginx"\nreload_signal = "hup"\nkill_signal = "SIGQUIT"\nkill_timeout = "5s"\nsplay = 2\nhealthy_for = "3s"\nprobe = { tcp = "a:1" }\n';
   const rest = {
@@ -37,7 +37,7 @@ it('reads every key, and the command line takes precedence', () => {
   });
 });
 
-it.each([
+test.each([
   [
     'reload_signal = "SIGFOO"',
     `1:17 reload_signal = "SIGFOO" ${BAD_SIGNAL}: expected a name such as "SIGHUP"`,
@@ -52,6 +52,6 @@ it.each([
   expect(read(`${line}\ncommand = "x"`).problems).toEqual([expected]);
 });
 
-it('reports a missing command', () => {
+test('reports a missing command', () => {
   expect(read('splay = 1').problems[0]).toContain('command is missing: write command = "…" under [exec]');
 });

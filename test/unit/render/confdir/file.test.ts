@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatProblem, load } from '../../../../src/render/confdir/load.js';
 import { BAD_HEADER } from '../../../support/messages.js';
 import { root, template, useDirectory, write } from './temporary-confdir.js';
@@ -7,7 +7,7 @@ import { root, template, useDirectory, write } from './temporary-confdir.js';
 useDirectory();
 
 describe('a hook', () => {
-  it('takes patterns in keys, and follows the directories in which they search', async () => {
+  test('takes patterns in keys, and follows the directories in which they search', async () => {
     await write('a.toml', '[[hook]]\ncommand = "c"\nprefix = "/p[1]"\nkeys = ["/s/*/cert", "b/*", "c?"]');
     expect((await load(root)).hooks).toMatchObject([
       {
@@ -17,7 +17,7 @@ describe('a hook', () => {
     ]);
   });
 
-  it('refuses a malformed pattern, and a template warns of any', async () => {
+  test('refuses a malformed pattern, and a template warns of any', async () => {
     await write('a.toml', '[[hook]]\ncommand = "c"\nkeys = ["/s/["]');
     await write('web.toml', template('keys = ["/s/*/cert"]'));
     expect((await load(root)).problems).toMatchObject([
@@ -26,7 +26,7 @@ describe('a hook', () => {
     ]);
   });
 
-  it('can be in a file of its own or next to a template', async () => {
+  test('can be in a file of its own or next to a template', async () => {
     await write(
       'web.toml',
       template(
@@ -56,7 +56,7 @@ describe('a hook', () => {
     ]);
   });
 
-  it.each([
+  test.each([
     ['command = "echo $CONFETD_KEY"', false],
     ['command = "a"\ndebounce = "0s"', false],
     ['command = "a"\ndebounce = "1s"\nbatch = false', false],
@@ -66,14 +66,14 @@ describe('a hook', () => {
     expect(await load(root)).toMatchObject({ problems: [], hooks: [{ batch }] });
   });
 
-  it('posts single changes to a url, with secrets from the environment', async () => {
+  test('posts single changes to a url, with secrets from the environment', async () => {
     await write('w.toml', `[[hook]]\nurl = "https://a/\${T}"\nheaders = ["X-Token: \${T}"]\ndebounce = "1s"`);
     expect((await load(root, { env: { T: 't' } })).hooks).toMatchObject([
       { target: { url: 'https://a/t', headers: [['x-token', 't']] }, batch: false, wait: { minMs: 1_000 } },
     ]);
   });
 
-  it.each([
+  test.each([
     ['command = "a"\nurl = "http://a/hunter2"', 'either a command or a url'],
     ['command = "a"\nheaders = ["A: hunter2"]', 'headers requires a url'],
     ['command = "a"\nwait = { min = "1s" }', 'a command with wait must state batch'],
@@ -95,7 +95,7 @@ describe('a hook', () => {
   });
 });
 
-it('expands HOSTNAME even if the environment lacks it', async () => {
+test('expands HOSTNAME even if the environment lacks it', async () => {
   await write('a.toml', `[[hook]]\ncommand = "c"\nprefix = "/\${HOSTNAME}"\nkeys = ["/k"]`);
   expect((await load(root, { env: {} })).hooks[0]?.subtrees).toEqual([`/${hostname()}/k`]);
   expect((await load(root, { env: { HOSTNAME: 'a' } })).hooks[0]?.subtrees).toEqual(['/a/k']);

@@ -1,5 +1,5 @@
 import { parse as smolParse } from 'smol-toml';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parseFile } from '../../../../src/render/confdir/file.js';
 import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
 import { BUILT_IN_DEFAULTS } from '../../../../src/render/confdir/reloading.js';
@@ -68,7 +68,7 @@ function mutate(text: string, random: Prng): string {
 }
 
 describe('broken TOML', () => {
-  it(`never throws, and is reported with a position: ${INPUTS} inputs`, () => {
+  test(`never throws, and is reported with a position: ${INPUTS} inputs`, () => {
     const random = new Prng(20_201);
     let broken = 0;
     for (let round = 0; round < INPUTS; round++) {
@@ -88,7 +88,7 @@ describe('broken TOML', () => {
     expect(broken).toBeGreaterThan(INPUTS / 2);
   });
 
-  it('has the same values in a second parser if both accept it', () => {
+  test('has the same values in a second parser if both accept it', () => {
     const random = new Prng(7);
     let compared = 0;
     for (let round = 0; round < repeats(3_000); round++) {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { instantiate } from '../../../../src/render/confdir/for-each.js';
 import { load } from '../../../../src/render/confdir/load.js';
 import { loadResource, root, template, useDirectory, write } from './temporary-confdir.js';
@@ -8,7 +8,7 @@ useDirectory();
 describe('several templates', () => {
   const two = '[[template]]\nsrc = "a.hbs"\ndest = "/tmp/a"\n[[template]]\nsrc = "b.hbs"\ndest = "/tmp/b"\n';
 
-  it('in one file each have their own name and position', async () => {
+  test('in one file each have their own name and position', async () => {
     await write('web.toml', two);
     const { resources, problems } = await load(root);
     expect(problems).toEqual([]);
@@ -18,7 +18,7 @@ describe('several templates', () => {
     ]);
   });
 
-  it('of a group share its commands and its reload group', async () => {
+  test('of a group share its commands and its reload group', async () => {
     await write(
       'lb.toml',
       `[[group]]\nname = "edge"\nverify_cmd = "v"\nreload_cmd = "r"\nwait = { min = "1s" }\n${two.replaceAll('[[template]]', '[[group.template]]')}`,
@@ -37,7 +37,7 @@ describe('several templates', () => {
     ]);
   });
 
-  it('come from a for_each, one for each item, whose key can’t select another directory', async () => {
+  test('come from a for_each, one for each item, whose key can’t select another directory', async () => {
     const parent = await loadResource(
       template('for_each = "/sites/*/"', 'prefix = "/p"', 'keys = ["/sites/{{.name}}", "/global"]').replace(
         '/tmp/a.conf',
@@ -63,7 +63,7 @@ describe('several templates', () => {
     }
   });
 
-  it.each([
+  test.each([
     ['/certs/*', '/{{item}}', ['/p/certs']],
     ['/apps/web-*/certs/*', '/{{item}}/key', ['/p/apps']],
     ['/certs/*', '/private/{{item}}', ['/p/certs', '/p/private/certs']],

@@ -1,6 +1,6 @@
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { load } from '../../../../src/render/confdir/load.js';
 import { root, template, useDirectory, write } from './temporary-confdir.js';
 
@@ -9,7 +9,7 @@ useDirectory();
 describe('ownership', () => {
   const at = (dest: string) => template().replace('/tmp/a.conf', dest);
 
-  it('rejects both resources that claim one destination through a linked directory', async () => {
+  test('rejects both resources that claim one destination through a linked directory', async () => {
     await mkdir(join(root, 'out'));
     await symlink('out', join(root, 'link'));
     await write('a.toml', at(`${root}/out/x.conf`));
@@ -24,7 +24,7 @@ describe('ownership', () => {
     ]);
   });
 
-  it('rejects a destination inside conf.d, templates, services or the data directory, through links and missing directories', async () => {
+  test('rejects a destination inside conf.d, templates, services or the data directory, through links and missing directories', async () => {
     await symlink('conf.d', join(root, 'link'));
     await write('a.toml', at(`${root}/link/x.toml`));
     await write('b.toml', at(`${root}/templates/deep/b.hbs`));
@@ -41,7 +41,7 @@ describe('ownership', () => {
     ]);
   });
 
-  it('rejects two destinations that link to the same file, whether or not it exists', async () => {
+  test('rejects two destinations that link to the same file, whether or not it exists', async () => {
     await mkdir(join(root, 'out'));
     await symlink('out/x', join(root, 'one'));
     await symlink('../one', join(root, 'out/two'));

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatProblem, load } from '../../../../src/render/confdir/load.js';
 import {
   DEBOUNCE_AND_WAIT,
@@ -16,7 +16,7 @@ import { problems, root, template, useDirectory, write } from './temporary-confd
 useDirectory();
 
 describe('a problem', () => {
-  it.each([
+  test.each([
     ['mode = 0644', '4:12 error mode: TOML numbers can\'t begin with 0: write mode = "0644"'],
     ['mode = 0644 # all', '4:12 error mode: TOML numbers can\'t begin with 0: write mode = "0644"'],
     ['mode = 644', '4:8 error mode must be octal text: write mode = "0644"'],
@@ -97,7 +97,7 @@ describe('a problem', () => {
     expect(found[0]).toMatch(expected);
   });
 
-  it.each([
+  test.each([
     ['[template]\ndest = "/tmp/x"', '1:1 error src is missing: write src = "nginx.hbs" under [template]'],
     ['[template]\nsrc = "x.hbs"', '1:1 error dest is missing: write dest = "/etc/app.conf" under [template]'],
     ['[template]\nsrc = ""\ndest = "/x"', '2:7 error src is empty: leave it out, or write a value'],
@@ -146,7 +146,7 @@ describe('a problem', () => {
     expect((await problems(content))[0]).toMatch(expected);
   });
 
-  it('names the position of the first byte that isn’t UTF-8', async () => {
+  test('names the position of the first byte that isn’t UTF-8', async () => {
     const bytes = Buffer.concat([
       Buffer.from('# é \ufffd\n[template]\nsrc = "'),
       Buffer.from([0xe9]),
@@ -155,7 +155,7 @@ describe('a problem', () => {
     expect(await problems(bytes)).toEqual([`3:8 error ${NOT_UTF8}`]);
   });
 
-  it('disables its whole file, but no other', async () => {
+  test('disables its whole file, but no other', async () => {
     await write('bad.toml', template('[[hook]]', 'command = "true"', '[nonsense]'));
     await write('deep/good.toml', template());
     const { resources, hooks, problems } = await load(root);
@@ -166,7 +166,7 @@ describe('a problem', () => {
     ]);
   });
 
-  it('is reported at most 50 times per file', async () => {
+  test('is reported at most 50 times per file', async () => {
     const found = await problems(Array.from({ length: 1000 }, (_, at) => `key${at} = 1`).join('\n'));
     expect(found).toHaveLength(50);
   });

@@ -1,6 +1,6 @@
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   type LoadOptions,
   parseSavedCopies,
@@ -65,7 +65,7 @@ class Daemon {
 }
 
 describe('which version of a file of conf.d is in effect', () => {
-  it('a broken file stays in effect as it was, hooks included, also after a restart; a removed one does not', async () => {
+  test('a broken file stays in effect as it was, hooks included, also after a restart; a removed one does not', async () => {
     await write('a.toml', `${at('/tmp/a')}[[hook]]\ncommand = "true"\n`);
     await write('b.toml', at('/tmp/b'));
     const daemon = new Daemon();
@@ -83,7 +83,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await daemon.read()).toEqual(['b /tmp/new']);
   });
 
-  it('a copied file doesn’t take the destination from its owner, whatever their order', async () => {
+  test('a copied file doesn’t take the destination from its owner, whatever their order', async () => {
     await write('m.toml', at('/tmp/x'));
     const daemon = new Daemon();
     await daemon.read();
@@ -106,7 +106,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await daemon.read()).toEqual(['n /tmp/x']);
   });
 
-  it('files may exchange their destinations, and one that can’t have its new one keeps the old one', async () => {
+  test('files may exchange their destinations, and one that can’t have its new one keeps the old one', async () => {
     await write('a.toml', at('/tmp/1'));
     await write('b.toml', at('/tmp/2'));
     await write('c.toml', at('/tmp/3'));
@@ -126,7 +126,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await daemon.read()).toEqual(['a /tmp/1', 'b /tmp/3', 'c /tmp/4']);
   });
 
-  it('a file that names one destination twice reverts to its previous version as a whole', async () => {
+  test('a file that names one destination twice reverts to its previous version as a whole', async () => {
     await write('a.toml', at('/tmp/1'));
     const daemon = new Daemon();
     await daemon.read();
@@ -138,7 +138,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await new Daemon().read()).toEqual(['a#2 /tmp/2']);
   });
 
-  it('a file whose template can’t be rendered in any version reverts to its previous template', async () => {
+  test('a file whose template can’t be rendered in any version reverts to its previous template', async () => {
     await write('a.toml', at('/tmp/a'));
     const daemon = new Daemon();
     await daemon.read();
@@ -153,7 +153,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await fresh.read()).toEqual([]);
   });
 
-  it('a conf.d that is gone is an error, and its files stay in effect', async () => {
+  test('a conf.d that is gone is an error, and its files stay in effect', async () => {
     await write('a.toml', at('/tmp/a'));
     const daemon = new Daemon();
     await daemon.read();
@@ -164,7 +164,7 @@ describe('which version of a file of conf.d is in effect', () => {
     }
   });
 
-  it('an empty conf.d has nothing in effect, even if it then goes, but keeps the last valid versions', async () => {
+  test('an empty conf.d has nothing in effect, even if it then goes, but keeps the last valid versions', async () => {
     await write('a.toml', `${at('/tmp/a')}[[hook]]\ncommand = "true"\n`);
     let daemon = new Daemon();
     await daemon.read();
@@ -179,7 +179,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect([await daemon.read(), daemon.hooks.length]).toEqual([['a /tmp/a'], 1]);
   });
 
-  it('a variable that is no longer set has its previous value; a destination that is now reserved is dropped', async () => {
+  test('a variable that is no longer set has its previous value; a destination that is now reserved is dropped', async () => {
     await write('a.toml', at(`\${OUT}/a`));
     const daemon = new Daemon({ env: { OUT: join(root, 'data'), SECRET: 'not saved' } });
     await daemon.read();
@@ -187,7 +187,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await daemon.restarted({ env: {}, dataDirectory: join(root, 'data') }).read()).toEqual([]);
   });
 
-  it('a conflict at the end of a chain of 2,000 changed destinations reverts the whole chain', async () => {
+  test('a conflict at the end of a chain of 2,000 changed destinations reverts the whole chain', async () => {
     const file = (index: number, dest: number) => {
       const name = `${index}.toml`;
       const resource = { name, dest: `/none/${dest}`, position: { file: `/c/${name}`, line: 1, column: 1 } };

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { instantiate } from '../../../../src/render/confdir/for-each.js';
 import { load } from '../../../../src/render/confdir/load.js';
 import { loadResource, problems, root, template, useDirectory, write } from './temporary-confdir.js';
@@ -7,7 +7,7 @@ import { loadResource, problems, root, template, useDirectory, write } from './t
 useDirectory();
 
 describe('a resource', () => {
-  it.each([
+  test.each([
     ['', undefined],
     ['min_entries = 0', true],
     ['min_entries = 1', undefined],
@@ -15,7 +15,7 @@ describe('a resource', () => {
     expect((await loadResource(template(setting)))?.mayBeEmpty).toBe(expected);
   });
 
-  it('reads every key', async () => {
+  test('reads every key', async () => {
     const resource = await loadResource(
       template(
         'keys = ["/services", "config/"]',
@@ -91,7 +91,7 @@ describe('a resource', () => {
     });
   });
 
-  it('has defaults that keep the mode and owner of the file', async () => {
+  test('has defaults that keep the mode and owner of the file', async () => {
     const resource = await loadResource(template('uid = -1'));
     expect(resource).toMatchObject({
       prefix: '',
@@ -109,7 +109,7 @@ describe('a resource', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['', '["/"]', undefined, '', ['']],
     ['/p/', '["/a/", "b//c", "/a"]', undefined, '/p', ['/p/a', '/p/b/c']],
     ['/p', '["/a"]', 'global/', '/global', ['/global/a']],
@@ -126,7 +126,7 @@ describe('a resource', () => {
     },
   );
 
-  it.each([
+  test.each([
     [[], undefined],
     [['min_reload_interval = "0s"'], 0],
     [['rollback_on_reload_failure = true', 'min_reload_interval = "1m"'], 60_000],
@@ -134,13 +134,13 @@ describe('a resource', () => {
     expect((await loadResource(template('reload_cmd = "r"', ...lines)))?.minReloadIntervalMs).toBe(expected);
   });
 
-  it('resolves a relative destination against the working directory', async () => {
+  test('resolves a relative destination against the working directory', async () => {
     const content = template().replace('/tmp/a.conf', 'out/../a.conf');
     expect((await loadResource(content, { cwd: '/srv' }))?.dest).toBe('/srv/a.conf');
     expect((await loadResource(content))?.dest).toBe(join(process.cwd(), 'a.conf'));
   });
 
-  it('accepts wait as a table with a header', async () => {
+  test('accepts wait as a table with a header', async () => {
     expect((await loadResource(template('[template.wait]', 'min = "2s"')))?.wait).toEqual({
       minMs: 2000,
       maxMs: 8000,
@@ -149,7 +149,7 @@ describe('a resource', () => {
 });
 
 describe('keep_expired', () => {
-  it.each([
+  test.each([
     ['"/web"', 'a list of strings, such as keep_expired = ["/services/web"]'],
     ['["/web/*/servers"]', 'takes directories, not the pattern "/web/*/servers": write "/web"'],
     ['["/webs"]', "names /webs, which the template can't read: correct it, or add it to keys"],
@@ -160,7 +160,7 @@ describe('keep_expired', () => {
     ]);
   });
 
-  it.each([
+  test.each([
     [['keys = ["/s/web"]', 'keep_expired = ["/s"]'], ['/s']],
     [['keys = ["/s/web"]', 'keep_expired = ["/"]'], ['']],
     [['prefix = "/p"', 'keep_expired = ["/"]'], ['/p']],
@@ -169,7 +169,7 @@ describe('keep_expired', () => {
     expect((await loadResource(template(...lines)))?.keepExpired).toEqual(expected);
   });
 
-  it.each(['/s/{{name}}', '/{{item}}', '/s/web'])('may name %s with for_each', async (directory) => {
+  test.each(['/s/{{name}}', '/{{item}}', '/s/web'])('may name %s with for_each', async (directory) => {
     const lines = ['for_each = "/s/*"', 'keys = ["/s/{{name}}"]', `keep_expired = ["${directory}"]`];
     const parent = await loadResource(template(...lines).replace('a.conf', '{{name}}'));
     expect(parent && instantiate(parent, '/s/web')?.keepExpired).toEqual(['/s/web']);
@@ -177,7 +177,7 @@ describe('keep_expired', () => {
 });
 
 describe('the keys of confd’s active fork', () => {
-  it('debounce sets wait, min_reload_interval is a duration, and yml means yaml', async () => {
+  test('debounce sets wait, min_reload_interval is a duration, and yml means yaml', async () => {
     const found = await loadResource(
       template('debounce = "2s"', 'reload_cmd = "r"', 'min_reload_interval = "30s"', 'output_format = "yml"'),
     );
@@ -196,7 +196,7 @@ describe('the keys of confd’s active fork', () => {
     wait: { minMs: 5, maxMs: 5, together: true },
   };
 
-  it('flags set the defaults for keys that a resource doesn’t have', async () => {
+  test('flags set the defaults for keys that a resource doesn’t have', async () => {
     expect(await loadResource(template(), { defaults })).toMatchObject({
       checkTimeoutMs: 3_000,
       verifyTimeoutMs: 3_000,
@@ -205,7 +205,7 @@ describe('the keys of confd’s active fork', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['debounce = "1s"', { minMs: 1_000, maxMs: 4_000 }],
     ['wait = { min = "1s", max = "2s" }', { minMs: 1_000, maxMs: 2_000 }],
     ['debounce = 0', undefined],
@@ -218,7 +218,7 @@ describe('the keys of confd’s active fork', () => {
     });
   });
 
-  it('a group applies them to all of its files', async () => {
+  test('a group applies them to all of its files', async () => {
     await write(
       'g.toml',
       '[[group]]\ndebounce = "1s"\nreload_cmd = "r"\nmin_reload_interval = "9s"\n' +
@@ -234,7 +234,7 @@ describe('the keys of confd’s active fork', () => {
 });
 
 describe('the environment', () => {
-  it(`is expanded for \${NAME} in paths, keys and owners, never in commands`, async () => {
+  test(`is expanded for \${NAME} in paths, keys and owners, never in commands`, async () => {
     const content = template(
       `keys = ["/\${ENV}/a", "/b\${NO:-}"]`,
       `owner = "\${USER_OF}"`,
@@ -249,7 +249,7 @@ describe('the environment', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['replace', '/g'],
     ['join', '/g/p'],
     [undefined, '/g'],

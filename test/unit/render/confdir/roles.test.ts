@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { readRecipe } from '../../../../src/render/confdir/recipes/read-recipe.js';
 import { inRole } from '../../../../src/render/confdir/roles.js';
 import { BAD_REGEXP, DOUBLE_STAR, SIGNAL_WITHOUT_PROOF } from '../../../support/messages.js';
@@ -38,7 +38,7 @@ const texts = (...contents: readonly (string | undefined)[]) =>
   contents.map((text) => (text === undefined ? undefined : Buffer.from(text)));
 
 describe('the role of a file', () => {
-  it.each([
+  test.each([
     ['/etc/dns.conf', '', ['SOA'], 'main'],
     ['/etc/a.conf', '', ['x', 'y'], 'fragment'],
     ['/etc/a.zone', '', ['x'], 'zone'],
@@ -52,12 +52,12 @@ describe('the role of a file', () => {
     expect(inRole(await resourceAt(dest, more), texts(...contents)).role).toBe(role);
   });
 
-  it('replaces the checks if the name has selected it', async () => {
+  test('replaces the checks if the name has selected it', async () => {
     const resource = inRole(await resourceAt('/etc/a.zone'), texts('SOA'));
     expect(resource).toMatchObject({ checkCmd: ['check-zone', '{{src}}'], verifyCmd: 'verify-zone' });
   });
 
-  it('only adds checks if the content has selected it', async () => {
+  test('only adds checks if the content has selected it', async () => {
     expect(inRole(await resourceAt('/etc/a.conf'), texts('# SOA', '# SOA'))).toMatchObject({
       checkCmd: ['check-zone', '{{src}}'],
       verifyCmd: 'check /etc/dns.conf',
@@ -65,7 +65,7 @@ describe('the role of a file', () => {
     });
   });
 
-  it('leaves the commands of the resource in effect', async () => {
+  test('leaves the commands of the resource in effect', async () => {
     const own = await resourceAt(
       '/etc/a.zone',
       'check_cmd = "a {{src}}"\nverify_cmd = "b"\nreload_cmd = "c"',
@@ -77,7 +77,7 @@ describe('the role of a file', () => {
     });
   });
 
-  it('has its own reload, and restart_for only if it has the syntax of the main file', async () => {
+  test('has its own reload, and restart_for only if it has the syntax of the main file', async () => {
     expect((await resourceAt('/etc/a')).service?.roles).toMatchObject({
       main: {
         reload: 'restart',
@@ -94,7 +94,7 @@ describe('the roles of a recipe', () => {
   const read = (text: string, base?: Parameters<typeof readRecipe>[3]) =>
     readRecipe(Buffer.from(text), 'dns.toml', 'dns', base);
 
-  it('run a reload with the account of the checks if it names a file, and keep root only for the command that asks', () => {
+  test('run a reload with the account of the checks if it names a file, and keep root only for the command that asks', () => {
     const { recipe } = read(`proof = { exit = true }
 reload_cmd = "dnsctl reload"
 compare_cmd = "journalctl"
@@ -112,7 +112,7 @@ roles.keys = { reload_cmd = "dnsctl load {{dest}}", reload_as_service = false }`
     ]);
   });
 
-  it('are extended key by key', () => {
+  test('are extended key by key', () => {
     const { recipe } = read('[roles.zone]\nfiles = ["db.*"]', read(RECIPE).recipe);
     expect(recipe?.roles).toMatchObject([
       { name: 'main' },
@@ -126,7 +126,7 @@ roles.keys = { reload_cmd = "dnsctl load {{dest}}", reload_as_service = false }`
     ]);
   });
 
-  it.each([
+  test.each([
     ['[roles.a]\nfiles = ["/etc/**/*.map"]', `** ${DOUBLE_STAR}`],
     ['[roles.a]\nfiles = ["["]', 'syntax error in pattern'],
     ['[roles.a]\ncontent = "("', BAD_REGEXP],

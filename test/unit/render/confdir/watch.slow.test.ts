@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { QUIET_PERIOD_MS } from '../../../../src/lib/fs/debouncer.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { type PathWatcher, watchConfdir } from '../../../../src/render/confdir/watch.js';
@@ -67,7 +67,7 @@ async function expectWatched(path: string): Promise<void> {
 const at = (path: string) => join(root, path);
 
 describe('watching conf.d and templates', () => {
-  it('reports changed, new and removed files at any depth, once for each burst', async () => {
+  test('reports changed, new and removed files at any depth, once for each burst', async () => {
     await start();
     await expectReported(() => writeFile(at('conf.d/a.toml'), '2'));
     expect(calls).toBe(1);
@@ -82,7 +82,7 @@ describe('watching conf.d and templates', () => {
     expect(calls).toBe(before + 1);
   });
 
-  it('reports an editor’s save: a new file renamed over the old one', async () => {
+  test('reports an editor’s save: a new file renamed over the old one', async () => {
     await start();
     for (let save = 0; save < 3; save++) {
       await expectReported(async () => {
@@ -92,7 +92,7 @@ describe('watching conf.d and templates', () => {
     }
   });
 
-  it('continues after a directory is removed and recreated', async () => {
+  test('continues after a directory is removed and recreated', async () => {
     await start(quickClock);
     await expectReported(() => rm(at('conf.d'), { recursive: true }));
     await expectReported(async () => {
@@ -102,7 +102,7 @@ describe('watching conf.d and templates', () => {
     await expectWatched(at('conf.d/a.toml'));
   });
 
-  it('waits for a directory that is not there yet', async () => {
+  test('waits for a directory that is not there yet', async () => {
     await rm(at('templates'), { recursive: true });
     await rm(at('conf.d'), { recursive: true });
     await start(quickClock);
@@ -110,7 +110,7 @@ describe('watching conf.d and templates', () => {
     await expectWatched(at('templates/t.hbs'));
   });
 
-  it('sees a directory swapped for another one', async () => {
+  test('sees a directory swapped for another one', async () => {
     await start(quickClock);
     await mkdir(at('next'));
     await writeFile(at('next/a.toml'), 'next');
@@ -121,7 +121,7 @@ describe('watching conf.d and templates', () => {
     await expectWatched(at('conf.d/a.toml'));
   });
 
-  it('sees a link further up switched to another release, and parents that are created later', async () => {
+  test('sees a link further up switched to another release, and parents that are created later', async () => {
     await symlink('releases/1', at('current'));
     await start(quickClock, at('current/confd'));
     await expectReported(() => mkdir(at('releases/1/confd/conf.d'), { recursive: true }));
@@ -131,7 +131,7 @@ describe('watching conf.d and templates', () => {
     await expectWatched(at('releases/2/confd/conf.d/a.toml'));
   });
 
-  it('follows links: to a file, and through a directory that is switched over, as Kubernetes does', async () => {
+  test('follows links: to a file, and through a directory that is switched over, as Kubernetes does', async () => {
     await mkdir(at('elsewhere'));
     await writeFile(at('elsewhere/x.toml'), '1');
     await symlink(at('elsewhere/x.toml'), at('conf.d/x.toml'));
@@ -150,7 +150,7 @@ describe('watching conf.d and templates', () => {
     });
   });
 
-  it('reports nothing once closed', async () => {
+  test('reports nothing once closed', async () => {
     await start();
     await writeFile(at('conf.d/a.toml'), '2');
     await watching?.close();

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { storeOrigin } from '../../../../src/lib/index.js';
 import {
   emptyOutput,
@@ -10,7 +10,7 @@ import {
 } from '../../../../src/render/desired/guards.js';
 
 describe('paused', () => {
-  it.each([
+  test.each([
     [undefined, undefined, undefined],
     [0, undefined, { code: 'Paused', all: false }],
     [200, 0, { code: 'Paused', all: true }],
@@ -35,7 +35,7 @@ describe('sourceBehind', () => {
   }
 
   // biome-ignore format: one case per line
-  it.each<[string, Case, string | undefined]>([
+  test.each<[string, Case, string | undefined]>([
     ['the same revision', {}, undefined],
     ['a later revision', { source: { revision: 11 } }, undefined],
     ['a copy that lags', { source: { revision: 9, newest: 10 } }, 'SourceBehind older'],
@@ -58,7 +58,7 @@ describe('sourceBehind', () => {
 });
 
 describe('tooFewKeys', () => {
-  it.each([
+  test.each([
     [0, 0, undefined],
     [2, 2, undefined],
     [1, 2, { code: 'TooFewKeys', count: 1, minimum: 2, keys: ['/s'] }],
@@ -68,7 +68,7 @@ describe('tooFewKeys', () => {
 });
 
 describe('emptyOutput', () => {
-  it.each([
+  test.each([
     ['', true, 'EmptyOutput'],
     [' \t\r\n', true, 'EmptyOutput'],
     [' x', true, undefined],
@@ -79,7 +79,7 @@ describe('emptyOutput', () => {
 });
 
 describe('modified', () => {
-  it.each([
+  test.each([
     [true, 'report', { code: 'Modified', detail: 'mode, content' }],
     [true, 'repair', undefined],
     [false, 'report', undefined],

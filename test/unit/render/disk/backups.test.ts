@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { Backups } from '../../../../src/render/disk/backups.js';
@@ -25,7 +25,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-it.each([true, false])(
+test.each([true, false])(
   'keeps five edits that only this user can read; state directory: %s',
   async (hasState) => {
     const backups = new Backups(files, hasState ? directory : undefined, (prefix) =>
@@ -39,7 +39,7 @@ it.each([true, false])(
   },
 );
 
-it('takes a new temporary directory if the old one was removed', async () => {
+test('takes a new temporary directory if the old one was removed', async () => {
   const backups = new Backups(files, undefined, (prefix) => mkdtemp(join(directory, prefix)));
   const first = (await backups.keepEdit('/a', file('1'))) ?? '';
   rmSync(join(first, '..'), { recursive: true });
@@ -47,7 +47,7 @@ it('takes a new temporary directory if the old one was removed', async () => {
   expect([existsSync(first), existsSync(second)]).toEqual([false, true]);
 });
 
-it('removes the backups and edits of a file with their empty directories, and nothing else', async () => {
+test('removes the backups and edits of a file with their empty directories, and nothing else', async () => {
   mkdirSync(join(directory, 'backup'));
   const backups = new Backups(files, directory);
   for (const text of ['1', '2', '3']) await backups.rotate('/out/a/site/x', file(text), 3);
@@ -60,7 +60,7 @@ it('removes the backups and edits of a file with their empty directories, and no
   expect(tree()).toEqual(['backup', 'backup/out', 'backup/out/x.orig', 'backup/out/y.1']);
 });
 
-it('a pruned file leaves no backups', async () => {
+test('a pruned file leaves no backups', async () => {
   const forEach = { glob: '/s/*', root: '/s', subtrees: [''], prune: true };
   const rig = new Rig({ source: sourceOf({ '/s/a': '', '/s/b': '', '/port': '1' }) }).template('x', '$/port');
   await rig.start(resource('x', { dest: '/out/{{name}}', forEach, backup: 2 }));
@@ -69,7 +69,7 @@ it('a pruned file leaves no backups', async () => {
   expect(rig.files.paths('/state/backup/out')).toEqual(['/state/backup/out/b.1']);
 });
 
-it('a repair without a state directory says where the edit is', async () => {
+test('a repair without a state directory says where the edit is', async () => {
   const deps = { makeTemporaryDirectory: async () => '/tmp/edits' };
   const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined, deps }).template(
     'x',

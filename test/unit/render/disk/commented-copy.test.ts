@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { decodeCopy, encodeCopy } from '../../../../src/render/disk/commented-copy.js';
 
-it('encodes any content as short comment lines, and decodes it', () => {
+test('encodes any content as short comment lines, and decodes it', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 1_000, size: 'max' }), (bytes) => {
       const copy = encodeCopy(Buffer.from(bytes));
@@ -13,10 +13,10 @@ it('encodes any content as short comment lines, and decodes it', () => {
   );
 });
 
-it('takes nothing from a copy that is cut off in its header', () => {
+test('takes nothing from a copy that is cut off in its header', () => {
   expect(decodeCopy(encodeCopy(Buffer.from('secret')).subarray(0, 6))).toHaveLength(0);
 });
 
-it('leaves a copy that has been decoded in place', () => {
+test('leaves a copy that has been decoded in place', () => {
   expect(decodeCopy(Buffer.from('# comment\nlisten 80\n')).toString()).toBe('# comment\nlisten 80\n');
 });

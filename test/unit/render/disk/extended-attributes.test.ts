@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
@@ -25,7 +25,7 @@ describe('a file made like another one', () => {
   const create = () =>
     files.create(next, { mode: 0o440, uid: undefined, gid: undefined }, Buffer.from('next'), old);
 
-  it.skipIf(!isInstalled('setfacl'))('has its ACL, and the mode asked for', async () => {
+  test.skipIf(!isInstalled('setfacl'))('has its ACL, and the mode asked for', async () => {
     execFileSync('setfacl', ['-m', 'u:12345:r', old]);
     await create();
     expect(await readFile(next, 'utf8')).toBe('next');
@@ -35,7 +35,7 @@ describe('a file made like another one', () => {
     );
   });
 
-  it.skipIf(!isInstalled('setfattr'))('has its extended attributes, also empty ones', async () => {
+  test.skipIf(!isInstalled('setfattr'))('has its extended attributes, also empty ones', async () => {
     execFileSync('setfattr', ['-n', 'user.größe', '-v', '0x00ff', old]);
     execFileSync('setfattr', ['-n', 'user.empty', old]);
     await create();
@@ -45,7 +45,7 @@ describe('a file made like another one', () => {
     expect(attributes(next)).toBe(attributes(old));
   });
 
-  it('is created although the other one has disappeared', async () => {
+  test('is created although the other one has disappeared', async () => {
     await rm(old);
     await create();
     expect(await readFile(next, 'utf8')).toBe('next');

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../src/render/once.js';
 import { MemoryFiles, type Survivors, systemError } from '../scenarios/support/memory-files.js';
@@ -7,7 +7,7 @@ import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 const SETTINGS = { verifyCmd: 'verify', reloadCmd: 'reload' };
 
 describe('the copy of the previous file', () => {
-  it.each<[string, string | undefined, Partial<Resource>, string]>([
+  test.each<[string, string | undefined, Partial<Resource>, string]>([
     ['the state directory', '/state', {}, '/state/previous'],
     ['stage_dir', '/state', { stageDir: '/stage' }, '/stage'],
     ['the same place with in_place', '/state', { inPlace: true }, '/state/previous'],
@@ -56,7 +56,7 @@ describe('the copy of the previous file', () => {
       return { rig, files, hidden, seen };
     }
 
-    it('is nothing but comments for a service that loads hidden files', async () => {
+    test('is nothing but comments for a service that loads hidden files', async () => {
       const { rig, hidden, seen } = await start({ '/a': 'first\rline\n'.repeat(100) });
       await rig.put({ '/a': 'new' });
       await rig.put({ '/a': 'bad' });
@@ -65,7 +65,7 @@ describe('the copy of the previous file', () => {
     });
 
     // Without a journal, the copy can't give up its blocks: see below.
-    it.each([
+    test.each([
       ['overwrites its blocks', false] as const,
       ...(stateDirectory === undefined ? [] : [['copies on write', true] as const]),
     ])('restores the file on a full disk that %s', async (_how, isCopyOnWrite) => {
@@ -88,7 +88,7 @@ describe('the copy of the previous file', () => {
     });
   });
 
-  it('gives its ACL to the restored file, if the rejected one has lost it', async () => {
+  test('gives its ACL to the restored file, if the rejected one has lost it', async () => {
     const rig = new Rig({ stateDirectory: undefined, source: sourceOf({ '/a': 'old' }) }).template(
       'x',
       '$/a',
@@ -104,7 +104,7 @@ describe('the copy of the previous file', () => {
     expect([rig.out('x'), rig.files.acl('/out/x')]).toEqual(['old', 'user:nginx:r']);
   });
 
-  it('must be written before the swap', async () => {
+  test('must be written before the swap', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'old' }) }).template('x', '$/a');
     await rig.start(resource('x', SETTINGS));
     rig.files.fail = (step, path) =>
@@ -132,7 +132,7 @@ describe('a service that loads hidden files', () => {
     return rig;
   }
 
-  it('finds no staged file that has been left out of the change', async () => {
+  test('finds no staged file that has been left out of the change', async () => {
     const files = new MemoryFiles(['/c/templates', '/out']);
     for (const name of ['x', 'y']) files.put(`/out/${name}`, 'old');
     const found: string[] = [];
@@ -146,7 +146,7 @@ describe('a service that loads hidden files', () => {
     ]);
   });
 
-  it('finds no staged file of a process that was killed at any step', async () => {
+  test('finds no staged file of a process that was killed at any step', async () => {
     for (let step = 0, isFinished = false; !isFinished; step++) {
       const files = new MemoryFiles(['/c/templates', '/out']);
       files.put('/out/x', 'old');
@@ -191,7 +191,7 @@ describe('a one-shot run without a state directory', () => {
     ['is killed', 'all'],
     ['loses power', () => false],
   ])('that %s at any step', (_how, survivors) => {
-    it.each([
+    test.each([
       ['bad', 'old', 0o644],
       ['bad', 'old', 0o600],
       ['bad', undefined, 0],
@@ -228,7 +228,7 @@ describe('a one-shot run without a state directory', () => {
     return files.reboot('all');
   }
 
-  it('keeps the copy for the next run if the disk has no space for a restore', async () => {
+  test('keeps the copy for the next run if the disk has no space for a restore', async () => {
     const files = host('old');
     files.fail = (step, path) =>
       files.text('/out/x') === 'bad' && ['create', 'overwrite'].includes(step)
@@ -247,7 +247,7 @@ describe('a one-shot run without a state directory', () => {
     ]);
   });
 
-  it('takes a file that was repaired by hand after the interruption for the previous one', async () => {
+  test('takes a file that was repaired by hand after the interruption for the previous one', async () => {
     const files = await killedAfterSwap();
     files.put('/out/x', 'fix');
     expect([await run(files, 'bad'), files.text('/out/x'), files.paths('/out')]).toEqual([
@@ -257,7 +257,7 @@ describe('a one-shot run without a state directory', () => {
     ]);
   });
 
-  it('reloads nothing for a copy that it may not read', async () => {
+  test('reloads nothing for a copy that it may not read', async () => {
     const files = host('old');
     files.put('/out/.x.00000002cafe000~', '');
     files.fail = (step, path) =>
@@ -266,7 +266,7 @@ describe('a one-shot run without a state directory', () => {
     expect([await run(files, 'old', loaded), loaded]).toEqual([true, []]);
   });
 
-  it('restores no copy that another account has planted, and fails', async () => {
+  test('restores no copy that another account has planted, and fails', async () => {
     const files = await killedAfterSwap();
     Object.assign(files.inode(files.paths('/out')[0] ?? '') ?? {}, { uid: 1000 });
     expect([await run(files, 'bad'), files.text('/out/x')]).toEqual([false, 'bad']);

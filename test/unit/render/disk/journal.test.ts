@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { MemoryFiles } from '../scenarios/support/memory-files.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
@@ -32,7 +32,7 @@ async function startWithoutKeys(files: MemoryFiles, ...resources: readonly Resou
 describe('a journal that an earlier process has left, even without keys,', () => {
   const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
 
-  it.each([
+  test.each([
     ['a file', resource('x', SETTINGS)],
     ['an item', resource('x', { ...SETTINGS, dest: '/out/{{name}}', forEach })],
   ])('is resumed for %s, which stays pending', async (_what, declared) => {
@@ -44,7 +44,7 @@ describe('a journal that an earlier process has left, even without keys,', () =>
     ]);
   });
 
-  it('is rolled back if the file has moved to another group, which then reloads', async () => {
+  test('is rolled back if the file has moved to another group, which then reloads', async () => {
     const rig = await startWithoutKeys(
       await killed(resource('x', SETTINGS)),
       resource('x', { reloadCmd: 'other' }),
@@ -52,7 +52,7 @@ describe('a journal that an earlier process has left, even without keys,', () =>
     expect([rig.out('x'), rig.commands]).toEqual(['old\nline', ['other']]);
   });
 
-  it('is deleted if its files are no longer declared', async () => {
+  test('is deleted if its files are no longer declared', async () => {
     const rig = await startWithoutKeys(await killed(resource('x', SETTINGS)));
     expect([rig.out('x'), rig.commands]).toEqual(['new', []]);
   });
@@ -63,7 +63,7 @@ describe('a journal that an earlier process has left, even without keys,', () =>
   };
   const misspell = (text: string): string => text.replace('old\nline', 'odd\nline');
 
-  it.each([
+  test.each([
     ['is cut short', (text: string) => text.slice(0, -1)],
     ['has another previous file', misspell],
     ['has another path', (text: string) => text.replace('"path":"/out/x"', '"path":"/out/y"')],
@@ -75,14 +75,14 @@ describe('a journal that an earlier process has left, even without keys,', () =>
     expect(rig.log.join()).toContain('a journal is damaged');
   });
 
-  it('restores the file if its copy is damaged', async () => {
+  test('restores the file if its copy is damaged', async () => {
     const files = await killed(resource('x', SETTINGS));
     damage(files, files.paths('/state/previous'), misspell);
     const rig = await startWithoutKeys(files, resource('x', { reloadCmd: 'other' }));
     expect(rig.out('x')).toBe('old\nline');
   });
 
-  it('leaves a file that has to pass its verification if both are damaged', async () => {
+  test('leaves a file that has to pass its verification if both are damaged', async () => {
     const files = await killed(resource('x', SETTINGS));
     damage(files, journals(files), misspell);
     damage(files, files.paths('/state/previous'), misspell);

@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { HostLocks } from '../../../../src/render/disk/locks.js';
 import { type OnceSettings, renderOnce } from '../../../../src/render/once.js';
 import { DIRECTORY_LOCKED } from '../../../support/messages.js';
@@ -26,7 +26,7 @@ function rigOf(holders: Map<string, number>, files?: MemoryFiles): Rig {
 }
 
 describe('a daemon', () => {
-  it('refuses a state directory that is in use, and leaves it alone', async () => {
+  test('refuses a state directory that is in use, and leaves it alone', async () => {
     const rig = rigOf(new Map([['/state', OTHER]]));
     rig.files.put('/state/a.tmp', '');
     await expect(rig.renderer.start()).rejects.toThrow(
@@ -35,7 +35,7 @@ describe('a daemon', () => {
     expect(rig.files.paths('/state')).toEqual(['/state/a.tmp']);
   });
 
-  it('reports a destination that is in use, renders the others, and takes it over once it is free', async () => {
+  test('reports a destination that is in use, renders the others, and takes it over once it is free', async () => {
     const holders = new Map([['/out/x', OTHER]]);
     const rig = await rigOf(holders).start(...RESOURCES);
     expect([rig.out('x'), rig.out('y'), rig.status('x').state]).toEqual([undefined, '1', 'failed']);
@@ -45,7 +45,7 @@ describe('a daemon', () => {
     expect([rig.out('x'), rig.status('x').state]).toEqual(['1', 'up_to_date']);
   });
 
-  it('releases a destination that is no longer declared', async () => {
+  test('releases a destination that is no longer declared', async () => {
     const holders = new Map<string, number>();
     const rig = await rigOf(holders).start(...RESOURCES);
     await rig.configure(resource('y'));
@@ -53,7 +53,7 @@ describe('a daemon', () => {
     expect([...holders.keys()]).toEqual(['/state', '/out/y']);
   });
 
-  it('finishes a journal only once it has the lock', async () => {
+  test('finishes a journal only once it has the lock', async () => {
     const killed = await rigOf(new Map()).start(...RESOURCES);
     killed.onRun = () => (killed.files.crashAt = 0);
     killed.source.put({ '/a': 'bad' });
@@ -79,7 +79,7 @@ describe('a one-shot run', () => {
     return { result };
   }
 
-  it.each(['/state', '/out/y'])(
+  test.each(['/state', '/out/y'])(
     'waits for %s without holding a destination, and releases all',
     async (path) => {
       const holders = new Map([[path, OTHER]]);
@@ -92,7 +92,7 @@ describe('a one-shot run', () => {
     },
   );
 
-  it('fails for a destination that stays in use, and renders the others', async () => {
+  test('fails for a destination that stays in use, and renders the others', async () => {
     const rig = rigOf(new Map([['/out/y', OTHER]]));
     const { result } = await waiting(rig);
     rig.clock.advance(5_000);
@@ -102,7 +102,7 @@ describe('a one-shot run', () => {
     });
   });
 
-  it('stops waiting when it is interrupted', async () => {
+  test('stops waiting when it is interrupted', async () => {
     const abort = new AbortController();
     const { result } = await waiting(rigOf(new Map([['/state', OTHER]])), { signal: abort.signal });
     abort.abort();

@@ -16,7 +16,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { MAX_OPEN_FILES, NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
@@ -33,7 +33,7 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true, force: true }));
 
 describe('NodeRenderFiles', () => {
-  it('gives each version a later second as its modification time on request, also an old copy', async () => {
+  test('gives each version a later second as its modification time on request, also an old copy', async () => {
     const [path, copy] = [join(directory, 'x'), join(directory, 'copy')];
     const attributes = { mode: 0o644, ...nobody };
     const second = async (): Promise<number> => Math.floor((await stat(path)).mtimeMs / 1000);
@@ -49,11 +49,11 @@ describe('NodeRenderFiles', () => {
   });
 
   // Like squashfs, in which a writable file may be mounted.
-  it.skipIf(process.platform !== 'linux')('accepts a file system that syncs no directories', async () => {
+  test.skipIf(process.platform !== 'linux')('accepts a file system that syncs no directories', async () => {
     await expect(files.syncDirectory('/proc')).resolves.toBeUndefined();
   });
 
-  it('keeps a bounded number of files open, however many are written at once', async () => {
+  test('keeps a bounded number of files open, however many are written at once', async () => {
     const openFiles = (): number => readdirSync('/proc/self/fd').length;
     const paths = Array.from({ length: 4 * MAX_OPEN_FILES }, (_, at) => join(directory, String(at)));
     const attributes = { mode: 0o644, ...nobody };
@@ -72,7 +72,7 @@ describe('NodeRenderFiles', () => {
     expect(most - before).toBeLessThan(2 * MAX_OPEN_FILES);
   });
 
-  it('makes a file with exactly the mode asked for, whatever the umask, and refuses a name that is taken', async () => {
+  test('makes a file with exactly the mode asked for, whatever the umask, and refuses a name that is taken', async () => {
     const path = join(directory, 'x');
     await files.create(path, { mode: 0o666, ...nobody }, Buffer.from('text'));
     expect((await stat(path)).mode & 0o7777).toBe(0o666);
@@ -83,14 +83,14 @@ describe('NodeRenderFiles', () => {
     expect(await readFile(path, 'utf8')).toBe('text');
   });
 
-  it.skipIf(process.getuid?.() !== 0)('gives a file its owner', async () => {
+  test.skipIf(process.getuid?.() !== 0)('gives a file its owner', async () => {
     const path = join(directory, 'x');
     await files.create(path, { mode: 0o640, uid: 33, gid: 44 }, Buffer.from('text'));
     expect(await stat(path)).toMatchObject({ uid: 33, gid: 44 });
     expect(await files.read(path)).toMatchObject({ uid: 33, gid: 44, mode: 0o640 });
   });
 
-  it('syncs a small file without waiting for other threads while the disk is fast, unless there are several', async () => {
+  test('syncs a small file without waiting for other threads while the disk is fast, unless there are several', async () => {
     const time = { nowMs: 0, stepMs: 0.1 };
     const monotonicMs = () => (time.nowMs += time.stepMs);
     const timed = new NodeRenderFiles(Object.assign(new NodeClock(), { monotonicMs }), silentLog);
@@ -111,7 +111,7 @@ describe('NodeRenderFiles', () => {
     expect(await endsInThisTurn(create())).toBe(false);
   });
 
-  it('reads what is there, and nothing where there is nothing', async () => {
+  test('reads what is there, and nothing where there is nothing', async () => {
     const path = join(directory, 'x');
     expect(await files.read(path)).toBeUndefined();
     await writeFile(path, 'text');
@@ -119,13 +119,13 @@ describe('NodeRenderFiles', () => {
     expect(await files.read(path)).toMatchObject({ content: Buffer.from('text'), mode: 0o604 });
   });
 
-  it('refuses a directory and a pipe in place of a file, without waiting', async () => {
+  test('refuses a directory and a pipe in place of a file, without waiting', async () => {
     await expect(files.read(directory)).rejects.toMatchObject({ code: 'EISDIR' });
     execFileSync('mkfifo', [join(directory, 'pipe')]);
     await expect(files.read(join(directory, 'pipe'))).rejects.toMatchObject({ code: 'EISDIR' });
   });
 
-  it('writes through without changing the inode, shorter texts too', async () => {
+  test('writes through without changing the inode, shorter texts too', async () => {
     const path = join(directory, 'x');
     await writeFile(path, 'a long text');
     const { ino } = await stat(path);
@@ -134,7 +134,7 @@ describe('NodeRenderFiles', () => {
     expect(await stat(path)).toMatchObject({ ino, mode: 0o100600 });
   });
 
-  it('follows links: of directories, of the file itself, and to a file yet to be made', async () => {
+  test('follows links: of directories, of the file itself, and to a file yet to be made', async () => {
     await mkdir(join(directory, 'real'));
     await symlink('real', join(directory, 'link'));
     expect(await files.resolve(join(directory, 'link/new'))).toBe(join(directory, 'real/new'));
@@ -143,14 +143,14 @@ describe('NodeRenderFiles', () => {
     expect((await lstat(join(directory, 'real/dangling'))).isSymbolicLink()).toBe(true);
   });
 
-  it('says so where the directory is missing or links go round', async () => {
+  test('says so where the directory is missing or links go round', async () => {
     await expect(files.resolve(join(directory, 'no/x'))).rejects.toMatchObject({ code: 'ENOENT' });
     await symlink('b', join(directory, 'a'));
     await symlink('a', join(directory, 'b'));
     await expect(files.resolve(join(directory, 'a'))).rejects.toMatchObject({ code: 'ELOOP' });
   });
 
-  it('lists nothing and removes nothing where nothing is, and makes directories all the way', async () => {
+  test('lists nothing and removes nothing where nothing is, and makes directories all the way', async () => {
     expect(await files.list(join(directory, 'a/b'))).toEqual([]);
     await files.remove(join(directory, 'a/b/c'));
     await files.makeDirectory(join(directory, 'a/b'), 0o700);
@@ -158,7 +158,7 @@ describe('NodeRenderFiles', () => {
     expect(await readdir(join(directory, 'a'))).toEqual(['b']);
   });
 
-  it('reports which processes run, and takes no number for a group or for all of them', () => {
+  test('reports which processes run, and takes no number for a group or for all of them', () => {
     expect(files.process).toBe(process.pid);
     expect([process.pid, process.ppid].map((pid) => files.isRunning(pid))).toEqual([true, true]);
     const { pid } = spawnSync('true');
@@ -170,7 +170,7 @@ describe('NodeRenderFiles', () => {
     ]);
   });
 
-  it('returns another version after every change', async () => {
+  test('returns another version after every change', async () => {
     const path = join(directory, 'x');
     const seen = new Set([await files.version(path)]);
     await writeFile(path, 'a');
@@ -182,14 +182,14 @@ describe('NodeRenderFiles', () => {
     expect(seen.size).toBe(4);
   });
 
-  it('has the version "missing" only for a file that is known not to exist', async () => {
+  test('has the version "missing" only for a file that is known not to exist', async () => {
     await writeFile(join(directory, 'file'), '');
     await symlink('loop', join(directory, 'loop'));
     const versions = ['none', 'file/none', 'loop'].map((name) => files.version(join(directory, name)));
     expect(await Promise.all(versions)).toEqual(['missing', 'missing', 'unknown']);
   });
 
-  it('knows from where files can be renamed: not from another file system, nor by way of another mount', async () => {
+  test('knows from where files can be renamed: not from another file system, nor by way of another mount', async () => {
     await mkdir(join(directory, 'a'));
     await mkdir(join(directory, 'b'));
     expect(await files.canRename(join(directory, 'a'), join(directory, 'b'))).toBe(true);

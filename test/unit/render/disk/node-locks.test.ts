@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { IDENTIFY, NodeLocks } from '../../../../src/render/disk/node-locks.js';
 
@@ -30,7 +30,7 @@ function locksIn(lockDirectory: string): number {
   return new Set(lines.filter((line) => pattern.test(line)).map((line) => line.split(' ').at(-1))).size;
 }
 
-it('identifies a file through links, even if it or its directory is missing', async () => {
+test('identifies a file through links, even if it or its directory is missing', async () => {
   mkdirSync(at('real'));
   symlinkSync('real', at('link'));
   symlinkSync('real/a', at('b'));
@@ -41,7 +41,7 @@ it('identifies a file through links, even if it or its directory is missing', as
   expect(await identities('real/a', 'real/b', 'a', 'real/new/a')).toBe(4);
 });
 
-it('keeps a lock until the last path that leads to the file is unlocked', async () => {
+test('keeps a lock until the last path that leads to the file is unlocked', async () => {
   symlinkSync('a', at('b'));
   const locks = new NodeLocks(silentLog, [at('lock')]);
   for (const name of ['a', 'a', 'b', 'c']) await locks.lock(at(name));
@@ -53,7 +53,7 @@ it('keeps a lock until the last path that leads to the file is unlocked', async 
   expect(locksIn(at('lock'))).toBe(0);
 });
 
-it('uses no lock directory that others can open or redirect, and warns if that leaves none', async () => {
+test('uses no lock directory that others can open or redirect, and warns if that leaves none', async () => {
   mkdirSync(at('open'));
   chmodSync(at('open'), 0o755);
   mkdirSync(at('target'), 0o700);
@@ -65,7 +65,7 @@ it('uses no lock directory that others can open or redirect, and warns if that l
   expect(warn).toHaveBeenCalledExactlyOnceWith({}, expect.stringContaining("destinations can't be locked"));
 });
 
-it('needs few descriptors for many locks', async () => {
+test('needs few descriptors for many locks', async () => {
   const locks = new NodeLocks(silentLog, [at('lock')]);
   const before = readdirSync('/proc/self/fd').length;
   for (let number = 0; number < 1_000; number++) await locks.lock(at(`f${number}`));

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Log } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
@@ -47,7 +47,7 @@ async function saveDue(records: Records, dest: string): Promise<void> {
 }
 
 describe('a state directory that is removed while confetd runs', () => {
-  it('is created again, with one warning', async () => {
+  test('is created again, with one warning', async () => {
     const path = join(parent, 'render');
     const records = await open(path);
     rmSync(path, { recursive: true });
@@ -57,7 +57,7 @@ describe('a state directory that is removed while confetd runs', () => {
     expect(warnings).toEqual([expect.stringContaining(`${path} was removed`)]);
   });
 
-  it('is an error if what it lies in is gone too', async () => {
+  test('is an error if what it lies in is gone too', async () => {
     const records = await open(join(parent, 'data', 'render'));
     rmSync(join(parent, 'data'), { recursive: true });
     await expect(saveDue(records, '/a')).rejects.toThrow('ENOENT');
@@ -67,7 +67,7 @@ describe('a state directory that is removed while confetd runs', () => {
 describe('a record that can’t be read', () => {
   const write = (text: string) => writeFileSync(join(parent, nameOf('/a', '.json')), text);
 
-  it.each(['{"version":', '{"version":2}', '{"version":99}', '{"version":3,"dest":"/a","item":7}'])(
+  test.each(['{"version":', '{"version":2}', '{"version":99}', '{"version":3,"dest":"/a","item":7}'])(
     'is reported by the search for items: %s',
     async (text) => {
       write(text);
@@ -79,14 +79,14 @@ describe('a record that can’t be read', () => {
     },
   );
 
-  it('in part is reported with the fields that are lost', async () => {
+  test('in part is reported with the fields that are lost', async () => {
     const fields = { applied: { revision: 'x' }, rejection: {}, accepted: true, populated: 'x' };
     write(JSON.stringify({ version: 3, ...fields }));
     expect((await loaded(await open(parent), '/a')).value.accepted).toBe(true);
     expect(warnings).toEqual([expect.stringContaining('applied.revision, rejection, populated')]);
   });
 
-  it('isn’t assumed for a failure that ends with a restart', async () => {
+  test('isn’t assumed for a failure that ends with a restart', async () => {
     write(JSON.stringify({ version: 3, loaded: { ...OUTDATED, failure: { code: 'CheckFailed' } } }));
     await loaded(await open(parent), '/a');
     expect(warnings).toEqual([]);

@@ -1,11 +1,11 @@
-import { expect, it, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { StaleFiles } from '../../../../src/render/disk/stale-files.js';
 import { MemoryFiles } from '../scenarios/support/memory-files.js';
 import { Rig, resource } from '../scenarios/support/rig.js';
 
 const A = { directory: '/out', beginning: '.a.' };
 
-it('removes only the staged files of the destination whose process has ended, or had this ID', async () => {
+test('removes only the staged files of the destination whose process has ended, or had this ID', async () => {
   const files = new MemoryFiles(['/out']);
   files.running.add(1).add(3);
   const stale = ['/out/.a.00000001cafe0000', '/out/.a.00000002cafe0000'];
@@ -18,7 +18,7 @@ it('removes only the staged files of the destination whose process has ended, or
   expect(files.paths('/out')).toEqual([...copies, ...others]);
 });
 
-it('lists a directory again after that has failed', async () => {
+test('lists a directory again after that has failed', async () => {
   const files = new MemoryFiles(['/out']);
   files.put('/out/.a.00000002cafe0000', '');
   vi.spyOn(files, 'list').mockRejectedValueOnce(new Error('EIO'));
@@ -27,7 +27,7 @@ it('lists a directory again after that has failed', async () => {
   expect(await stale.remove(A)).toHaveLength(1);
 });
 
-it('a start lists a directory once for all of its files', async () => {
+test('a start lists a directory once for all of its files', async () => {
   const rig = new Rig().template('t', 'text');
   const names = Array.from({ length: 40 }, (_, at) => `f${at}`);
   for (const name of names) rig.files.put(`/out/.${name}.00000002cafe0000`, '');

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
 import type { KeyUpdate, Pair } from '../../../../src/render/backends/source.js';
 import { MirrorView } from '../../../../src/render/desired/keys/view.js';
@@ -55,7 +55,7 @@ const BOTH: readonly Step[] = [
 
 describe('the lease guard', () => {
   // biome-ignore format: one case per line
-  it.each<[string, string, string, readonly Step[], string]>([
+  test.each<[string, string, string, readonly Step[], string]>([
     ['all expire within one TTL', TWO, '/s/*', BOTH, '/s/a /s/b'],
     ['the template uses ls', TWO, '/s/', BOTH, '/s/a /s/b'],
     ['a key without a lease is left', `${TWO} /s/static`, '/s/*', BOTH, '/s/a /s/b'],
@@ -91,7 +91,7 @@ describe('the lease guard', () => {
   });
 
   // biome-ignore format: one case per line
-  it.each<[string, string[], string, readonly Step[], string]>([
+  test.each<[string, string[], string, readonly Step[], string]>([
     ['nothing', [], TWO, BOTH, ''],
     ['their directory', ['/t', '/s'], TWO, BOTH, '/s/a /s/b'],
     ['another directory', ['/t', '/ss'], TWO, BOTH, ''],
@@ -103,7 +103,7 @@ describe('the lease guard', () => {
     expect(kept(run(keys, [reader('/*/*', '/f', '', keepExpired)], steps))).toBe(expected);
   });
 
-  it('guards only the files that list the directory, each until it is accepted', () => {
+  test('guards only the files that list the directory, each until it is accepted', () => {
     const readers = [reader('/s/*', '/f'), reader('/*', '/prefixed', '/s'), reader('/t/*', '/other')];
     const guard = run(TWO, readers, BOTH);
     expect(guard.outages).toMatchObject([{ directory: '/s', dests: new Set(['/f', '/prefixed']) }]);
@@ -113,7 +113,7 @@ describe('the lease guard', () => {
     expect(guard.outages).toEqual([]);
   });
 
-  it('ends an outage only for the files that the new key affects', () => {
+  test('ends an outage only for the files that the new key affects', () => {
     const guard = run(
       TWO,
       [reader('/s/*', '/f'), reader('/s/', '/g')],
@@ -122,7 +122,7 @@ describe('the lease guard', () => {
     expect(guard.outages).toMatchObject([{ dests: new Set(['/f']) }]);
   });
 
-  it.each([
+  test.each([
     ['still lacks the keys', 'c1', '/t/a@1', '/s/a /s/b'],
     ['has one of them', 'c1', '/s/a@5', ''],
     ['is of another store', 'c2', '/t/a@1', ''],
@@ -132,7 +132,7 @@ describe('the lease guard', () => {
     expect(kept(guard)).toBe(expected);
   });
 
-  it('keeps the last 1,000 keys of a large directory', () => {
+  test('keeps the last 1,000 keys of a large directory', () => {
     const keys = Array.from({ length: 1_500 }, (_, index) => `/s/${index}`);
     const steps = keys.map((key): Step => ['expire', 0, key]);
     const guard = run(keys.map((key) => `${key}@${key}`).join(' '), [reader('/s/*')], steps);

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { EventQueue } from '../../../../src/render/hooks/event-queue.js';
 import { put } from './events.js';
 
 describe('EventQueue', () => {
   const limits = { maxEvents: 4, maxBytes: 10_000, maxKeys: 6 };
 
-  it('always keeps the last change of each key, in order, until there are too many keys', () => {
+  test('always keeps the last change of each key, in order, until there are too many keys', () => {
     fc.assert(
       fc.property(
         fc.array(fc.constantFrom('/a', '/b', '/c', '/d', '/e', '/f'), { minLength: 1, maxLength: 60 }),
@@ -29,7 +29,7 @@ describe('EventQueue', () => {
     );
   });
 
-  it('holds a bounded number of keys and bytes, and reports a gap for the rest', () => {
+  test('holds a bounded number of keys and bytes, and reports a gap for the rest', () => {
     const queue = new EventQueue(limits);
     for (let at = 0; at < 1000; at++) queue.add({ revision: at, events: [put(`/k${at}`, at)] });
     const many = queue.drain();

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type HookInput, hookEnvironment, toJsonLines } from '../../../../src/render/hooks/input.js';
 import { put } from './events.js';
 
@@ -9,7 +9,7 @@ describe('the environment of a run', () => {
     events: [{ ...put(key, 1, value), createRevision: 1 }],
   });
 
-  it('contains the raw value, up to 64 KiB', () => {
+  test('contains the raw value, up to 64 KiB', () => {
     const value = 'é'.repeat(32 * 1024);
     expect(hookEnvironment(input(value)).ETCD_WATCH_VALUE).toBe(value);
     expect(hookEnvironment(input(`${value}x`))).not.toHaveProperty('ETCD_WATCH_VALUE');
@@ -17,7 +17,7 @@ describe('the environment of a run', () => {
     expect(hookEnvironment(input('v', '/a\0'))).not.toHaveProperty('ETCD_WATCH_KEY');
   });
 
-  it('leaves values that don’t fit into a variable to standard input', () => {
+  test('leaves values that don’t fit into a variable to standard input', () => {
     expect(JSON.parse([...toJsonLines(input('a\0b'))].join(''))).toEqual({
       type: 'put',
       action: 'set',
@@ -29,7 +29,7 @@ describe('the environment of a run', () => {
   });
 });
 
-it('standard input is encoded one event at a time', () => {
+test('standard input is encoded one event at a time', () => {
   const unread = {
     ...put('/b'),
     get value(): string {

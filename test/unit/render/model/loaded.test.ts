@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import {
   afterObservation,
   afterReload,
@@ -18,7 +18,7 @@ const [untouched, touched, edited]: readonly [DiskState, DiskState, DiskState] =
 ];
 
 // biome-ignore format: one case per line
-it.each<[string, Loaded | undefined, DiskState, string, Loaded, boolean]>([
+test.each<[string, Loaded | undefined, DiskState, string, Loaded, boolean]>([
   ['nothing has happened', KNOWN, untouched, 'g1', KNOWN, false],
   ['a log rotation has reloaded the service', KNOWN, untouched, 'g2', { ...KNOWN, generation: 'g2' }, false],
   ['the file was touched', KNOWN, touched, 'g1', KNOWN, false],
@@ -36,7 +36,7 @@ const DISTURBED = { ...OUTDATED, wasDisturbed: true };
 const KNOWN_NOW: Loaded = { is: 'Known', stat: '2', generation: 'g2' };
 
 // biome-ignore format: one case per line
-it.each<[string, Loaded, DiskState | undefined, DiskState | undefined, boolean, Loaded]>([
+test.each<[string, Loaded, DiskState | undefined, DiskState | undefined, boolean, Loaded]>([
   ['nothing else', OUTDATED, touched, touched, false, KNOWN_NOW],
   ['an edit', OUTDATED, untouched, edited, false, UNKNOWN],
   ['the end of an edit', OUTDATED, edited, touched, true, DISTURBED],

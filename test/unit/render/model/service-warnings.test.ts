@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   causesOf,
   type FoundWarning,
@@ -22,32 +22,32 @@ const a = { dest: '/a', content: Buffer.from('x') };
 const b = { dest: '/b', content: Buffer.from('y') };
 
 describe('newWarnings', () => {
-  it('returns the warnings that the previous output had less often, whichever file they name', () => {
+  test('returns the warnings that the previous output had less often, whichever file they name', () => {
     const previous = new Map(Object.entries({ old: 1, repeated: 1, rarer: 2 }));
     const fresh = [warning('repeated', { count: 2 }), warning('new', { path: '/other' })];
     const found = [warning('old', { path: '/a' }), warning('rarer'), ...fresh];
     expect(newWarnings(found, previous, [a])).toEqual(fresh);
   });
 
-  it('without a previous output, returns only the warnings that name a changed file, and those of confetd', () => {
+  test('without a previous output, returns only the warnings that name a changed file, and those of confetd', () => {
     const fresh = [warning('named', { path: '/enabled/a' }), warning('own', { isOwn: true })];
     expect(
       newWarnings([warning('other', { path: '/other' }), warning('any'), ...fresh], undefined, [a]),
     ).toEqual(fresh);
   });
 
-  it('returns none if no file has changed', () => {
+  test('returns none if no file has changed', () => {
     expect(newWarnings([warning('w')], undefined, [])).toEqual([]);
     expect(newWarnings([warning('w')], new Map(), [])).toEqual([]);
   });
 
-  it('returns a bounded number', () => {
+  test('returns a bounded number', () => {
     const found = Array.from({ length: 100 }, (_, index) => warning(`w${index}`));
     expect(newWarnings(found, new Map(), [a])).toHaveLength(MAX_NEW_WARNINGS);
   });
 });
 
-it('the causes of a warning are the files that it names or quotes, or else all changed ones', () => {
+test('the causes of a warning are the files that it names or quotes, or else all changed ones', () => {
   expect(causesOf(warning('named', { path: '/a' }), [a, b])).toEqual([a]);
   expect(causesOf(warning('quoted', { quoted: ['y'] }), [a, b])).toEqual([b]);
   expect(causesOf(warning('any'), [a, b])).toEqual([a, b]);
@@ -58,13 +58,13 @@ const shown = (keys: Record<string, string>): ShownWarning => ({
   keys: Object.entries(keys).map(([name, sha256]) => ({ name, sha256 })),
 });
 
-it('a warning remains while the content, or one of its keys, is as it was', () => {
+test('a warning remains while the content, or one of its keys, is as it was', () => {
   const warnings = [shown({}), shown({ '/a': 'old' }), shown({ '/a': 'old', '/b': 'same' })];
   expect(remainingWarnings(warnings, 'content', () => 'same', [])).toEqual(warnings);
   expect(remainingWarnings(warnings, 'other', () => 'same', [])).toEqual([shown({ '/b': 'same' })]);
 });
 
-it.each([
+test.each([
   [{ '/a': 'value' }, true, true],
   [{ '/other': 'value' }, false, false],
   [{}, true, true],

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { History, Snapshot } from '../../../../src/render/backends/source.js';
 import {
   changedKeys,
@@ -15,7 +15,7 @@ const snapshot = (revision: number, pairs: Readonly<Record<string, number>>): Sn
 });
 
 describe('changed keys', () => {
-  it('include those that were put or deleted, and no others', () => {
+  test('include those that were put or deleted, and no others', () => {
     const before = snapshot(5, { '/kept': 2, '/put': 3, '/gone': 4 });
     const after = snapshot(9, { '/kept': 2, '/put': 7, '/new': 8 });
     expect(changedKeys(before, after)).toEqual([
@@ -25,7 +25,7 @@ describe('changed keys', () => {
     ]);
   });
 
-  it('get the revisions of at most 100 deletions looked up', async () => {
+  test('get the revisions of at most 100 deletions looked up', async () => {
     const many = Object.fromEntries(
       Array.from({ length: 120 }, (_, n) => [`/${String(n).padStart(3, '0')}`, 2]),
     );
@@ -46,7 +46,7 @@ describe('changed keys', () => {
     expect(result.at(-1)).toEqual({ key: '/new', type: 'put', revision: 8 });
   });
 
-  it('require a source with a history', () => {
+  test('require a source with a history', () => {
     expect(() => requireHistory(sourceOf({}), '--between')).toThrow(
       `--between ${NEEDS_REVISIONS}, and manual has none: use etcdv3 or embedded`,
     );

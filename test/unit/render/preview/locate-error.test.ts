@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { locateError } from '../../../../src/render/preview/locate-error.js';
 
 const resource = {
@@ -7,7 +7,7 @@ const resource = {
 };
 
 describe('locateError', () => {
-  it.each([
+  test.each([
     ['a partial', { file: '/c/templates/p.hbs', line: 4, column: 2 }, '/c/templates/p.hbs', 4, 2],
     ['a Go template', { file: 'a.tmpl', line: 2, column: 5 }, '/c/templates/a.tmpl', 2, 5],
     [
@@ -28,13 +28,13 @@ describe('locateError', () => {
     });
   });
 
-  it('doesn’t repeat the position', () => {
+  test('doesn’t repeat the position', () => {
     const position = { file: '/c/p.hbs', line: 4, column: 2 };
     expect(locateError('/c/p.hbs:4:2: wrong', position, resource).message).toBe('wrong');
     expect(locateError('/c/conf.d/a.toml:3: wrong', undefined, resource).message).toBe('wrong');
   });
 
-  it('takes no position from the text, which may come from a key', () => {
+  test('takes no position from the text, which may come from a key', () => {
     const message = '/etc/other:7:1: template: a.tmpl:9: wrong';
     expect(locateError(message, undefined, resource)).toMatchObject({ ...resource.position, message });
   });

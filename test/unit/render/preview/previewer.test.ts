@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Activity } from '../../../../src/render/model/events.js';
 import { describeReason } from '../../../../src/render/model/index.js';
@@ -44,7 +44,7 @@ const FOR_EACH = {
 } as const;
 
 describe('a preview', () => {
-  it('renders like the engine, but writes nothing and runs no command', async () => {
+  test('renders like the engine, but writes nothing and runs no command', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/sites/x': 'X', '/sites/y': 'Y' }, 5) })
       .template('app', '$/a @rev')
       .template('site', '#NAME');
@@ -67,7 +67,7 @@ describe('a preview', () => {
     expect(rig.out('app')).toBe('old');
   });
 
-  it('reports how many files it renders, and which one is in progress', async () => {
+  test('reports how many files it renders, and which one is in progress', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }, 5) })
       .template('app', '$/a')
       .template('web', '#WEB');
@@ -84,7 +84,7 @@ describe('a preview', () => {
     ]);
   });
 
-  it('shows why a guard blocks a file, together with its content', async () => {
+  test('shows why a guard blocks a file, together with its content', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/empty': ' ' }) })
       .template('few', '$/a')
       .template('empty', '$/empty')
@@ -104,7 +104,7 @@ describe('a preview', () => {
     ]);
   });
 
-  it('blocks a group’s files if another one fails, even one that wasn’t selected', async () => {
+  test('blocks a group’s files if another one fails, even one that wasn’t selected', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/none');
     const group = [resource('x', { groupName: 'g/1' }), resource('y', { groupName: 'g/1' })];
     const { files } = await preview(rig, group, { only: '/out/x' });
@@ -115,7 +115,7 @@ describe('a preview', () => {
     expect(texts(ungrouped)).toEqual([['/out/x', '1', '', '']]);
   });
 
-  it('rejects two items that claim one file, like the engine', async () => {
+  test('rejects two items that claim one file, like the engine', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/app': 'X' }) })
       .template('s', '#NAME')
       .template('t', 'text');
@@ -127,7 +127,7 @@ describe('a preview', () => {
     expect(errors).toEqual([expect.stringContaining('dest /out/app is claimed by t too: it is left out')]);
   });
 
-  it('reads from the state directory which files would be removed, and which are paused', async () => {
+  test('reads from the state directory which files would be removed, and which are paused', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/x': 'X', '/sites/y': 'Y' }, 5) }).template('s', '#NAME');
     const declared = resource('s', { dest: '/out/{{name}}', forEach: FOR_EACH.for_each, minEntries: 1 });
     await rig.start(declared);
@@ -152,7 +152,7 @@ describe('a preview', () => {
     expect(rig.out('y')).toBe('y');
   });
 
-  it('resolves DNS names, like the engine', async () => {
+  test('resolves DNS names, like the engine', async () => {
     const rig = new Rig({ source: sourceOf({}) }).template('x', '!db');
     rig.resolve = () => Promise.resolve(['10.0.0.1']);
     const { files } = await preview(rig, [resource('x')]);
@@ -169,7 +169,7 @@ describe('compareWithDisk', () => {
   };
   const createRig = (): Rig => new Rig({ source: sourceOf({ '/a': '1\n' }) }).template('x', '$/a');
 
-  it('shows a new file with its mode', async () => {
+  test('shows a new file with its mode', async () => {
     expect(await compare(createRig())).toMatchObject({
       status: 'would change',
       attributes: ['is new, mode 0644'],
@@ -177,7 +177,7 @@ describe('compareWithDisk', () => {
     });
   });
 
-  it('shows changes of the mode, owner and group', async () => {
+  test('shows changes of the mode, owner and group', async () => {
     const rig = createRig();
     rig.files.put('/out/x', '1\n', 0o640);
     expect(await compare(rig)).toMatchObject({ status: 'up to date', attributes: [], diff: '' });
@@ -188,7 +188,7 @@ describe('compareWithDisk', () => {
     });
   });
 
-  it('fails if the directory is missing, like the engine', async () => {
+  test('fails if the directory is missing, like the engine', async () => {
     expect(await compare(createRig(), { dest: '/none/x' })).toMatchObject({
       status: 'failed',
       problem: { reason: { detail: expect.stringContaining('the directory /none of dest /none/x doesn') } },
@@ -197,7 +197,7 @@ describe('compareWithDisk', () => {
 });
 
 describe('compareRevisions', () => {
-  it('lists only the changed keys that the file depends on', async () => {
+  test('lists only the changed keys that the file depends on', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }, 4) }).template('x', '$/a');
     const [before] = (await preview(rig, [resource('x')], { disk: false })).files;
     rig.source.put({ '/a': '2', '/b': '2' });
@@ -211,7 +211,7 @@ describe('compareRevisions', () => {
     expect(compareRevisions(undefined, undefined, [], options)).toBeUndefined();
   });
 
-  it('lists at most ten keys', async () => {
+  test('lists at most ten keys', async () => {
     const rig = new Rig({ source: sourceOf({}) }).template('x', '*/k/*');
     const [file] = (await preview(rig, [resource('x')], { disk: false })).files;
     const changes = Array.from(
@@ -222,7 +222,7 @@ describe('compareRevisions', () => {
     expect([difference?.keys.length, difference?.moreKeys]).toEqual([10, 2]);
   });
 
-  it('shows a file that is new, removed, or failed at one of the revisions', async () => {
+  test('shows a file that is new, removed, or failed at one of the revisions', async () => {
     const rig = new Rig({ source: sourceOf({}) }).template('x', '$/a');
     const [failed] = (await preview(rig, [resource('x')], { disk: false })).files;
     rig.source.put({ '/a': '' });
@@ -245,7 +245,7 @@ describe('compareRevisions', () => {
 });
 
 describe('a read-only file system', () => {
-  it('allows reads, and rejects every write', async () => {
+  test('allows reads, and rejects every write', async () => {
     const memory = new MemoryFiles(['/d']);
     memory.put('/d/x', 'text');
     const files = readOnly(memory);

@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { goReferences } from '../../../../src/render/preview/go-references.js';
 import { handlebarsReferences } from '../../../../src/render/preview/handlebars-references.js';
 import { checkKeyPath, checkReference } from '../../../../src/render/preview/references.js';
 import { ADD_SLASH, NEVER_MATCHES, OUTSIDE_KEYS } from '../../../support/messages.js';
 
 describe('literal keys of a template', () => {
-  it('.tmpl: as an argument of a function, or piped into it, at any depth', () => {
+  test('.tmpl: as an argument of a function, or piped into it, at any depth', () => {
     const text =
       '{{getv "/a"}}\n{{range gets "/b/*"}}{{if exists (printf "/c")}}{{else}}{{ "/d" | getv | toUpper }}{{end}}{{end}}\n{{define "t"}}{{with (ls `/e`)}}{{end}}{{end}}{{$x := getvs "/f"}}{{get .}}';
     const { keys, undefinedTemplates } = goReferences(text, 'a.tmpl');
@@ -20,12 +20,12 @@ describe('literal keys of a template', () => {
     expect(undefinedTemplates).toEqual([]);
   });
 
-  it('.tmpl: a template that the file doesn’t define', () => {
+  test('.tmpl: a template that the file doesn’t define', () => {
     const text = '{{define "here"}}{{end}}{{template "here"}}\n{{block "b" .}}{{template "gone" .}}{{end}}';
     expect(goReferences(text, 'a.tmpl').undefinedTemplates).toEqual([{ name: 'gone', line: 2, column: 26 }]);
   });
 
-  it('.hbs: in mustaches, blocks, arguments and partials’ values', () => {
+  test('.hbs: in mustaches, blocks, arguments and partials’ values', () => {
     const text =
       '{{getv "/a"}}\n{{#gets "/b/*"}}{{key}}{{else}}{{#each (ls "/c") as |x|}}{{x}}{{/each}}{{/gets}}\n{{> p x=(getv "/d" "e")}}{{getv (printf "/f")}}';
     expect(
@@ -44,18 +44,18 @@ describe('a literal key', () => {
   const check = (name: string, key: string, resource = restricted) =>
     checkReference({ name, key, line: 1, column: 1 }, resource);
 
-  it('that a name in Handlebars stands for must be visible, or a directory above what is', () => {
+  test('that a name in Handlebars stands for must be visible, or a directory above what is', () => {
     const problems = (key: string) =>
       checkKeyPath({ file: 'a.hbs', line: 1, column: 1, text: 'x', key }, restricted);
     expect(['/app/x', '/sites'].flatMap(problems)).toEqual([]);
     expect(problems('/site')[0]?.message).toContain(`x ${NEVER_MATCHES}: /p/site lies outside`);
   });
 
-  it('with braces in it is a warning', () => {
+  test('with braces in it is a warning', () => {
     expect(check('gets', '/app/{{.}}/*')?.message).toContain('write (printf "/app/%s/*" .)');
   });
 
-  it.each([
+  test.each([
     ['getv', '/app'],
     ['exists', '/app/x/y'],
     ['gets', '/app/*'],
@@ -72,7 +72,7 @@ describe('a literal key', () => {
     expect(check(name, key)).toBeUndefined();
   });
 
-  it.each([
+  test.each([
     ['getv', '/application'],
     ['getv', '/'],
     ['get', '/sites'],
@@ -86,7 +86,7 @@ describe('a literal key', () => {
     });
   });
 
-  it('without a leading slash is a warning, and an invalid pattern is an error', () => {
+  test('without a leading slash is a warning, and an invalid pattern is an error', () => {
     expect(check('getv', 'app/x')?.message).toContain(ADD_SLASH);
     expect(check('gets', '/app/[')).toMatchObject({
       severity: 'error',
@@ -94,14 +94,14 @@ describe('a literal key', () => {
     });
   });
 
-  it('with ** in a pattern is a warning that names tree', () => {
+  test('with ** in a pattern is a warning that names tree', () => {
     expect(check('gets', '/app/**')).toEqual({
       severity: 'warning',
       message: expect.stringContaining('use tree'),
     });
   });
 
-  it('is always accepted for a resource that sees all keys', () => {
+  test('is always accepted for a resource that sees all keys', () => {
     const everything = { name: 'r', prefix: '', subtrees: [''] };
     expect(check('getv', '/x', everything)).toBeUndefined();
     expect(check('getv', '/', everything)).toBeUndefined();

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { selectResources } from '../../../../src/render/preview/selection.js';
 import { NO_RESOURCES, UNKNOWN_SELECTOR } from '../../../support/messages.js';
 import { resource } from '../scenarios/support/rig.js';
@@ -20,11 +20,11 @@ const selected = (...selectors: string[]): string[] =>
   all.filter(selectResources(selectors, all, '/out')).map(({ dest }) => dest);
 
 describe('selectResources', () => {
-  it('selects everything without selectors', () => {
+  test('selects everything without selectors', () => {
     expect(selected()).toEqual(['/out/x', '/out/a', '/out/m2', '/out/n']);
   });
 
-  it.each([
+  test.each([
     ['a destination', '/out/x', ['/out/x']],
     ['a destination relative to the working directory', 'a', ['/out/a']],
     ['a resource’s name', 'sites', ['/out/a']],
@@ -35,7 +35,7 @@ describe('selectResources', () => {
     expect(selected(selector)).toEqual(expected);
   });
 
-  it('rejects a selector that matches nothing, and lists the candidates', () => {
+  test('rejects a selector that matches nothing, and lists the candidates', () => {
     expect(() => selected('x', 'nope')).toThrow(
       new RegExp(
         String.raw`^nope ${UNKNOWN_SELECTOR} conf\.d: expected one of /out/x \(x\.toml\), /out/a \(sites\.toml\)`,

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Activator } from '../../../../src/render/reconcile/commands/activator.js';
 import { Checker } from '../../../../src/render/reconcile/commands/checker.js';
 import { FileTransaction } from '../../../../src/render/reconcile/file-transaction.js';
@@ -21,7 +21,7 @@ const STEPS: readonly (readonly [string, (rig: Rig) => unknown, readonly string[
 ];
 
 describe.each(STEPS)('an unexpected error in the step %s', (_step, fail, loads) => {
-  it('leaves the previous file, fails the wait, and is retried', async () => {
+  test('leaves the previous file, fails the wait, and is retried', async () => {
     const rig = await started();
     await rig.advance(60_000);
     rig.service.applied.length = 0;
@@ -47,7 +47,7 @@ describe.each([
   ['the rollback', 'rollBack', 'bad', 'blocked'],
   ['the end of the journal', 'end', '2', 'failed'],
 ] as const)('a failure of %s', (_what, method, value, state) => {
-  it('stalls the group, and is repeated with a backoff until it succeeds', async () => {
+  test('stalls the group, and is repeated with a backoff until it succeeds', async () => {
     const rig = await started();
     await rig.advance(60_000);
     const failing = vi.spyOn(FileTransaction.prototype, method).mockRejectedValue(ERROR);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
@@ -25,7 +25,7 @@ describe.each<[string, Partial<Resource>]>([
     return rig;
   }
 
-  it('applies a change before it has compared the other files', async () => {
+  test('applies a change before it has compared the other files', async () => {
     const rig = await restarting();
     const renders = (): number => rig.statuses().filter((file) => file.renders > 0).length;
     while (renders() === 0) await rig.clock.yield();
@@ -38,7 +38,7 @@ describe.each<[string, Partial<Resource>]>([
     ]);
   });
 
-  it('reloads once for all that has changed meanwhile', async () => {
+  test('reloads once for all that has changed meanwhile', async () => {
     const rig = await restarting({ '/s/100/port': '2', '/s/900/port': '2' });
     await rig.renderer.idle();
     expect([rig.out('100'), rig.out('900'), rig.commands]).toEqual([
@@ -49,7 +49,7 @@ describe.each<[string, Partial<Resource>]>([
   });
 });
 
-it('a group that hangs delays neither a new conf.d nor other groups, and gets its own part afterwards', async () => {
+test('a group that hangs delays neither a new conf.d nor other groups, and gets its own part afterwards', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
   await rig.start(resource('x', { reloadCmd: 'hangs' }), resource('y'));
   let end = (): void => {};
@@ -64,7 +64,7 @@ it('a group that hangs delays neither a new conf.d nor other groups, and gets it
   expect(rig.out('x')).toBe('new 2');
 });
 
-it('a file that is removed from conf.d while its reconcile ends is gone afterwards', async () => {
+test('a file that is removed from conf.d while its reconcile ends is gone afterwards', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
   const y = resource('y', { groupName: 'g', checkCmd: 'check' });
   await rig.start(resource('x', { groupName: 'g' }), y);
@@ -80,7 +80,7 @@ it('a file that is removed from conf.d while its reconcile ends is gone afterwar
   expect([timedOut, rig.out('x'), rig.out('y')]).toEqual([false, '1', '3']);
 });
 
-it('the checks of one group delay neither the check nor the reload of another', async () => {
+test('the checks of one group delay neither the check nor the reload of another', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
   rig.onRun = (command) => (command === 'hangs' ? new Promise(() => {}) : 0);
   const many = Array.from({ length: 200 }, (_, at) =>

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
@@ -17,7 +17,7 @@ async function start(more: Partial<Resource> = {}, ...others: readonly Resource[
 }
 
 describe('idle members are left out of a reconcile, but', () => {
-  it.each([
+  test.each([
     ['their last reload', () => start({ minReloadIntervalMs: 5_000 })],
     [
       'their settings',
@@ -36,7 +36,7 @@ describe('idle members are left out of a reconcile, but', () => {
     expect([rig.status('web[/sites/d]').reloads, rig.status('web[/sites/e]').reloads]).toEqual([2, 2]);
   });
 
-  it('their files still show that one written by another host is new, whichever of them are deleted', async () => {
+  test('their files still show that one written by another host is new, whichever of them are deleted', async () => {
     const rig = await start();
     await rig.put({ '/sites/a/port': null });
     rig.ran.length = 0;

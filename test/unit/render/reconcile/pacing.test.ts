@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Reload } from '../../../../src/render/model/reload.js';
 import { Pacing } from '../../../../src/render/reconcile/pacing.js';
 import type { ServiceResult } from '../../../../src/render/service/types.js';
@@ -31,7 +31,7 @@ function setup() {
 }
 
 describe('the reload of files that stay in place', () => {
-  it.each<[keyof typeof RESULTS, readonly number[]]>([
+  test.each<[keyof typeof RESULTS, readonly number[]]>([
     ['failed', [1_000, 2_000, 4_000]],
     ['rejected', [60_000, 120_000, 240_000]],
   ])('is repeated with a backoff, and not earlier, after it has %s', (result, expected) => {
@@ -45,7 +45,7 @@ describe('the reload of files that stay in place', () => {
     }
   });
 
-  it('keeps backing off while the restored files fail too, however many changes are rolled back', () => {
+  test('keeps backing off while the restored files fail too, however many changes are rolled back', () => {
     const { pacing, reload, delayMs } = setup();
     const delays = [1, 2, 3].map(() => {
       pacing.onReloaded([change('a')], reload('failed'));
@@ -55,7 +55,7 @@ describe('the reload of files that stay in place', () => {
     expect(delays).toEqual([1_000, 2_000, 4_000]);
   });
 
-  it('has no backoff after a success', () => {
+  test('has no backoff after a success', () => {
     const { pacing, reload } = setup();
     pacing.onReloaded([], reload('rejected'));
     pacing.onReloaded([change('a')], reload('accepted'));

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { TimerQueue } from '../../../../src/render/reconcile/timer-queue.js';
 import { ManualClock } from '../../../support/clocks.js';
 
@@ -8,7 +8,7 @@ function queueOf(onDue: (tasks: readonly string[]) => void) {
 }
 
 describe('TimerQueue', () => {
-  it('keeps one task for each key, behind one timer, until it is closed', () => {
+  test('keeps one task for each key, behind one timer, until it is closed', () => {
     const due: string[] = [];
     const { clock, queue } = queueOf((tasks) => due.push(...tasks));
     const [a, b, c] = [{}, {}, {}];
@@ -24,7 +24,7 @@ describe('TimerQueue', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('ends a debounce window after a quiet period, or at its deadline', () => {
+  test('ends a debounce window after a quiet period, or at its deadline', () => {
     const at: number[] = [];
     const { clock, queue } = queueOf((due) => {
       for (const _ of due) at.push(clock.monotonicMs() - 1000);
@@ -43,7 +43,7 @@ describe('TimerQueue', () => {
     expect(at).toEqual([150, 500]);
   });
 
-  it('wakes those that wait together in one turn, however many they are', () => {
+  test('wakes those that wait together in one turn, however many they are', () => {
     const counts: number[] = [];
     const { clock, queue } = queueOf((due) => counts.push(due.length));
     const wait = { minMs: 100, maxMs: 100, together: true };

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { SLICE } from '../../../../src/render/reconcile/work-queue.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
@@ -58,7 +58,7 @@ function reloads({ events }: Rig): string[][] {
 }
 
 describe('after a restart', () => {
-  it.each([
+  test.each([
     ['one reload command', ITEMS],
     ['no reload command', ITEMS.map((one) => ({ ...one, reloadCmd: undefined }))],
   ])('a file whose key has changed is written before the others are compared: %s', async (_, resources) => {
@@ -74,13 +74,13 @@ describe('after a restart', () => {
     ]);
   });
 
-  it('unchanged files cost one event for each slice', async () => {
+  test('unchanged files cost one event for each slice', async () => {
     const rig = await (await stop(await start())).start(...ITEMS);
     const events = rig.events.filter(({ type }) => type === 'unchanged');
     expect(events).toHaveLength(Math.ceil(FILES / SLICE));
   });
 
-  it('the files of a transaction share a reload, whether it has changed, added or deleted their keys', async () => {
+  test('the files of a transaction share a reload, whether it has changed, added or deleted their keys', async () => {
     const rig = await stop(await start());
     rig.source.put({
       [`/sites/${LAST}/port`]: '81',
@@ -96,7 +96,7 @@ describe('after a restart', () => {
 });
 
 describe('during a resync', () => {
-  it('a change overtakes files that were edited by hand, which then share a reload', async () => {
+  test('a change overtakes files that were edited by hand, which then share a reload', async () => {
     const rig = await start();
     for (const name of ['s0', 's600']) rig.files.put(`/out/${name}`, 'edited');
     const counts = countReads(rig, (reads) => {
@@ -107,7 +107,7 @@ describe('during a resync', () => {
     expect(reloads(rig)).toEqual([[`/out/${LAST}`], ['/out/s0', '/out/s600']]);
   });
 
-  it('a change of more files than fit into a slice overtakes it too, with one reload', async () => {
+  test('a change of more files than fit into a slice overtakes it too, with one reload', async () => {
     const rig = await start();
     const changed = names.slice(-100);
     const counts = countReads(rig, (reads) => {
@@ -119,7 +119,7 @@ describe('during a resync', () => {
     expect(reloads(rig)).toEqual([changed.map((name) => `/out/${name}`)]);
   });
 
-  it('if all files differ, they share a reload, and few are evaluated twice', async () => {
+  test('if all files differ, they share a reload, and few are evaluated twice', async () => {
     const rig = await start();
     for (const name of names) rig.files.put(`/out/${name}`, 'edited');
     await rig.renderer.resync();
@@ -129,7 +129,7 @@ describe('during a resync', () => {
     expect(renders.filter((count) => count === fewest).length).toBeGreaterThan(FILES - 3 * TWO_SLICES);
   });
 
-  it('an edited file is repaired although each resync begins before the last has ended', async () => {
+  test('an edited file is repaired although each resync begins before the last has ended', async () => {
     const rig = await start();
     rig.files.put('/out/s0', 'edited');
     const counts = countReads(rig, (reads) => {
@@ -140,7 +140,7 @@ describe('during a resync', () => {
   });
 });
 
-it('after the keys are loaded again, a file whose key has changed is written first', async () => {
+test('after the keys are loaded again, a file whose key has changed is written first', async () => {
   const rig = await start();
   const counts = countReads(rig);
   const { source } = rig;
@@ -159,7 +159,7 @@ it('after the keys are loaded again, a file whose key has changed is written fir
   expect(counts.atSwap.get(LAST)).toBeLessThan(TWO_SLICES);
 });
 
-it('a file that waits for its reload stays together with the other files of a large change', async () => {
+test('a file that waits for its reload stays together with the other files of a large change', async () => {
   const rig = await start(ITEMS.map((one) => ({ ...one, minReloadIntervalMs: 1_000 })));
   await rig.put({ [`/sites/${LAST}/port`]: '81' });
   rig.source.put(Object.fromEntries(names.map((name) => [`/sites/${name}/port`, '82'])));

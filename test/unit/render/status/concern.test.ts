@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Template } from '../../../../src/render/template/types.js';
 import { systemError } from '../scenarios/support/memory-files.js';
@@ -33,7 +33,7 @@ async function failures(rig: Rig, ...args: Parameters<Rig['wait']>): Promise<rea
 }
 
 describe('a file that could be rendered', () => {
-  it('fails the waits for the keys that it has read, also unchanged ones, and is a warning in others', async () => {
+  test('fails the waits for the keys that it has read, also unchanged ones, and is a warning in others', async () => {
     const rig = await sites();
     expect(await failures(rig, await rig.put({ '/sites/a/port': 'bad' }), 1)).toEqual(['/out/a']);
     const revision = await rig.put({ '/sites/b/port': '2' });
@@ -42,18 +42,21 @@ describe('a file that could be rendered', () => {
     expect(await failures(rig, revision, 1, unchanged)).toEqual(['/out/a']);
   });
 
-  it.each(['a', 'c'])('fails no wait for a key that changes while the site %s is evaluated', async (name) => {
-    const rig = await sites();
-    let revision = 0;
-    rig.files.fail = (step, path) => {
-      if (step === 'read' && path === `/out/${name}`) revision ||= rig.source.put({ '/sites/b/port': '2' });
-      return undefined;
-    };
-    await rig.put({ [`/sites/${name}/port`]: 'bad' });
-    expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], files: [{ dest: '/out/b' }] });
-  });
+  test.each(['a', 'c'])(
+    'fails no wait for a key that changes while the site %s is evaluated',
+    async (name) => {
+      const rig = await sites();
+      let revision = 0;
+      rig.files.fail = (step, path) => {
+        if (step === 'read' && path === `/out/${name}`) revision ||= rig.source.put({ '/sites/b/port': '2' });
+        return undefined;
+      };
+      await rig.put({ [`/sites/${name}/port`]: 'bad' });
+      expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], files: [{ dest: '/out/b' }] });
+    },
+  );
 
-  it('stays concerned by a change that has marked it, although it reads other keys by now', async () => {
+  test('stays concerned by a change that has marked it, although it reads other keys by now', async () => {
     const rig = await switching({ checkCmd: 'check' });
     rig.onRun = () => 1;
     const from = await rig.put({ '/a': '2' });
@@ -65,7 +68,7 @@ describe('a file that could be rendered', () => {
     });
   });
 
-  it('is waited for if an earlier change that it has yet to get makes it read the key', async () => {
+  test('is waited for if an earlier change that it has yet to get makes it read the key', async () => {
     const rig = await switching({ wait: { minMs: 1_000, maxMs: 1_000 } });
     await rig.put({ '/mode': '/b' });
     const waiting = rig.wait(await rig.put({ '/b': '2' }), 5_000);
@@ -103,7 +106,7 @@ async function failingKeys(rig: Rig, ...keys: readonly string[]): Promise<readon
 describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (restarts) => {
   const ready = (rig: Rig) => (restarts ? restarted(rig) : rig);
 
-  it('fails only the waits for the keys that it has read, including a missing one', async () => {
+  test('fails only the waits for the keys that it has read, including a missing one', async () => {
     const rig = await ready(await besideWeb('?/a $/b $/c $/d').start(...BESIDE));
     expect(await failingKeys(rig, '/web', '/a', '/d', '/b', '/web')).toEqual(['/a', '/b']);
     expect(await rig.wait(await rig.put({ '/d': '2' }), 1, { keys: ['/d'] })).toMatchObject({
@@ -114,7 +117,7 @@ describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (
     expect(await failures(rig, rig.source.revision, 1, { includesEarlier: true })).toEqual(['/out/x']);
   });
 
-  it.each(['$/missing $/new', 'BROKEN'])(
+  test.each(['$/missing $/new', 'BROKEN'])(
     'fails those for the keys of the file on disk after an edit to %s',
     async (edited) => {
       const first = await besideWeb('$/old', { '/old': '1' }).start(...BESIDE);
@@ -124,13 +127,13 @@ describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (
     },
   );
 
-  it('has read no key if its template has never been valid', async () => {
+  test('has read no key if its template has never been valid', async () => {
     const rig = await ready(await besideWeb('BROKEN').start(...BESIDE));
     expect(await failingKeys(rig, '/web', '/other')).toEqual([]);
     expect((await rig.wait(rig.source.revision, 1)).warnings).toEqual([expect.stringContaining('broken')]);
   });
 
-  it.each(['$/missing', 'BROKEN'])('fails all waits beside an unknown file, with %s', async (template) => {
+  test.each(['$/missing', 'BROKEN'])('fails all waits beside an unknown file, with %s', async (template) => {
     const first = besideWeb(template);
     first.files.put('/out/x', 'by hand');
     const rig = await ready(await first.start(...BESIDE));
@@ -139,7 +142,7 @@ describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (
 });
 
 describe("a file that couldn't be rendered", () => {
-  it('is judged by its `keys` if its destination is unreadable', async () => {
+  test('is judged by its `keys` if its destination is unreadable', async () => {
     const rig = besideWeb('$/missing');
     rig.files.fail = (step, path) =>
       step === 'read' && path === '/out/x' ? systemError('EIO', path) : undefined;
@@ -147,7 +150,7 @@ describe("a file that couldn't be rendered", () => {
     expect(await failingKeys(rig, '/web', '/a')).toEqual(['/a']);
   });
 
-  it('fails the wait for a key of the file on disk that an edit of `keys` hides', async () => {
+  test('fails the wait for a key of the file on disk that an edit of `keys` hides', async () => {
     const rig = await besideWeb('$/old', { '/old': '1' }).start(...BESIDE);
     await rig.configure(resource('x', { subtrees: ['/new'] }), resource('web'));
     await rig.renderer.idle();
@@ -157,13 +160,13 @@ describe("a file that couldn't be rendered", () => {
     expect(errors).toEqual([expect.stringContaining('/out/x')]);
   });
 
-  it('fails the waits for the other files of its [[group]]', async () => {
+  test('fails the waits for the other files of its [[group]]', async () => {
     const rig = await besideWeb('$/missing').start(...BESIDE.map((one) => ({ ...one, groupName: 'g' })));
     expect(await failures(rig, await rig.put({ '/web': '2' }), 1)).toEqual(['/out/web']);
   });
 });
 
-it('a wait for all files fails while a pause keeps an edited template out', async () => {
+test('a wait for all files fails while a pause keeps an edited template out', async () => {
   const rig = await besideWeb('$/old', { '/old': '1' }).start(...BESIDE);
   await rig.renderer.controls.pause('/out/x', 0);
   const errors = async () => {
@@ -176,7 +179,7 @@ it('a wait for all files fails while a pause keeps an edited template out', asyn
 });
 
 describe.each([false, true])('a paused file (restart: %s)', (restarts) => {
-  it('fails only the waits for what its render or the file on disk has read', async () => {
+  test('fails only the waits for what its render or the file on disk has read', async () => {
     let rig = await besideWeb('$/old', { '/old': '1', '/new': '1' }).start(...BESIDE);
     await rig.renderer.controls.pause('/out/x', 0);
     rig.files.put('/out/x', 'by hand');
@@ -212,16 +215,19 @@ async function services(keys: Record<string, string>, minEntries = 1, earlier?: 
 }
 
 describe('a blocked or failed file with a complete render', () => {
-  it.each([1, 3])('fails no wait for another list if it has never had its %i entries', async (minEntries) => {
-    const rig = await services({}, minEntries);
-    const revision = await rig.put({ '/a/x': '1' });
-    expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], notices: [{ dest: '/out/b' }] });
-    expect(await failures(rig, await rig.put({ '/b-port': '2' }), 1)).toEqual(['/out/b']);
-    expect(await failures(rig, await rig.put({ '/b/x': 'bad' }), 1)).toEqual(['/out/b']);
-    expect(await failures(rig, await rig.put({ '/a/x': '2' }), 1)).toEqual([]);
-  });
+  test.each([1, 3])(
+    'fails no wait for another list if it has never had its %i entries',
+    async (minEntries) => {
+      const rig = await services({}, minEntries);
+      const revision = await rig.put({ '/a/x': '1' });
+      expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], notices: [{ dest: '/out/b' }] });
+      expect(await failures(rig, await rig.put({ '/b-port': '2' }), 1)).toEqual(['/out/b']);
+      expect(await failures(rig, await rig.put({ '/b/x': 'bad' }), 1)).toEqual(['/out/b']);
+      expect(await failures(rig, await rig.put({ '/a/x': '2' }), 1)).toEqual([]);
+    },
+  );
 
-  it.each([
+  test.each([
     [null, false],
     [null, true],
     ['bad', false],
@@ -241,7 +247,7 @@ describe('a blocked or failed file with a complete render', () => {
     },
   );
 
-  it("doesn't advise undoing a key that it hasn't read", async () => {
+  test("doesn't advise undoing a key that it hasn't read", async () => {
     const rig = await services({ '/a/x': '1', '/b/x': '1' });
     await rig.put({ '/b/x': null });
     await rig.put({ '/a/x': '2' });
@@ -250,14 +256,14 @@ describe('a blocked or failed file with a complete render', () => {
     expect(advice).not.toContain('/a/x');
   });
 
-  it('fails the wait for a key that only the file on disk has read', async () => {
+  test('fails the wait for a key that only the file on disk has read', async () => {
     const rig = await switching({ checkCmd: 'check' });
     rig.onRun = () => 1;
     await rig.put({ '/mode': '/b', '/b': '3' });
     expect(await failures(rig, await rig.put({ '/a': '2' }), 1)).toEqual(['/out/x']);
   });
 
-  it('fails no wait for a key that only shows that a directory above its own exists', async () => {
+  test('fails no wait for a key that only shows that a directory above its own exists', async () => {
     const rig = new Rig({ source: sourceOf({ '/all/a': '1', '/tls/a': '1' }) }).template('x', '');
     const render: Template['render'] = ({ keys }) => {
       const found = [keys.entry('', 'tls'), keys.entry('', 'all'), keys.entry('/all', 'b')];
@@ -270,7 +276,7 @@ describe('a blocked or failed file with a complete render', () => {
   });
 });
 
-it.each([false, true])(
+test.each([false, true])(
   "a failing item fails the waits for its own keys, but not for another item's (unknown file: %s)",
   async (exists) => {
     const rig = await sites();
@@ -282,7 +288,7 @@ it.each([false, true])(
   },
 );
 
-it('a wait that accepts old files fails only for one that its service may not run with', async () => {
+test('a wait that accepts old files fails only for one that its service may not run with', async () => {
   const rig = await started();
   const revision = await rig.put({ '/a': null });
   const options = { includesEarlier: true, acceptsOldFiles: true };
@@ -291,7 +297,7 @@ it('a wait that accepts old files fails only for one that its service may not ru
   expect(await failures(rig, revision, 1, options)).toEqual(['/out/x']);
 });
 
-it('a wait covers the file of an item that comes or goes, even if its template reads no key', async () => {
+test('a wait covers the file of an item that comes or goes, even if its template reads no key', async () => {
   const rig = await sites('fixed');
   for (const value of ['1', null]) {
     const waiting = rig.wait(rig.source.put({ '/sites/c/port': value }), 1_000);
@@ -301,7 +307,7 @@ it('a wait covers the file of an item that comes or goes, even if its template r
 });
 
 describe('a wait examines', () => {
-  it('the files that it concerns for edits, and all files only if it has no change', async () => {
+  test('the files that it concerns for edits, and all files only if it has no change', async () => {
     const rig = await started();
     const revision = await rig.put({ '/a': '2' });
     rig.files.put('/out/y', 'by hand');
@@ -313,7 +319,7 @@ describe('a wait examines', () => {
     expect(await failures(rig, revision, 1, { includesEarlier: true })).toEqual(['/out/x', '/out/y']);
   });
 
-  it('the service of those files, which somebody may have reloaded with an edit', async () => {
+  test('the service of those files, which somebody may have reloaded with an edit', async () => {
     const rig = await started();
     const revision = await rig.put({ '/a': '2' });
     rig.files.put('/out/x', 'by hand');
@@ -325,7 +331,7 @@ describe('a wait examines', () => {
     expect(await loaded).toBe('2');
   });
 
-  it('no other service, but warns of one that is known to have crashed', async () => {
+  test('no other service, but warns of one that is known to have crashed', async () => {
     const rig = await started();
     const other = await rig.put({ '/other': '1' });
     rig.service.reportedHealth = { status: 'crashed', reason: 'it has exited' };

@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { usesColor } from '../../../../src/lib/text/colors.js';
 import { unifiedDiff, WHOLE } from '../../../../src/render/status/diff.js';
 
 const text = (value: string): Buffer => Buffer.from(value);
 
 describe('unifiedDiff', () => {
-  it('is what patch understands, and nothing where nothing differs', () => {
+  test('is what patch understands, and nothing where nothing differs', () => {
     expect(unifiedDiff('/etc/x', text('a\nb\nc\n'), text('a\nB\nc\n'))).toBe(
       '--- a/etc/x\n+++ b/etc/x\n@@ -1,3 +1,3 @@\n a\n-b\n+B\n c\n',
     );
@@ -15,7 +15,7 @@ describe('unifiedDiff', () => {
     );
   });
 
-  it('gives up on what is binary or huge, and shows the beginning of what is long', () => {
+  test('gives up on what is binary or huge, and shows the beginning of what is long', () => {
     expect(unifiedDiff('/x', text('a'), Buffer.from([0, 1]))).toBeUndefined();
     expect(unifiedDiff('/x', text('a'), Buffer.alloc(2 * 1024 * 1024, 'x'))).toBeUndefined();
     const long = unifiedDiff('/x', undefined, text('line\n'.repeat(1000)));
@@ -23,7 +23,7 @@ describe('unifiedDiff', () => {
     expect(long).toMatch(/\(604 more lines\)\n$/);
   });
 
-  it('shows as much around a change as it is told to, and all of what is long if that is wanted', () => {
+  test('shows as much around a change as it is told to, and all of what is long if that is wanted', () => {
     const before = text('1\n2\n3\n4\n5\n');
     const after = text('1\n2\nthree\n4\n5\n');
     expect(unifiedDiff('/x', before, after, { context: 0 })).toBe(
@@ -34,7 +34,7 @@ describe('unifiedDiff', () => {
     expect(whole?.match(/^\+line$/gm)?.length).toBe(1000);
   });
 
-  it('of a file that goes names /dev/null, and gives up on what is no UTF-8', () => {
+  test('of a file that goes names /dev/null, and gives up on what is no UTF-8', () => {
     expect(unifiedDiff('/etc/x', text('a\n'), undefined)).toBe(
       '--- a/etc/x\n+++ /dev/null\n@@ -1,1 +0,0 @@\n-a\n',
     );
@@ -44,7 +44,7 @@ describe('unifiedDiff', () => {
 });
 
 describe('usesColor', () => {
-  it.each([
+  test.each([
     ['auto', true, {}, true],
     ['auto', false, {}, false],
     ['auto', true, { NO_COLOR: '1' }, false],

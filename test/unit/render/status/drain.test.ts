@@ -1,10 +1,10 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import type { DrainObservation, DrainState } from '../../../../src/render/service/index.js';
 import { combine, observeService } from '../../../../src/render/status/drain.js';
 
 const STOPPED = { state: 'drained', reason: "haproxy isn't running" } as const;
 
-it('a stopped load balancer is the reason for a drain only if no other one was observed', () => {
+test('a stopped load balancer is the reason for a drain only if no other one was observed', () => {
   expect(combine([STOPPED])).toEqual(STOPPED);
   expect(combine([STOPPED, { state: 'drained' }])).toEqual({ state: 'drained', reason: '' });
 });
@@ -34,11 +34,11 @@ async function observe(...polls: readonly (readonly [during: DrainState, between
   return states;
 }
 
-it('a drain judges the routes between two changes, and then ends beside them', async () => {
+test('a drain judges the routes between two changes, and then ends beside them', async () => {
   expect(await observe([DRAINED, BUSY], [BUSY], [DRAINED])).toEqual([BUSY, BUSY, DRAINED]);
 });
 
-it("a route that appears or vanishes during a change counts only once it's seen between two", async () => {
+test("a route that appears or vanishes during a change counts only once it's seen between two", async () => {
   expect(await observe([BUSY, BUSY], [ROUTED, BUSY], [ROUTED, ROUTED], [DRAINED, ROUTED])).toEqual([
     BUSY,
     BUSY,
@@ -47,11 +47,11 @@ it("a route that appears or vanishes during a change counts only once it's seen 
   ]);
 });
 
-it("an observation that hasn't judged the routes is no baseline", async () => {
+test("an observation that hasn't judged the routes is no baseline", async () => {
   expect(await observe([FAILED, FAILED], [DRAINED, ROUTED])).toEqual([FAILED, ROUTED]);
 });
 
-it('a group that has stalled is never drained', async () => {
+test('a group that has stalled is never drained', async () => {
   const group = { isIdle: false, exclusively: <T>(task: () => Promise<T>) => task() };
   const service = { drainState: async () => ({ state: DRAINED }) };
   const found = await observeService(group, service, { addresses: [], since: 1, dests: [] }, undefined);

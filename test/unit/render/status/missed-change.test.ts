@@ -1,10 +1,10 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
 import { parseRecord } from '../../../../src/render/disk/record.js';
 import { missedChange } from '../../../../src/render/status/missed-change.js';
 import { resource } from '../scenarios/support/rig.js';
 
-it('blames no key if there are too many to look at, also with several subtrees', () => {
+test('blames no key if there are too many to look at, also with several subtrees', () => {
   const record = parseRecord({ applied: { revision: 1 } });
   const blamedAmong = (length: number) => {
     const pairs = Array.from({ length }, (_, at) => ({ key: `/a/${at}`, value: '', modRevision: 1 }));
@@ -20,7 +20,7 @@ it('blames no key if there are too many to look at, also with several subtrees',
   expect(blamedAmong(10_000)).toBeUndefined();
 });
 
-it('finds all keys of the first missed revision, and the way back to the applied one', () => {
+test('finds all keys of the first missed revision, and the way back to the applied one', () => {
   const pairs = [2, 7, 7, 9].map((modRevision, at) => ({ key: `/a/${at}`, value: '', modRevision }));
   expect(
     missedChange(

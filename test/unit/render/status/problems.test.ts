@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { encodeProblem, encodeProblems, type Notice } from '../../../../src/render/status/problems.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
@@ -7,7 +7,7 @@ const failed = (dest: string, detail: string): Notice => ({
   reason: { code: 'TemplateFailed', detail },
 });
 
-it('an error in a template that was never valid is reported once, and keys are not blamed', async () => {
+test('an error in a template that was never valid is reported once, and keys are not blamed', async () => {
   const rig = new Rig({ source: sourceOf({}) }).template('a', 'BROKEN').template('b', 'BROKEN');
   rig.files.put('/out/a', 'by hand');
   await rig.start(resource('a', { subtrees: ['/a'] }), resource('b', { subtrees: ['/b'] }));
@@ -25,7 +25,7 @@ it('an error in a template that was never valid is reported once, and keys are n
   });
 });
 
-it('the failures of many other files don’t displace the warning that a change is unverified', () => {
+test('the failures of many other files don’t displace the warning that a change is unverified', () => {
   const others = Array.from({ length: 150 }, (_, at) => failed(`/${at}`, 'no such key'));
   const unverified: Notice = { dest: '/web', warning: { code: 'Unverified', service: 'web', detail: '' } };
   const { notices, moreNotices } = encodeProblems([], [...others, unverified], (one) =>

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { RenderEvent } from '../../../../src/render/model/events.js';
 import { terminal } from '../../../../src/render/status/terminal.js';
 
@@ -29,7 +29,7 @@ const written: RenderEvent = {
 };
 
 describe('what the terminal shows', () => {
-  it('a line a file, then the keys that caused it and the difference', () => {
+  test('a line a file, then the keys that caused it and the difference', () => {
     expect(shown(written)).toBe(
       'out/nginx.conf  written  rev 2  1.7 ms\n' +
         '  /services/web/a, /services/web/b, /services/web/c and 2 more\n' +
@@ -37,13 +37,13 @@ describe('what the terminal shows', () => {
     );
   });
 
-  it('one line for a new file', () => {
+  test('one line for a new file', () => {
     const created = { ...written, createdLines: 26, diff: undefined };
     expect(shown(created)).toBe('out/nginx.conf  created  26 lines\n');
     expect(shown({ ...created, createdLines: 1 })).toBe('out/nginx.conf  created  1 line\n');
   });
 
-  it('what a service did with the file', () => {
+  test('what a service did with the file', () => {
     const service = { name: 'nginx', status: 'active', reason: '2 new workers', durationMs: 212 } as const;
     const brief = { ...written, diff: undefined };
     expect(shown({ ...brief, service })).toBe(
@@ -55,20 +55,20 @@ describe('what the terminal shows', () => {
     );
   });
 
-  it('what was skipped, and why', () => {
+  test('what was skipped, and why', () => {
     const reason = 'nginx is not installed';
     expect(shown({ type: 'skipped', dests: ['/home/me/out/nginx.conf'], reason })).toBe(
       'out/nginx.conf  check skipped  nginx is not installed\n',
     );
   });
 
-  it('colours where asked to, and lets no key steer the terminal', () => {
+  test('colours where asked to, and lets no key steer the terminal', () => {
     const text = shown(written, true);
     expect(text).toContain('\u001b[32m+new');
     expect(text).not.toContain('\u001b[2J');
   });
 
-  it('one line after a restart', () => {
+  test('one line after a restart', () => {
     expect(
       shown({ type: 'ready', revision: 12, upToDate: 2, written: 0, failed: 0, blocked: 0, paused: 0 }),
     ).toBe('2 files up to date at rev 12\n');
@@ -77,7 +77,7 @@ describe('what the terminal shows', () => {
     ).toBe('1 file up to date at rev 12\n1 file failed at rev 12\n');
   });
 
-  it('failures with what comes next', () => {
+  test('failures with what comes next', () => {
     const dest = '/etc/x';
     expect(shown({ type: 'failed', resource: 'x', dest, revision: 1, error: 'a\nb', retryInMs: 1500 })).toBe(
       '/etc/x  failed  retry in 1.5 s\n  a\n  b\n',
@@ -97,7 +97,7 @@ describe('what the terminal shows', () => {
   });
 });
 
-it('shows each run of a hook, with the error of a failed one', () => {
+test('shows each run of a hook, with the error of a failed one', () => {
   const run = { revision: 7, durationMs: 12, error: undefined, warning: undefined, retryInMs: undefined };
   const event = { type: 'hook', name: 'notify#1' } as const;
   expect(shown(event)).toBe('');

@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { FileSet } from '../../../../src/render/desired/file/file-set.js';
 import { Waits } from '../../../../src/render/status/waits.js';
 import { Rig } from '../scenarios/support/rig.js';
 
-it.each([
+test.each([
   ['after', true],
   ['before', false],
 ])('a wait whose source is lost %s its revision has arrived is answered: %s', async (_when, isAnswered) => {
@@ -22,7 +22,7 @@ it.each([
   expect((await report).timedOut).toBe(!isAnswered);
 });
 
-it('a wait that begins after the shutdown is answered at once', async () => {
+test('a wait that begins after the shutdown is answered at once', async () => {
   const waits = new Waits(
     new Rig().clock,
     { files: new FileSet(), scheduleOf: () => expect.unreachable(), awaitingRedefinition: () => [] },

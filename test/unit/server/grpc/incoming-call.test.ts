@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { constants } from 'node:http2';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { framed } from '../../../../src/proto/grpc-framing.js';
 import type { GrpcService, OpenStream, UnaryHandler } from '../../../../src/server/grpc/call.js';
@@ -37,7 +37,7 @@ async function start(handlers: GrpcService['handlers'], queueing: Pick<CallDeps,
 }
 
 describe('a gRPC call', () => {
-  it('fails if its handler throws in onReady', async () => {
+  test('fails if its handler throws in onReady', async () => {
     let isCancelled = false;
     const echo: OpenStream<Buffer, Buffer> = (call) => ({
       onMessage: (request) => call.send(request),
@@ -55,7 +55,7 @@ describe('a gRPC call', () => {
     expect([trailers['grpc-status'], isCancelled]).toEqual(['13', true]);
   });
 
-  it('keeps its stream slot while a put continues after the deadline', async () => {
+  test('keeps its stream slot while a put continues after the deadline', async () => {
     const puts: ((response: Buffer) => void)[] = [];
     const put: UnaryHandler<Buffer, Buffer> = () => new Promise((resolve) => puts.push(resolve));
     const { clock, session, call } = await start({ put });
@@ -82,21 +82,21 @@ describe('a gRPC call that waits in the queue', () => {
     return { ...server, put, request, dequeue: () => add.mock.lastCall?.[0]() };
   }
 
-  it('runs when it is its turn', async () => {
+  test('runs when it is its turn', async () => {
     const { put, request, dequeue } = await queued();
     expect(put).not.toHaveBeenCalled();
     dequeue();
     expect((await once(request, 'trailers'))[0]['grpc-status']).toBe('0');
   });
 
-  it('does not run after its deadline', async () => {
+  test('does not run after its deadline', async () => {
     const { put, clock, dequeue } = await queued();
     clock.advance(1_000);
     dequeue();
     expect(put).not.toHaveBeenCalled();
   });
 
-  it('does not run if the server has just closed its connection', async () => {
+  test('does not run if the server has just closed its connection', async () => {
     const { put, sockets, dequeue } = await queued();
     sockets[0]?.destroy();
     dequeue();

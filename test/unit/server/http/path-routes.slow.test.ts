@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
@@ -22,7 +22,7 @@ describe('HTTP paths', () => {
   });
   afterEach(() => harness.stop());
 
-  it('is healthy with a leader, without alarms, when a quorum responds', async () => {
+  test('is healthy with a leader, without alarms, when a quorum responds', async () => {
     expect(await get('/health')).toEqual({ status: 200, body: '{"health":"true"}' });
     expect(await get('/readyz')).toEqual({ status: 200, body: 'ok\n' });
     expect(await get('/livez')).toEqual({ status: 200, body: 'ok\n' });
@@ -55,7 +55,7 @@ describe('HTTP paths', () => {
       },
     ],
   };
-  it.each(Object.entries(failures))(
+  test.each(Object.entries(failures))(
     'is live, but not ready, and reports the reason: %s',
     async (_, [reason, detail, inject]) => {
       inject(harness.member);
@@ -78,7 +78,7 @@ describe('HTTP paths', () => {
     },
   );
 
-  it('is unhealthy with an alarm, unless the alarm is excluded, and not ready if its data is corrupt', async () => {
+  test('is unhealthy with an alarm, unless the alarm is excluded, and not ready if its data is corrupt', async () => {
     const raise = (alarm: AlarmType) =>
       harness.member.alarm({ action: AlarmRequest_AlarmAction.Activate, memberID: 1n, alarm });
     await raise(AlarmType.Nospace);
@@ -96,7 +96,7 @@ describe('HTTP paths', () => {
     });
   });
 
-  it('rejects other paths and methods with etcd’s responses', async () => {
+  test('rejects other paths and methods with etcd’s responses', async () => {
     expect(await get('/v2/nothing?x=1')).toEqual({ status: 404, body: '404 page not found\n' });
     expect((await get('/metrics')).status).toBe(404);
     const rejected = await fetch(`${harness.url}/version`, { method: 'POST', body: 'x' });
@@ -107,7 +107,7 @@ describe('HTTP paths', () => {
 });
 
 describe('/metrics', () => {
-  it("has etcd's names, and counts calls by their outcome", async () => {
+  test("has etcd's names, and counts calls by their outcome", async () => {
     const registry = new Registry();
     harness = await Harness.start({ registry });
     const meters = registerMetrics(

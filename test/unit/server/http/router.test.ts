@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { enforceBrowserPolicy } from '../../../../src/server/http/browser-policy.js';
 import { text } from '../../../../src/server/http/response.js';
@@ -53,7 +53,7 @@ describe('the HTTP router', () => {
   };
   const get = (path: string) => sendRaw(`GET ${path} HTTP/1.1\r\n\r\n`);
 
-  it('serves a directory and everything below, with the path decoded', async () => {
+  test('serves a directory and everything below, with the path decoded', async () => {
     expect(await get('/tree')).toMatch(/GET\|\/tree\|\|$/);
     expect(await get('/tree/?x=%41')).toMatch(/GET\|\/tree\/\|x=%41\|$/);
     expect(await get('/tree/a%20b/%3F%7e')).toMatch(/GET\|\/tree\/a b\/\?~\|\|$/);
@@ -62,7 +62,7 @@ describe('the HTTP router', () => {
     expect(await get('/leaf/')).toMatch(/^HTTP\/1.1 404 /);
   });
 
-  it.each([
+  test.each([
     ['/tree//a', '/tree/a'],
     ['/tree/a/../b?x=1&y=%20', '/tree/b?x=1&y=%20'],
     ['/tree/%2e%2e/leaf', '/leaf'],
@@ -75,19 +75,19 @@ describe('the HTTP router', () => {
     expect(response).toContain(`<a href="${location.replace('&', '&#38;')}">Moved Permanently</a>.\n\n`);
   });
 
-  it('rejects an invalid escape', async () => {
+  test('rejects an invalid escape', async () => {
     expect(await get('/tree/%zz')).toMatch(/^HTTP\/1.1 400 /);
     expect(await get('/tree/%4')).toMatch(/^HTTP\/1.1 400 /);
   });
 
-  it('lets scripts of other web sites read every response', async () => {
+  test('lets scripts of other web sites read every response', async () => {
     expect(await get('/none')).toContain('\r\nAccess-Control-Allow-Origin: *\r\n');
     const preflight = await sendRaw('OPTIONS /tree/x HTTP/1.1\r\n\r\n');
     expect(preflight).toMatch(/^HTTP\/1.1 200 /);
     expect(preflight).toContain('\r\nAccess-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n');
   });
 
-  it('limits the bodies that a route reads', async () => {
+  test('limits the bodies that a route reads', async () => {
     const put = (length: number) =>
       sendRaw(`PUT /tree/x HTTP/1.1\r\nContent-Length: ${length}\r\n\r\n${'b'.repeat(length)}`);
     expect(await put(10)).toMatch(/PUT\|\/tree\/x\|\|b{10}$/);
@@ -98,7 +98,7 @@ describe('the HTTP router', () => {
     expect(await sendRaw(`${chunked}6\r\nbbbbbb\r\n5\r\nbbbbb\r\n`)).toMatch(/^HTTP\/1.1 500 /);
   });
 
-  it('rejects the read of a body if the client disconnects before its end', async () => {
+  test('rejects the read of a body if the client disconnects before its end', async () => {
     const begun = once(reads, 'begun');
     const socket = connect(port, '127.0.0.1');
     socket.write('PUT /half HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nab');
@@ -107,13 +107,13 @@ describe('the HTTP router', () => {
     await expect(read).rejects.toMatchObject({ code: 'cancelled' });
   });
 
-  it('limits the bodies that nothing reads', async () => {
+  test('limits the bodies that nothing reads', async () => {
     const withBody = (headers: string) => sendRaw(`GET /leaf HTTP/1.1\r\n${headers}\r\n\r\n`);
     expect(await withBody('Content-Length: 4\r\n\r\nabcd')).toMatch(/leaf$/);
     expect(await withBody('Content-Length: 5\r\n\r\nabcde')).toMatch(/^HTTP\/1.1 413 /);
   });
 
-  it('lets only the scripts of chosen web sites read the responses', async () => {
+  test('lets only the scripts of chosen web sites read the responses', async () => {
     const only = createServer(enforceBrowserPolicy(router, { origins: ['http://a'] }));
     only.listen(0, '127.0.0.1');
     await once(only, 'listening');
@@ -128,7 +128,7 @@ describe('the HTTP router', () => {
     only.close();
   });
 
-  it('lets the scripts of other web sites change something only if they are named', async () => {
+  test('lets the scripts of other web sites change something only if they are named', async () => {
     const named = createServer(enforceBrowserPolicy(router, { origins: ['http://a'] }));
     const unnamed = createServer(enforceBrowserPolicy(router));
     for (const listener of [named, unnamed]) await once(listener.listen(0, '127.0.0.1'), 'listening');

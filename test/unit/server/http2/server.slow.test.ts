@@ -3,7 +3,7 @@ import { type ClientHttp2Session, constants } from 'node:http2';
 import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { MAX_UNSENT_BYTES } from '../../../../src/server/http2/backlog.js';
 import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
@@ -40,7 +40,7 @@ async function open(session: ClientHttp2Session) {
 }
 
 describe('memory', () => {
-  it('is limited for all clients together, and each of them keeps a share', async () => {
+  test('is limited for all clients together, and each of them keeps a share', async () => {
     const server = await startServer(serve, { maxBufferedBytes: MAX_BUFFERED_BYTES });
     const [greedy, modest] = [await server.connect(CLOSED_WINDOWS), await server.connect()];
     const codes: number[] = [];
@@ -68,7 +68,7 @@ describe('memory', () => {
     expect(streams.at(-1)?.isClosed).toBe(false);
   });
 
-  it('includes what Node.js buffers for a paused stream', async () => {
+  test('includes what Node.js buffers for a paused stream', async () => {
     const session = await (await startServer(serve, { maxBufferedBytes: 100_000 })).connect();
     const { request, stream } = await open(session);
     stream.setPaused(true);
@@ -78,7 +78,7 @@ describe('memory', () => {
 });
 
 describe('flow control', () => {
-  it('gives a paused stream no more than a window, and loses nothing', async () => {
+  test('gives a paused stream no more than a window, and loses nothing', async () => {
     const session = await (await startServer(serve, { maxBufferedBytes: MAX_BUFFERED_BYTES })).connect();
     const { request, stream } = await open(session);
     const body = Buffer.alloc(8 * DEFAULT_HTTP2_LIMITS.streamWindow, 'abc');
@@ -91,7 +91,7 @@ describe('flow control', () => {
     expect(Buffer.concat(received).equals(body)).toBe(true);
   });
 
-  it('holds back requests of a kind whose responses are queued, but no others', async () => {
+  test('holds back requests of a kind whose responses are queued, but no others', async () => {
     const session = await (await startServer(serve)).connect(CLOSED_WINDOWS);
     const [first, second, other] = [await open(session), await open(session), await open(session)];
     other.stream.kind = 'watch';
@@ -107,7 +107,7 @@ describe('flow control', () => {
 });
 
 describe('a stream', () => {
-  it('whose connection is lost has no complete request', async () => {
+  test('whose connection is lost has no complete request', async () => {
     const server = await startServer(serve);
     const { request, stream } = await open(await server.connect());
     request.write('half');
@@ -117,7 +117,7 @@ describe('a stream', () => {
     expect(stream.isRequestComplete).toBe(false);
   });
 
-  it('sends its whole response before it stops an unfinished request', async () => {
+  test('sends its whole response before it stops an unfinished request', async () => {
     const { request, stream } = await open(await (await startServer(serve)).connect());
     const trailers = once(request, 'trailers');
     const closed = new Promise((resolve) => request.on('aborted', () => resolve(request.rstCode)));
@@ -130,7 +130,7 @@ describe('a stream', () => {
     expect([await closed, bytes]).toEqual([NGHTTP2_NO_ERROR, 500_000]);
   });
 
-  it('is reset if its headers are invalid in HTTP/2', async () => {
+  test('is reset if its headers are invalid in HTTP/2', async () => {
     const { request, stream } = await open(await (await startServer(serve)).connect());
     stream.respond({ ...OK, connection: 'close' });
     expect(await resetCode(request)).toBe(NGHTTP2_INTERNAL_ERROR);
@@ -139,7 +139,7 @@ describe('a stream', () => {
 });
 
 describe('a connection', () => {
-  it('keeps its other streams if the client cancels thousands', async () => {
+  test('keeps its other streams if the client cancels thousands', async () => {
     const session = await (await startServer(serve)).connect();
     const kept = await open(session);
     kept.stream.respond(OK);
@@ -154,7 +154,7 @@ describe('a connection', () => {
     expect(await text(kept.request.end())).toBe('event');
   });
 
-  it('keeps a silent stream while it is drained, if its client still answers', async () => {
+  test('keeps a silent stream while it is drained, if its client still answers', async () => {
     const limits = { keepaliveIntervalMs: 1_000, keepaliveTimeoutMs: 1_000 };
     const { connect, clock, sockets } = await startServer(serve, limits);
     const session = await connect();
@@ -169,7 +169,7 @@ describe('a connection', () => {
   });
 
   // Node.js 20 has no option for this limit of nghttp2.
-  it.skipIf(process.versions.node.startsWith('20.'))(
+  test.skipIf(process.versions.node.startsWith('20.'))(
     'stays open after thousands of cancellations that arrive after their response',
     async () => {
       const { port } = await startServer((stream) => stream.respond(OK, true));
@@ -190,7 +190,7 @@ describe('a connection', () => {
     },
   );
 
-  it('is drained after its last response', async () => {
+  test('is drained after its last response', async () => {
     const { server, connect } = await startServer(serve);
     const session = await connect();
     const response = text((await open(session)).request.end());
@@ -220,14 +220,14 @@ describe('a connection', () => {
     return { ...server, socket, isClosedAfter };
   }
 
-  it('is drained even if its client answers nothing', async () => {
+  test('is drained even if its client answers nothing', async () => {
     const { server, isClosedAfter } = await silentClient();
     const drained = server.drain();
     await expect.poll(() => isClosedAfter(1_000)).toBe(true);
     await drained;
   });
 
-  it('is drained even if its last write never completes', async () => {
+  test('is drained even if its last write never completes', async () => {
     const { server, clock } = await startServer(serve);
     const socket = new Duplex({ read() {}, write() {} });
     server.accept(socket);
@@ -237,12 +237,12 @@ describe('a connection', () => {
     expect(socket.destroyed).toBe(true);
   });
 
-  it('is closed if its client doesn’t acknowledge a ping', async () => {
+  test('is closed if its client doesn’t acknowledge a ping', async () => {
     const { isClosedAfter } = await silentClient({ keepaliveIntervalMs: 1_000, keepaliveTimeoutMs: 1_000 });
     await expect.poll(() => isClosedAfter(1_000)).toBe(true);
   });
 
-  it('is closed if its client stops answering while an open stream is drained', async () => {
+  test('is closed if its client stops answering while an open stream is drained', async () => {
     const limits = { keepaliveIntervalMs: 1_000, keepaliveTimeoutMs: 1_000 };
     const { socket, server, isClosedAfter } = await silentClient(limits);
     // GET http://a/, with the flags END_STREAM and END_HEADERS.
@@ -252,7 +252,7 @@ describe('a connection', () => {
     await expect.poll(() => isClosedAfter(1_000)).toBe(true);
   });
 
-  it('is closed if its client has closed its side', async () => {
+  test('is closed if its client has closed its side', async () => {
     const { socket, isClosedAfter } = await silentClient();
     socket.end();
     await expect.poll(() => isClosedAfter(0)).toBe(true);

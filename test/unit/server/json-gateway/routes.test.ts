@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { Registry } from '../../../../src/server/metrics/registry.js';
 import { BODY_TOO_LONG } from '../../../support/messages.js';
@@ -40,7 +40,7 @@ describe('the JSON gateway', () => {
     harness.member.put(PutRequest.fromPartial({ key: Buffer.from('a'), value: Buffer.from(value) }));
   const WATCH = `{"create_request":{"key":"${base64('a')}"}}`;
 
-  it('rejects requests that are too large, with a message', async () => {
+  test('rejects requests that are too large, with a message', async () => {
     const message = (value: string) => post('/kv/put', `{"key":"YQ==","value":"${value}"}`);
     expect(await message('YWFh'.repeat(34_000))).toEqual([
       400,
@@ -61,7 +61,7 @@ describe('the JSON gateway', () => {
     expect(harness.member.revision).toBe(1);
   });
 
-  it('does not reveal internal errors', async () => {
+  test('does not reveal internal errors', async () => {
     harness.member.failures.set('put', new Error('secret'));
     expect(await post('/kv/put', '{"key":"YQ=="}')).toEqual([
       500,
@@ -69,7 +69,7 @@ describe('the JSON gateway', () => {
     ]);
   });
 
-  it('ends streams that require a leader when there is none', async () => {
+  test('ends streams that require a leader when there is none', async () => {
     harness.member.leader = 0n;
     const required = { 'Grpc-Metadata-hasleader': 'true' };
     const error = { code: 14, error: 'etcdserver: no leader', message: 'etcdserver: no leader' };
@@ -84,7 +84,7 @@ describe('the JSON gateway', () => {
       expect(await post(path, '{}', required), path).toEqual([503, { error: status }]);
   });
 
-  it('renews each lease in the body, in order, and ends', async () => {
+  test('renews each lease in the body, in order, and ends', async () => {
     await post('/lease/grant', '{"ID":7,"TTL":60}');
     const response = await open('/lease/keepalive', '{"ID":7}{"ID":8} {"ID":"7"}');
     const lines: unknown[] = [];
@@ -96,14 +96,14 @@ describe('the JSON gateway', () => {
     );
   });
 
-  it('cancels a watcher when its client disconnects', async () => {
+  test('cancels a watcher when its client disconnects', async () => {
     const response = await open('/watch', WATCH);
     expect(harness.member.watchers.size).toBe(1);
     response.destroy();
     await until(() => harness.member.watchers.size === 0);
   });
 
-  it('notifies watchers of a shutdown', async () => {
+  test('notifies watchers of a shutdown', async () => {
     const response = await open('/watch', WATCH);
     const lines: unknown[] = [];
     const read = (async () => {
@@ -117,7 +117,7 @@ describe('the JSON gateway', () => {
     ]);
   });
 
-  it('sends events as fast as the client receives them, and each one once', async () => {
+  test('sends events as fast as the client receives them, and each one once', async () => {
     const response = await open('/watch', WATCH);
     response.pause();
     const [watcher] = harness.member.watchers;

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import http2, { type ClientHttp2Session, type OutgoingHttpHeaders } from 'node:http2';
 import { buffer, text } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import type { AdminGroup } from '../../../../src/server/authorization/admin-group.js';
@@ -67,7 +67,7 @@ async function request(session: ClientHttp2Session, sent: OutgoingHttpHeaders, b
 }
 
 describe('the HTTP API over HTTP/2', () => {
-  it('serves bodies of unknown length, and HEAD, with the date that the web page reads', async () => {
+  test('serves bodies of unknown length, and HEAD, with the date that the web page reads', async () => {
     const { session } = await startApi();
     expect(await request(session, PUT, A_PUT)).toMatchObject({
       body: expect.stringContaining('"revision":"2"'),
@@ -77,7 +77,7 @@ describe('the HTTP API over HTTP/2', () => {
     expect(Math.abs(Date.parse(headers.date ?? '') - Date.now())).toBeLessThan(60_000);
   });
 
-  it.each([
+  test.each([
     ['JSON', PUT],
     ['gRPC', { ...PUT, ':path': '/etcdserverpb.KV/Put', 'content-type': 'application/grpc' }],
   ])('rejects %s from other web sites', async (_name, headers) => {
@@ -86,13 +86,13 @@ describe('the HTTP API over HTTP/2', () => {
     expect(response.status).toBe(403);
   });
 
-  it('serves requests from its own origin', async () => {
+  test('serves requests from its own origin', async () => {
     const { session } = await startApi();
     const headers = { ...PUT, ':authority': 'own.example', origin: 'https://own.example' };
     expect((await request(session, headers, A_PUT)).status).toBe(200);
   });
 
-  it('gives an account outside the admin group only health, and makes it connect again', async () => {
+  test('gives an account outside the admin group only health, and makes it connect again', async () => {
     const adminGroup = { denial: async () => 'not in the group' } as unknown as AdminGroup;
     const { session } = await startApi({ adminGroup });
     const goAway = once(session, 'goaway');
@@ -102,7 +102,7 @@ describe('the HTTP API over HTTP/2', () => {
     await goAway;
   });
 
-  it('knows the user of a client certificate, unless the request came through a proxy', async () => {
+  test('knows the user of a client certificate, unless the request came through a proxy', async () => {
     const { session, member } = await startApi({ tls: async () => ({ ...tls, clientCertAuth: true }) });
     member.authRules.set('web', ['/web/']);
     const get = vi.fn(() => Promise.reject(new Error('not needed')));
@@ -114,7 +114,7 @@ describe('the HTTP API over HTTP/2', () => {
     expect(await status('/web/a')).not.toBe(401);
   });
 
-  it.each<[string, OutgoingHttpHeaders, number]>([
+  test.each<[string, OutgoingHttpHeaders, number]>([
     ['headers that are too large', { ':path': '/version', x: 'a'.repeat(20_000) }, 431],
     ['an unknown method', { ':path': '/version', ':method': 'get' }, 400],
     ['a declared body that is too large', { ':path': '/version', 'content-length': 2 ** 30 }, 413],
@@ -124,21 +124,21 @@ describe('the HTTP API over HTTP/2', () => {
     expect((await once(stream, 'response'))[0][':status']).toBe(status);
   });
 
-  it('stops reading a body without a length once it is too long', async () => {
+  test('stops reading a body without a length once it is too long', async () => {
     const { session } = await startApi({ limits: { maxRequestBytes: 1_000 } });
     const stream = session.request(PUT);
     stream.write(Buffer.alloc(4_000_000, ' '));
     expect(await text(stream)).toContain(BODY_TOO_LONG);
   });
 
-  it('ends a rejection without an error, although the request is incomplete', async () => {
+  test('ends a rejection without an error, although the request is incomplete', async () => {
     const { session } = await startApi();
     const requests = Array.from({ length: 50 }, () => session.request({ ...PUT, 'content-length': 2 ** 30 }));
     const codes = requests.map((stream) => once(stream.resume(), 'aborted').then(() => stream.rstCode));
     expect(new Set(await Promise.all(codes))).toEqual(new Set([http2.constants.NGHTTP2_NO_ERROR]));
   });
 
-  it('evicts the oldest unfinished request when the budget is exhausted', async () => {
+  test('evicts the oldest unfinished request when the budget is exhausted', async () => {
     const { session } = await startApi({ requestBudgetBytes: 100_000 });
     const oldest = session.request(PUT);
     const evicted = once(oldest, 'response');
@@ -150,7 +150,7 @@ describe('the HTTP API over HTTP/2', () => {
 });
 
 describe('a request over HTTP/2', () => {
-  it('is reset if its body takes too long, but not if its response does', async () => {
+  test('is reset if its body takes too long, but not if its response does', async () => {
     const responses: OutgoingResponse[] = [];
     const session = await startHandler((_request, response) => responses.push(response), {
       headersMs: 300,
@@ -164,7 +164,7 @@ describe('a request over HTTP/2', () => {
     expect((await waiting).body).toBe('late');
   });
 
-  it('counts toward the limit of connections until it is cancelled', async () => {
+  test('counts toward the limit of connections until it is cancelled', async () => {
     const responses: OutgoingResponse[] = [];
     const session = await startHandler((_request, response) => responses.push(response), {
       maxConnections: 1,
@@ -177,7 +177,7 @@ describe('a request over HTTP/2', () => {
     await expect.poll(() => responses).toHaveLength(2);
   });
 
-  it('arrives only as fast as it is read', async () => {
+  test('arrives only as fast as it is read', async () => {
     const requests: IncomingRequest[] = [];
     const session = await startHandler((incoming) => requests.push(incoming));
     const body = Buffer.alloc(8 * STREAM_WINDOW, 'abc');
@@ -188,7 +188,7 @@ describe('a request over HTTP/2', () => {
     expect((await buffer(requests[0] as IncomingRequest)).equals(body)).toBe(true);
   });
 
-  it('gets its response only as fast as the client reads', async () => {
+  test('gets its response only as fast as the client reads', async () => {
     const chunk = Buffer.alloc(32 * 1024, 'abc');
     let written = 0;
     const session = await startHandler((_request, response) => {
@@ -207,7 +207,7 @@ describe('a request over HTTP/2', () => {
     expect((await buffer(stream)).length).toBe(100 * chunk.length);
   });
 
-  it('is reset if its response is destroyed, while the connection serves others', async () => {
+  test('is reset if its response is destroyed, while the connection serves others', async () => {
     const session = await startHandler(({ url }, response) => {
       response.writeHead(200, []);
       if (url === '/broken') response.write('half', () => response.destroy());

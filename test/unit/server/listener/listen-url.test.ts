@@ -1,9 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { parseListenUrl } from '../../../../src/server/listener/listen-url.js';
 
 describe('listen URLs', () => {
-  it.each([
+  test.each([
     ['http://127.0.0.1:2379', { host: '127.0.0.1', port: 2379, tls: false }],
     ['http://localhost:4001', { host: '127.0.0.1', port: 4001, tls: false }],
     ['http://[::1]:0', { host: '::1', port: 0, tls: false }],
@@ -14,7 +14,7 @@ describe('listen URLs', () => {
     expect(parseListenUrl(url)).toEqual(expected);
   });
 
-  it.each([
+  test.each([
     '127.0.0.1:2379',
     'ftp://h:1',
     'http://',

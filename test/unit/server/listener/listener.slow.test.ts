@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { status as Status } from '@grpc/grpc-js';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { KVService, LeaseService, PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
@@ -25,7 +25,7 @@ describe('the client port', () => {
   });
   afterAll(() => harness.stop());
 
-  it('serves gRPC and HTTP/1.1 side by side', async () => {
+  test('serves gRPC and HTTP/1.1 side by side', async () => {
     const [stored, version] = await Promise.all([
       harness.call(KVService.put, aPut),
       fetch(`${harness.url}/version`).then((response) => response.text()),
@@ -34,12 +34,12 @@ describe('the client port', () => {
     expect(version).toBe('{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}');
   });
 
-  it('keeps a connection open for clients that send a request now and then', async () => {
+  test('keeps a connection open for clients that send a request now and then', async () => {
     const response = await fetch(`${harness.url}/livez`);
     expect(response.headers.get('keep-alive')).toBe('timeout=600');
   });
 
-  it('detects HTTP/2 when its preface arrives byte by byte', async () => {
+  test('detects HTTP/2 when its preface arrives byte by byte', async () => {
     const bytes = [...Buffer.from(PREFACE)].map((byte) => Buffer.from([byte]));
     const { received, closed } = await exchange(harness.port, [...bytes, SETTINGS], 1_000);
     // The server sends its own settings, and then acknowledges ours.
@@ -47,7 +47,7 @@ describe('the client port', () => {
     expect(closed).toBe(false);
   });
 
-  it('detects HTTP/1 when its first line arrives byte by byte', async () => {
+  test('detects HTTP/1 when its first line arrives byte by byte', async () => {
     const bytes = [...Buffer.from('PUT /health HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n')].map((b) =>
       Buffer.from([b]),
     );
@@ -55,7 +55,7 @@ describe('the client port', () => {
     expect(received).toMatch(/^HTTP\/1\.1 405 /);
   });
 
-  it.each<[string, (Buffer | string)[]]>([
+  test.each<[string, (Buffer | string)[]]>([
     ['nothing', []],
     ['half a preface', [PREFACE.slice(0, 12)]],
   ])('disconnects a client that sends %s', async (_name, chunks) => {
@@ -63,7 +63,7 @@ describe('the client port', () => {
     expect({ received, closed }).toEqual({ received: '', closed: true });
   });
 
-  it.each<[string, (Buffer | string)[], RegExp]>([
+  test.each<[string, (Buffer | string)[], RegExp]>([
     ['garbage', [Buffer.from([1, 2, 3, 255, 0, 10])], /^HTTP\/1\.1 400 /],
     ['a preface that goes wrong', ['PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n'], /^HTTP\/1\.1 400 /],
     [
@@ -84,7 +84,7 @@ describe('the client port', () => {
     expect(closed).toBe(true);
   });
 
-  it('stops reading a body without a length once it is too long', async () => {
+  test('stops reading a body without a length once it is too long', async () => {
     const chunk = `2710\r\n${'x'.repeat(10_000)}\r\n`;
     const chunks = [
       'GET /health HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n',
@@ -94,7 +94,7 @@ describe('the client port', () => {
     expect(closed).toBe(true);
   });
 
-  it('disconnects a client whose body never arrives', async () => {
+  test('disconnects a client whose body never arrives', async () => {
     const { closed } = await exchange(
       harness.port,
       ['GET /health HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\n'],
@@ -103,7 +103,7 @@ describe('the client port', () => {
     expect(closed).toBe(true);
   });
 
-  it('reports host, port and a suggested command line if the port is in use', async () => {
+  test('reports host, port and a suggested command line if the port is in use', async () => {
     const url = `http://127.0.0.1:${harness.port}`;
     const other = await Harness.start();
     onTestFinished(() => other.stop());
@@ -115,7 +115,7 @@ describe('the client port', () => {
     });
   });
 
-  it('rejects an address that this host lacks, and TLS without a certificate', async () => {
+  test('rejects an address that this host lacks, and TLS without a certificate', async () => {
     await expect(harness.api.listen('http://192.0.2.1:0', '')).rejects.toMatchObject({ code: 'unavailable' });
     await expect(harness.api.listen('https://127.0.0.1:0', '')).rejects.toMatchObject({ code: 'usage' });
   });
@@ -154,7 +154,7 @@ describe('pipelined requests', () => {
 
   const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`;
 
-  it('end with their connection, even if they got no response', async () => {
+  test('end with their connection, even if they got no response', async () => {
     const socket = connect(port, '127.0.0.1');
     const allClosed = new Promise<void>((resolve) => (closed = resolve));
     const incomplete = 'POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\na';
@@ -165,7 +165,7 @@ describe('pipelined requests', () => {
     expect([served, [...open]]).toEqual([['/wait'], []]);
   });
 
-  it('are served one after the other, in order', async () => {
+  test('are served one after the other, in order', async () => {
     const socket = connect(port, '127.0.0.1');
     const body = 'POST /b HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nabc';
     socket.write(`${get('/first')}${body}GET /c HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`);
@@ -177,7 +177,7 @@ describe('pipelined requests', () => {
     expect(served).toEqual(['/first', '/b', '/c']);
   });
 
-  it('close their connection if too many wait', async () => {
+  test('close their connection if too many wait', async () => {
     const socket = connect(port, '127.0.0.1');
     socket.on('error', () => {});
     const allClosed = new Promise<void>((resolve) => (closed = resolve));
@@ -187,7 +187,7 @@ describe('pipelined requests', () => {
     socket.destroy();
   });
 
-  it('are no longer served once the port is closing', async () => {
+  test('are no longer served once the port is closing', async () => {
     const socket = connect(port, '127.0.0.1');
     socket.write(get('/first') + get('/wait'));
     while (served.length === 0) await new NodeClock().yield();
@@ -213,7 +213,7 @@ describe.skipIf(!hasIPv6)('a listener on localhost', () => {
     return listener;
   }
 
-  it('leaves neither loopback address to another account', async () => {
+  test('leaves neither loopback address to another account', async () => {
     const listener = newListener();
     const { port } = await listener.listen('http://localhost:0', '');
     for (const host of ['127.0.0.1', '[::1]'])
@@ -221,7 +221,7 @@ describe.skipIf(!hasIPv6)('a listener on localhost', () => {
     expect(await listener.listen(`http://[::1]:${port}`, '')).toEqual({ host: '::1', port });
   });
 
-  it('fails if another process has the port on ::1', async () => {
+  test('fails if another process has the port on ::1', async () => {
     const { port } = await newListener().listen('http://[::1]:0', '');
     await expect(newListener().listen(`http://localhost:${port}`, '')).rejects.toMatchObject({
       code: 'port_in_use',
@@ -231,7 +231,7 @@ describe.skipIf(!hasIPv6)('a listener on localhost', () => {
 });
 
 describe('closing the client port', () => {
-  it('lets a call in flight finish, and accepts no new connection', async () => {
+  test('lets a call in flight finish, and accepts no new connection', async () => {
     // A stop that waited for the grace time would not end within the test's time.
     const harness = await Harness.start({ listener: { graceMs: 600_000 } });
     let open = () => {};
@@ -249,7 +249,7 @@ describe('closing the client port', () => {
     await stopped;
   });
 
-  it('doesn’t wait for connections on which nothing was sent', async () => {
+  test('doesn’t wait for connections on which nothing was sent', async () => {
     const harness = await Harness.start({ listener: { graceMs: 600_000, firstBytesMs: 600_000 } });
     const idle = exchange(harness.port, [], 60_000);
     // Connections are accepted in order.
@@ -258,7 +258,7 @@ describe('closing the client port', () => {
     expect((await idle).closed).toBe(true);
   });
 
-  it('closes connections that do not end within the grace time', async () => {
+  test('closes connections that do not end within the grace time', async () => {
     const harness = await Harness.start({ listener: { graceMs: 100 } });
     harness.member.range = () => new Promise(() => {});
     const failed = harness.callError(KVService.range, { ...aPut } as never);

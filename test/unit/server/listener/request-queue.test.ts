@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import type { IncomingRequest, OutgoingResponse } from '../../../../src/server/http/messages.js';
 import {
@@ -15,7 +15,7 @@ import { Harness } from '../harness.js';
 const clock = new NodeClock();
 
 describe('the request queue', () => {
-  it('starts the request of a single client at once, each time', async () => {
+  test('starts the request of a single client at once, each time', async () => {
     const queue = new RequestQueue(clock);
     const start = vi.fn();
     for (let count = 1; count <= 3; count++) {
@@ -25,7 +25,7 @@ describe('the request queue', () => {
     }
   });
 
-  it('starts further requests in their order, one batch in each iteration', async () => {
+  test('starts further requests in their order, one batch in each iteration', async () => {
     const queue = new RequestQueue(clock);
     const all = Array.from({ length: MAX_BATCH + 10 }, (_, index) => index);
     const started: number[] = [];
@@ -37,7 +37,7 @@ describe('the request queue', () => {
     expect(started).toEqual(all);
   });
 
-  it.each([
+  test.each([
     { connections: 5, delay: 5 },
     { connections: 1_000, delay: MAX_ACCEPT_ITERATIONS },
   ])(
@@ -55,7 +55,7 @@ describe('the request queue', () => {
     },
   );
 
-  it.each(['socket', 'response'] as const)(
+  test.each(['socket', 'response'] as const)(
     'drops a waiting HTTP request whose %s is destroyed',
     async (part) => {
       const queue = new RequestQueue(clock);
@@ -87,7 +87,7 @@ describe('a client port at which many connections arrive', () => {
     return { harness, open };
   }
 
-  it('accepts them before it serves a client that is already connected', async () => {
+  test('accepts them before it serves a client that is already connected', async () => {
     const { harness, open } = await start();
     const busy = open();
     const ask = () => {
@@ -100,7 +100,7 @@ describe('a client port at which many connections arrive', () => {
     expect(harness.api.connections).toBeGreaterThan(40);
   });
 
-  it('answers those that close their side after one request', async () => {
+  test('answers those that close their side after one request', async () => {
     const { open } = await start();
     const responses = await Promise.all(Array.from({ length: 40 }, () => text(open().end(REQUEST))));
     for (const response of responses) expect(response).toMatch(/^HTTP\/1\.1 200 /);

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import net, { type AddressInfo, type Socket } from 'node:net';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { detectProtocol, type Protocol, sniff } from '../../../../src/server/listener/sniff.js';
 import { ManualClock } from '../../../support/clocks.js';
 import { PREFACE, settings } from '../http2-wire.js';
@@ -9,7 +9,7 @@ import { PREFACE, settings } from '../http2-wire.js';
 const head = (text: string) => Buffer.from(text, 'latin1');
 
 describe('the first bytes of a connection', () => {
-  it('identify HTTP/2 only by its complete preface', () => {
+  test('identify HTTP/2 only by its complete preface', () => {
     for (let length = 0; length < PREFACE.length; length++) {
       expect(detectProtocol(PREFACE.subarray(0, length))).toBeUndefined();
     }
@@ -17,7 +17,7 @@ describe('the first bytes of a connection', () => {
     expect(detectProtocol(Buffer.concat([PREFACE, head('\0\0\0')]))).toBe('http2');
   });
 
-  it('identify everything else as HTTP/1', () => {
+  test('identify everything else as HTTP/1', () => {
     for (const text of [
       'GET /',
       'PUT /',
@@ -73,7 +73,7 @@ describe('a new connection', () => {
       await new Promise<void>((resolve) => void client.write(Buffer.from([byte]), () => resolve()));
   };
 
-  it.each<[Protocol, Buffer]>([
+  test.each<[Protocol, Buffer]>([
     ['http2', Buffer.concat([PREFACE, settings([4, 1_000_000])])],
     ['http1', head('GET / HTTP/1.1\r\n')],
   ])('is detected as %s and keeps all its bytes, even if they arrive one by one', async (protocol, bytes) => {
@@ -88,7 +88,7 @@ describe('a new connection', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it.each<[string, Buffer]>([
+  test.each<[string, Buffer]>([
     ['nothing', Buffer.alloc(0)],
     ['half a preface', PREFACE.subarray(0, 12)],
     ['a preface', PREFACE],
@@ -104,7 +104,7 @@ describe('a new connection', () => {
     expect([isDetected, clock.timers]).toEqual([false, 0]);
   });
 
-  it('that its client closes leaves no timer behind', async () => {
+  test('that its client closes leaves no timer behind', async () => {
     await byteByByte(PREFACE.subarray(0, 5));
     client.end();
     if (!accepted.closed) await once(accepted, 'close');

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile, truncate, writeFile } from 'node:fs/promises';
 import tls from 'node:tls';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type Log, silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { type ListenerTls, renewableTls } from '../../../../src/server/listener/tls-files.js';
@@ -56,7 +56,7 @@ async function serial(certFile = pair.certFile): Promise<string> {
 }
 
 describe('renewed TLS files', () => {
-  it('are used in the next handshake, by servers and by clients', async () => {
+  test('are used in the next handshake, by servers and by clients', async () => {
     const latest = await open();
     const service = new GrpcNetwork({ clock, log }).service;
     const versions = { server: '3.4.23', cluster: '3.4.0' };
@@ -80,7 +80,7 @@ describe('renewed TLS files', () => {
     await api.close();
   });
 
-  it('that can’t be used yet leave the previous ones in use, with one warning', async () => {
+  test('that can’t be used yet leave the previous ones in use, with one warning', async () => {
     const latest = await open();
     const before = await latest();
     const whole = await readFile(pair.certFile);
@@ -102,7 +102,7 @@ describe('renewed TLS files', () => {
     expect(lines[2]).toBe('reloaded the TLS files after a change');
   });
 
-  it('are read once for any number of handshakes', async () => {
+  test('are read once for any number of handshakes', async () => {
     const latest = await open();
     await renew();
     const found = await Promise.all(Array.from({ length: 50 }, () => latest()));
@@ -110,7 +110,7 @@ describe('renewed TLS files', () => {
     expect(lines).toHaveLength(1);
   });
 
-  it('are warned about once a day in their last month, without any connection', async () => {
+  test('are warned about once a day in their last month, without any connection', async () => {
     const [time, stop] = [new ManualClock(), new AbortController()];
     // The certificates are valid until 2049-12-31.
     time.wallOffsetMs = Date.UTC(2049, 11, 20) - time.wallMs();

@@ -4,7 +4,7 @@ import { get, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { Listener } from '../../../../src/server/listener/listener.js';
@@ -36,7 +36,7 @@ describe('a listener on a Unix socket', () => {
     return await text(response);
   }
 
-  it('removes its file when it closes, and replaces one that nothing listens on', async () => {
+  test('removes its file when it closes, and replaces one that nothing listens on', async () => {
     const first = await listen(path);
     const stale = join(directory, 'stale');
     linkSync(path, stale);
@@ -46,25 +46,25 @@ describe('a listener on a Unix socket', () => {
     expect(await request(stale)).toBe('unix');
   });
 
-  it('leaves the socket of a running process alone', async () => {
+  test('leaves the socket of a running process alone', async () => {
     await listen(path);
     await expect(listen(path)).rejects.toMatchObject({ code: 'port_in_use' });
     expect(await request(path)).toBe('unix');
   });
 
-  it('leaves other files alone', async () => {
+  test('leaves other files alone', async () => {
     writeFileSync(path, 'data');
     await expect(listen(path)).rejects.toThrow("isn't a socket");
     expect(readFileSync(path, 'utf8')).toBe('data');
   });
 
-  it('rejects a path that is too long, one in a missing directory, and an abstract socket', async () => {
+  test('rejects a path that is too long, one in a missing directory, and an abstract socket', async () => {
     await expect(listen(path + 'x'.repeat(100))).rejects.toThrow('use a shorter one');
     await expect(listen(join(path, 'socket'))).rejects.toThrow('its directory must exist');
     await expect(listen('@name')).rejects.toThrow('is not a URL to listen on');
   });
 
-  it.runIf(process.geteuid?.() === 0)(
+  test.runIf(process.geteuid?.() === 0)(
     'as root, rejects a directory that other accounts can change',
     async () => {
       chmodSync(directory, 0o777);

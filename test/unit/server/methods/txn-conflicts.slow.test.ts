@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { DeleteRangeRequest, PutRequest, type RequestOp } from '../../../../src/proto/generated/etcd_rpc.js';
 import { checkWriteConflicts } from '../../../../src/server/methods/txn-conflicts.js';
 
@@ -76,7 +76,7 @@ function conflicts(list: readonly Op[]): boolean {
 }
 
 describe('conflicting writes of a transaction', () => {
-  it('are those of some run of its branches', () => {
+  test('are those of some run of its branches', () => {
     let rejected = 0;
     fc.assert(
       fc.property(
@@ -97,7 +97,7 @@ describe('conflicting writes of a transaction', () => {
     expect(rejected).toBeGreaterThan(50);
   });
 
-  it('are checked in less than quadratic time', () => {
+  test('are checked in less than quadratic time', () => {
     const many: Op[] = Array.from({ length: 100_000 }, (_, i) =>
       i % 2 === 0
         ? { kind: 'put', key: `key${i}` }

@@ -1,5 +1,5 @@
 import { createServer } from 'node:net';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
@@ -59,7 +59,7 @@ async function open(render: RenderControl | undefined, registry?: Registry, hasS
 const healthy = { source: 'etcdv3', sourceState: 'connected', sourceWhere: 'h:2379', filesKnown: true };
 
 describe('--metrics-addr', () => {
-  it('reports a live process, a reachable backend and files that are up to date', async () => {
+  test('reports a live process, a reachable backend and files that are up to date', async () => {
     const resources = [ResourceStatus.fromPartial({ name: 'a', dest: '/a', status: upToDate() })];
     const get = await open(renderer(async () => ({ ...healthy, sourceRevision: 7, resources })));
     expect(await get('/health')).toEqual([200, 'ok']);
@@ -82,7 +82,7 @@ describe('--metrics-addr', () => {
     expect((await get('/v2/keys'))[0]).toBe(404);
   });
 
-  it('is not ready while the backend is unreachable, and lists the files that are not up to date', async () => {
+  test('is not ready while the backend is unreachable, and lists the files that are not up to date', async () => {
     const resources = [
       ResourceStatus.fromPartial({ dest: '/a', status: upToDate() }),
       ResourceStatus.fromPartial({ dest: '/b', status: failed('one\n  two') }),
@@ -99,7 +99,7 @@ describe('--metrics-addr', () => {
     ]);
   });
 
-  it('is not ready before the keys were loaded, nor with a renderer that has ended', async () => {
+  test('is not ready before the keys were loaded, nor with a renderer that has ended', async () => {
     let status = () => Promise.resolve({ ...healthy, filesKnown: false });
     const get = await open(renderer(() => status()));
     expect(await get('/readyz/render')).toEqual([503, `${KEYS_NOT_LOADED}\n`]);
@@ -109,7 +109,7 @@ describe('--metrics-addr', () => {
     expect(await get('/health')).toEqual([200, 'ok']);
   });
 
-  it('shows a member’s series, and of a plain store nothing about files', async () => {
+  test('shows a member’s series, and of a plain store nothing about files', async () => {
     const registry = new Registry();
     registry.gauge({ name: 'of_member', help: 'A series.' }, () => [[1]]);
     const get = await open(undefined, registry);
@@ -121,7 +121,7 @@ describe('--metrics-addr', () => {
     expect((await get('/readyz/render'))[0]).toBe(404);
   });
 
-  it.each([
+  test.each([
     [':9100', '', 9100],
     ['127.0.0.1:0', '127.0.0.1', 0],
     ['localhost:65535', 'localhost', 65_535],
@@ -130,11 +130,11 @@ describe('--metrics-addr', () => {
     expect(parseMetricsAddress(text)).toEqual({ host, port });
   });
 
-  it.each(['9100', 'http://a:1', ':65536', '::1:80', 'a:b', ':'])('%s is not an address', (text) => {
+  test.each(['9100', 'http://a:1', ':65536', '::1:80', 'a:b', ':'])('%s is not an address', (text) => {
     expect(() => parseMetricsAddress(text)).toThrow(`--metrics-addr ${text}: expected HOST:PORT or :PORT`);
   });
 
-  it('rejects a port that is in use, and an address of another host', async () => {
+  test('rejects a port that is in use, and an address of another host', async () => {
     const other = createServer();
     await new Promise<void>((resolve) => {
       other.listen(0, '127.0.0.1', resolve);
@@ -155,7 +155,7 @@ describe('--metrics-addr', () => {
     other.close();
   });
 
-  it('doesn’t say why a file isn’t ready, with or without users', async () => {
+  test('doesn’t say why a file isn’t ready, with or without users', async () => {
     const member = new FakeMember();
     const resources = [ResourceStatus.fromPartial({ dest: '/a', status: failed('secret') })];
     const render = renderer(async () => ({ ...healthy, resources }));
@@ -173,7 +173,7 @@ describe('--metrics-addr', () => {
     expect(await ready()).not.toContain('secret');
   });
 
-  it('has etcd’s /health and probes on --listen-metrics-urls', async () => {
+  test('has etcd’s /health and probes on --listen-metrics-urls', async () => {
     const member = new FakeMember();
     const options = {
       render: undefined,
@@ -195,7 +195,7 @@ describe('--metrics-addr', () => {
     await Promise.all([fork?.close(), etcd?.close()]);
   });
 
-  it('also listens on --listen-metrics-urls, or on none of the addresses', async () => {
+  test('also listens on --listen-metrics-urls, or on none of the addresses', async () => {
     const options = {
       render: undefined,
       registry: new Registry(),
@@ -219,7 +219,7 @@ describe('--metrics-addr', () => {
   });
 });
 
-it('a daemon that logs in to its store shows no text of an error on any path', async () => {
+test('a daemon that logs in to its store shows no text of an error on any path', async () => {
   const sourceError = 'the user secret needs read access to "/secret" (etcdserver: permission denied)';
   const resources = [ResourceStatus.fromPartial({ dest: '/a', status: failed('secret') })];
   let status = async () => ({

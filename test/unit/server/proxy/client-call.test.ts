@@ -1,10 +1,10 @@
 import { constants } from 'node:http2';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
 import { ClientCall } from '../../../../src/server/proxy/client-call.js';
 import { post, resetCode, startServer } from '../http2/rig.js';
 
-it('a request that no member reads counts as memory of the server', async () => {
+test('a request that no member reads counts as memory of the server', async () => {
   let hasEnded = false;
   const serve = (stream: Http2Stream) => void new ClientCall(stream, () => (hasEnded = true));
   const server = await startServer(serve, { maxBufferedBytes: 50_000 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { HttpRequest } from '../../../../src/server/http/router.js';
 import { readForm } from '../../../../src/server/v2-http/form.js';
 
@@ -18,7 +18,7 @@ const read = async (
 };
 
 describe('a form', () => {
-  it('has the fields of the body, then those of the query; the first one of a name counts', async () => {
+  test('has the fields of the body, then those of the query; the first one of a name counts', async () => {
     expect(await read('a=1&b=&c&&a=2&=d', { query: 'a=3&e=%41+%2b' })).toEqual({
       a: '1',
       b: '',
@@ -28,11 +28,11 @@ describe('a form', () => {
     });
   });
 
-  it('can contain any bytes', async () => {
+  test('can contain any bytes', async () => {
     expect(await read('a=%00%ff\xfe&%62=x')).toEqual({ a: '\0\xff\xfe', b: 'x' });
   });
 
-  it('is read from the body only as in Go', async () => {
+  test('is read from the body only as in Go', async () => {
     const query = 'q=1';
     expect(await read('a=1', { query, verb: 'DELETE' })).toEqual({ q: '1' });
     expect(await read('a=1', { query, type: '' })).toEqual({ q: '1' });
@@ -41,7 +41,7 @@ describe('a form', () => {
       expect(await read('a=1', { type })).toEqual({ a: '1' });
   });
 
-  it.each([
+  test.each([
     ['a=%zz', 'invalid URL escape "%zz"'],
     ['a=1%4', 'invalid URL escape "%4"'],
     ['%=1', 'invalid URL escape "%"'],
@@ -53,7 +53,7 @@ describe('a form', () => {
     await expect(read('', { query: body })).rejects.toMatchObject(expected);
   });
 
-  it.each([
+  test.each([
     ['bad/;;;', 'mime: expected token after slash'],
     ['bad x', 'mime: expected slash after first token'],
     ['a/b c', 'mime: unexpected content after media subtype'],

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Verb } from '../../../../src/server/http/router.js';
 import { parseKeyRequest } from '../../../../src/server/v2-http/key-request.js';
 
@@ -12,7 +12,7 @@ const parse = (verb: Verb, fields: string) => {
 };
 
 describe('a request for /v2/keys', () => {
-  it('can read, and wait', () => {
+  test('can read, and wait', () => {
     expect(parse('GET', 'recursive=t&quorum=1')).toEqual({
       type: 'get',
       query: { path: '/a', recursive: true, quorum: true },
@@ -26,7 +26,7 @@ describe('a request for /v2/keys', () => {
     expect(parse('GET', 'wait=false&waitIndex=7').type).toBe('get');
   });
 
-  it('can change a node, with conditions and a TTL', () => {
+  test('can change a node, with conditions and a TTL', () => {
     expect(
       parse('PUT', 'value=v&prevExist=false&prevValue=w&prevIndex=18446744073709551615&ttl=5'),
     ).toMatchObject({
@@ -51,13 +51,13 @@ describe('a request for /v2/keys', () => {
     });
   });
 
-  it('has no TTL if it is empty, or ends after the last time that etcd knows', () => {
+  test('has no TTL if it is empty, or ends after the last time that etcd knows', () => {
     for (const ttl of ['', '9223372036', '18446744073709551615'])
       expect(parse('PUT', `ttl=${ttl}`)).toMatchObject({ request: { ttl: undefined } });
     expect(parse('PUT', 'ttl=9223371036')).toMatchObject({ request: { ttl: { seconds: 9_223_371_036 } } });
   });
 
-  it.each<[Verb, string, number, string]>([
+  test.each<[Verb, string, number, string]>([
     ['PUT', 'prevIndex=abc&ttl=x', 203, 'invalid value for "prevIndex"'],
     ['GET', 'waitIndex=-1', 203, 'invalid value for "waitIndex"'],
     ['GET', 'waitIndex=', 203, 'invalid value for "waitIndex"'],

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Watcher } from '../../../../src/store/mvcc/types.js';
 import type { V2Event, V2WatchSink, V2WatchSpec } from '../../../../src/store/v2/types.js';
 import { until } from '../../../support/until.js';
@@ -68,7 +68,7 @@ describe('a v2 watch', () => {
     return text;
   };
 
-  it('sends the headers at once, and one event', async () => {
+  test('sends the headers at once, and one event', async () => {
     const { response, watch } = await wait('recursive=true&waitIndex=7');
     expect(watch.spec).toEqual({ path: '/a', recursive: true, startIndex: 7 });
     expect(response.statusCode).toBe(200);
@@ -84,13 +84,13 @@ describe('a v2 watch', () => {
     await until(() => watch.isCancelled);
   });
 
-  it('ends when the client disconnects', async () => {
+  test('ends when the client disconnects', async () => {
     const { request, watch } = await wait('');
     request.destroy();
     await until(() => watch.isCancelled);
   });
 
-  it('is rejected below the compacted revision, with the first available index', async () => {
+  test('is rejected below the compacted revision, with the first available index', async () => {
     Object.assign(harness.member, { revision: 12, compacted: 10 });
     const response = await fetch(`${harness.url}/v2/keys/a?wait=true&waitIndex=9`);
     expect([response.status, response.headers.get('x-etcd-index')]).toEqual([400, '12']);
@@ -103,13 +103,13 @@ describe('a v2 watch', () => {
     expect((await wait('waitIndex=10')).watch.spec.startIndex).toBe(10);
   });
 
-  it('ends without an event if its position is compacted', async () => {
+  test('ends without an event if its position is compacted', async () => {
     const { response, watch } = await wait('');
     watch.sink.compacted(5);
     expect(await readText(response)).toBe('');
   });
 
-  it('closes the connection at a shutdown, so that clients continue with another member', async () => {
+  test('closes the connection at a shutdown, so that clients continue with another member', async () => {
     const waiting = [await wait(''), await wait('stream=true')];
     const completed = await wait('');
     completed.watch.sink.deliver(set('1'));
@@ -119,7 +119,7 @@ describe('a v2 watch', () => {
     await closed;
   });
 
-  it('streams events as fast as the client receives them', async () => {
+  test('streams events as fast as the client receives them', async () => {
     const { response, watch } = await wait('stream=true');
     expect(watch.sink.deliver(set('1'))).toBe(true);
     expect(watch.sink.deliver(set('1'))).toBe(true);
@@ -151,7 +151,7 @@ describe('a v2 watch', () => {
     await until(() => watch.isCancelled);
   });
 
-  it('leaks no watcher if the client disconnects while its password is checked', async () => {
+  test('leaks no watcher if the client disconnects while its password is checked', async () => {
     const { authRules: rules } = harness.member;
     rules.set('root', []);
     let checked = (): void => {};

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import type { V2Request } from '../../../../src/proto/generated/member.js';
@@ -35,7 +35,7 @@ describe("etcd's v2 API", () => {
   const setChange = (change: (request: V2Request) => Promise<V2Event>) =>
     Object.assign(harness.member.v2, { change });
 
-  it('formats errors of the keys, of the cluster and of the request as etcd does', async () => {
+  test('formats errors of the keys, of the cluster and of the request as etcd does', async () => {
     const put = { method: 'PUT', body: new URLSearchParams({ value: '1' }) };
     setChange(() => Promise.reject(new V2Error(105, '/a<', 7)));
     expect(await request('/keys/a', put)).toEqual([
@@ -66,7 +66,7 @@ describe("etcd's v2 API", () => {
     ]);
   });
 
-  it('sends a large listing at the pace of the client', async () => {
+  test('sends a large listing at the pace of the client', async () => {
     const nodes = Array.from({ length: 20_000 }, (_, number) => ({
       path: `/${number}`,
       isDirectory: false,
@@ -82,7 +82,7 @@ describe("etcd's v2 API", () => {
     expect(await request('/keys/', { method: 'HEAD' })).toEqual([200, '']);
   });
 
-  it('lists and changes members', async () => {
+  test('lists and changes members', async () => {
     expect(await request('/members')).toEqual([200, { members: [SELF] }]);
     expect(await request('/members/leader')).toEqual([200, SELF]);
     expect(await request('/members/other')).toEqual([404, { message: 'Not found' }]);
@@ -110,7 +110,7 @@ describe("etcd's v2 API", () => {
     expect(await request('/members/leader')).toEqual([503, { message: 'During election' }]);
   });
 
-  it.each([
+  test.each([
     ['{}', 400, 'no valid URLs given'],
     ['null', 400, 'no valid URLs given'],
     ['{"peerURLs":["ftp://a:1"]}', 400, 'URL scheme must be http, https, unix, or unixs: ftp://a:1'],
@@ -127,7 +127,7 @@ describe("etcd's v2 API", () => {
     expect(await request('/members', json('POST', body))).toEqual([status, { message }]);
   });
 
-  it('requires JSON, and reports a conflict', async () => {
+  test('requires JSON, and reports a conflict', async () => {
     expect(await request('/members', json('POST', '{}', { 'Content-Type': 'text/plain' }))).toEqual([
       415,
       { message: 'Bad Content-Type text/plain, accept application/json' },
@@ -139,7 +139,7 @@ describe("etcd's v2 API", () => {
     ]);
   });
 
-  it('has statistics', async () => {
+  test('has statistics', async () => {
     expect(await request('/stats/self')).toEqual([
       200,
       {
@@ -165,7 +165,7 @@ describe("etcd's v2 API", () => {
     expect(await request('/stats/leader')).toEqual([403, { message: 'not current leader' }]);
   });
 
-  it.each([
+  test.each([
     ['GET', '/auth/users'],
     ['PUT', '/auth/roles/web'],
     ['DELETE', '/auth/enable'],

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { DeadlineHeap } from '../../../../src/store/lease/deadline-heap.js';
 
-it('pops items in the order of their deadlines', () => {
+test('pops items in the order of their deadlines', () => {
   fc.assert(
     fc.property(fc.array(fc.oneof(fc.nat(50), fc.constant('pop' as const)), { maxLength: 80 }), (steps) => {
       const heap = new DeadlineHeap<number>();

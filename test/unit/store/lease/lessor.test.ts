@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { Lessor, MAX_TTL_SECONDS } from '../../../../src/store/lease/lessor.js';
@@ -49,7 +49,7 @@ function catchError(work: () => unknown): unknown {
 const NOT_FOUND = ['not_found', 'etcdserver: requested lease not found'];
 
 describe('lessor', () => {
-  it('keeps a lease until the revoking entry ends, and keeps it if that entry is abandoned', async () => {
+  test('keeps a lease until the revoking entry ends, and keeps it if that entry is abandoned', async () => {
     const { store, lessor, grant, put } = setUp(new MemoryBackend(), 1);
     for (const id of [1n, 2n]) grant(id, 10);
     for (const key of ['a', 'b', 'c']) put(key, 1n);
@@ -70,7 +70,7 @@ describe('lessor', () => {
     expect([second.txn.isAbandoned, lessor.list()]).toEqual([true, [2n]]);
   });
 
-  it('rejects what etcd rejects, with etcd’s messages', () => {
+  test('rejects what etcd rejects, with etcd’s messages', () => {
     const { lessor, grant, revoke } = setUp();
     grant(7n, 10);
     expect(catchError(() => grant(7n, 10))).toEqual([
@@ -86,7 +86,7 @@ describe('lessor', () => {
     expect(lessor.list()).toEqual([7n]);
   });
 
-  it('raises a TTL to the minimum before it is proposed', () => {
+  test('raises a TTL to the minimum before it is proposed', () => {
     const { lessor } = setUp();
     expect([0, -5, 1, 2, 60, MAX_TTL_SECONDS].map((ttl) => lessor.proposedTtl(ttl))).toEqual([
       2,
@@ -98,7 +98,7 @@ describe('lessor', () => {
     ]);
   });
 
-  it('leaves time to read a node whose TTL is 0', async () => {
+  test('leaves time to read a node whose TTL is 0', async () => {
     const { clock, lessor, entry } = setUp();
     lessor.promote();
     const id = entry((txn) => lessor.grantTtl(txn, 2, '/a', { seconds: 0, expiresAtMs: 0 }));
@@ -108,7 +108,7 @@ describe('lessor', () => {
     expect(lessor.expired(10)).toEqual([id]);
   });
 
-  it('expires a lease exactly at its TTL', async () => {
+  test('expires a lease exactly at its TTL', async () => {
     const { clock, lessor, grant } = setUp();
     lessor.promote();
     grant(1n, 10);
@@ -124,7 +124,7 @@ describe('lessor', () => {
     expect(lessor.expired(10)).toContain(1n);
   });
 
-  it('ignores jumps of the wall clock', async () => {
+  test('ignores jumps of the wall clock', async () => {
     const { clock, lessor, grant } = setUp();
     lessor.promote();
     grant(1n, 5);
@@ -136,7 +136,7 @@ describe('lessor', () => {
     expect(lessor.expired(10)).toEqual([1n]);
   });
 
-  it('keeps a lease while it is renewed, and does not renew an expired one', async () => {
+  test('keeps a lease while it is renewed, and does not renew an expired one', async () => {
     const { clock, lessor, grant } = setUp();
     lessor.promote();
     grant(1n, 5);
@@ -150,7 +150,7 @@ describe('lessor', () => {
     expect(lessor.expired(10)).toEqual([1n]);
   });
 
-  it('reports expired leases oldest first and up to the limit, and repeats those that are not revoked', async () => {
+  test('reports expired leases oldest first and up to the limit, and repeats those that are not revoked', async () => {
     const { clock, lessor, grant, revoke } = setUp();
     lessor.promote();
     for (const id of [5n, 3n, 9n, 1n]) grant(id, Number(id) + 2);
@@ -164,7 +164,7 @@ describe('lessor', () => {
     expect(lessor.expired(3)).toEqual([9n]);
   });
 
-  it('expires leases only on the leader, and restarts every TTL when it is promoted', async () => {
+  test('expires leases only on the leader, and restarts every TTL when it is promoted', async () => {
     const { clock, lessor, grant } = setUp();
     grant(1n, 5);
     await clock.advance(60_000);
@@ -183,7 +183,7 @@ describe('lessor', () => {
     expect(lessor.expired(10)).toEqual([1n]);
   });
 
-  it('deletes the keys of a revoked lease, sorted and in one revision', () => {
+  test('deletes the keys of a revoked lease, sorted and in one revision', () => {
     const { store, lessor, grant, put, revoke } = setUp();
     grant(1n, 10);
     grant(2n, 10);
@@ -209,7 +209,7 @@ describe('lessor', () => {
     expect(store.leaseKeys(2n)).toEqual(['b', 'other']);
   });
 
-  it('reloads leases and their keys after a restart', async () => {
+  test('reloads leases and their keys after a restart', async () => {
     const backend = new MemoryBackend();
     const first = setUp(backend);
     for (const id of [1n, 2n, 2n ** 62n]) first.grant(id, 30);
@@ -222,7 +222,7 @@ describe('lessor', () => {
     expect(second.store.leaseKeys(2n)).toEqual(['a']);
   });
 
-  it('does not confuse a lease with one that had its ID before', async () => {
+  test('does not confuse a lease with one that had its ID before', async () => {
     const { clock, lessor, grant, revoke } = setUp();
     lessor.promote();
     grant(1n, 5);

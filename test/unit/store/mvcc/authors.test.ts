@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Store } from '../../../../src/store/mvcc/store.js';
 import type { Origin } from '../../../../src/store/mvcc/types.js';
 import { MemoryBackend } from '../../../support/memory-backend.js';
@@ -29,7 +29,7 @@ async function origins(store: Store): Promise<unknown[]> {
   return seen.batches.map(({ events }) => events[0]?.origin);
 }
 
-it('keeps the author and the time of each revision, also after a restart', async () => {
+test('keeps the author and the time of each revision, also after a restart', async () => {
   const backend = new MemoryBackend();
   const store = openStore(backend);
   put(store, 'a', ALICE);
@@ -46,7 +46,7 @@ it('keeps the author and the time of each revision, also after a restart', async
   expect(reopened.tables.range('authors', { start: '', end: undefined, limit: 10 })).toHaveLength(4);
 });
 
-it('does not store the author of an entry without changes', () => {
+test('does not store the author of an entry without changes', () => {
   const store = openStore();
   const txn = store.begin(ALICE);
   txn.delete('missing');

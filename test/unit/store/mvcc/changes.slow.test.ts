@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { assert } from '../../../../src/lib/assert.js';
 import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
 import {
@@ -59,7 +59,7 @@ type Step =
   | { readonly remove: string; readonly end: string }
   | { readonly compact: number };
 
-it('lists the events that watchers saw, newest first, for a key or a range, in pages of any size', async () => {
+test('lists the events that watchers saw, newest first, for a key or a range, in pages of any size', async () => {
   const key = fc.constantFrom('a', 'a\0', 'b', 'c');
   const step: fc.Arbitrary<Step> = fc.oneof(
     { weight: 5, arbitrary: fc.record({ keys: fc.uniqueArray(key, { minLength: 1 }), value: fc.string() }) },
@@ -95,7 +95,7 @@ it('lists the events that watchers saw, newest first, for a key or a range, in p
   });
 });
 
-it('reports the author of each change, and distinguishes a lease expiry from a deletion', () => {
+test('reports the author of each change, and distinguishes a lease expiry from a deletion', () => {
   const store = openStore();
   const txn = store.begin(ORIGIN);
   txn.put('a', Buffer.from('1'), 5n);
@@ -110,7 +110,7 @@ it('reports the author of each change, and distinguishes a lease expiry from a d
   }
 });
 
-it('has a next page only if these keys have more changes', () => {
+test('has a next page only if these keys have more changes', () => {
   const store = openStore();
   put(store, 'b', '1');
   put(store, 'a1', '1');
@@ -126,7 +126,7 @@ it('has a next page only if these keys have more changes', () => {
   });
 });
 
-it('ends a page before it is too large, and before it has read too many events of other keys', () => {
+test('ends a page before it is too large, and before it has read too many events of other keys', () => {
   const store = openStore();
   put(store, 'large', 'x'.repeat(800_000));
   put(store, 'large', 'y'.repeat(800_000));
@@ -147,7 +147,7 @@ it('ends a page before it is too large, and before it has read too many events o
   expect(changes(store, 'large', 'm')).toHaveLength(3);
 });
 
-it('finds deleted keys until they are compacted', async () => {
+test('finds deleted keys until they are compacted', async () => {
   const store = openStore();
   const found = () =>
     [

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { runToCompletion } from '../../../../src/lib/sliced.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
 import type { RangeResult } from '../../../../src/store/mvcc/types.js';
@@ -22,7 +22,7 @@ async function pairs(store: Store, revision: number): Promise<string[]> {
 }
 
 describe('bugs that etcd had', () => {
-  it('#17780: the revision does not decrease when a crash interrupts a compaction', async () => {
+  test('#17780: the revision does not decrease when a crash interrupts a compaction', async () => {
     const backend = new MemoryBackend();
     const store = openStore(backend);
     put(store, 'a');
@@ -45,7 +45,7 @@ describe('bugs that etcd had', () => {
     expect(third.revision).toBe(5);
   });
 
-  it('#18089: a watch from the compacted revision receives the delete at that revision', async () => {
+  test('#18089: a watch from the compacted revision receives the delete at that revision', async () => {
     const store = openStore();
     put(store, 'a');
     remove(store, 'a');
@@ -57,7 +57,7 @@ describe('bugs that etcd had', () => {
     expect(sink.events).toEqual(['delete a 3', 'put b=b 4/4/1']);
   });
 
-  it('#19179: a key deleted at the compacted revision stays deleted, and its hash is that of a member whose compactor is behind', async () => {
+  test('#19179: a key deleted at the compacted revision stays deleted, and its hash is that of a member whose compactor is behind', async () => {
     const stores = [openStore(), openStore()] as const;
     const done = stores.map((store) => {
       put(store, 'a', '1');
@@ -75,7 +75,7 @@ describe('bugs that etcd had', () => {
     expect(await pairs(compacted, 5)).toEqual(['b=b 5/5/1']);
   });
 
-  it('#18667: a range at a compacted revision inside a transaction is rejected, and does not halt the store', async () => {
+  test('#18667: a range at a compacted revision inside a transaction is rejected, and does not halt the store', async () => {
     const store = openStore();
     put(store, 'a', '1');
     put(store, 'a', '2');
@@ -94,7 +94,7 @@ describe('bugs that etcd had', () => {
     expect(await pairs(store, 0)).toEqual(['a=4 2/5/4']);
   });
 
-  it('#15271: a watch does not go back in time when the state is replaced by a snapshot', async () => {
+  test('#15271: a watch does not go back in time when the state is replaced by a snapshot', async () => {
     const leader = openStore();
     const follower = openStore();
     for (const store of [leader, follower]) {
@@ -119,7 +119,7 @@ describe('bugs that etcd had', () => {
     expect(watcher.position).toBe(7);
   });
 
-  it('#17529: a starving watcher loses nothing', async () => {
+  test('#17529: a starving watcher loses nothing', async () => {
     const store = openStore();
     const slow = new Recorder(1);
     const fast = new Recorder();
@@ -139,7 +139,7 @@ describe('bugs that etcd had', () => {
     expect(slow.batches.length).toBeGreaterThan(2_000);
   });
 
-  it('#20221: a watch on a future revision receives nothing before it', async () => {
+  test('#20221: a watch on a future revision receives nothing before it', async () => {
     const store = openStore();
     put(store, 'a', '1');
     const sink = new Recorder();
@@ -156,7 +156,7 @@ describe('bugs that etcd had', () => {
     expect(watcher.position).toBe(7);
   });
 
-  it('#13766: the applied index and the effects of its entries become durable together', async () => {
+  test('#13766: the applied index and the effects of its entries become durable together', async () => {
     const batches: { index: number; puts: number }[] = [];
     const backend = new MemoryBackend({ writing: () => setImmediate() });
     const write = backend.write.bind(backend);
@@ -180,7 +180,7 @@ describe('bugs that etcd had', () => {
     expect(store.flushedIndex).toBe(5_000);
   });
 
-  it('#15220: a watcher is synced only when every event up to the store’s revision has been delivered', async () => {
+  test('#15220: a watcher is synced only when every event up to the store’s revision has been delivered', async () => {
     const store = openStore();
     for (let at = 0; at < 3_000; at++) put(store, 'a', String(at));
     const sink = new Recorder();

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { toBytes } from '../../../../src/lib/bytes.js';
 import {
   StoredEvent_Previous as Previous,
@@ -8,7 +8,7 @@ import {
 } from '../../../../src/proto/generated/store.js';
 import { decodeEvent, encodeEvent } from '../../../../src/store/mvcc/events.js';
 
-it('the hand-written encoder produces the same bytes as the generated one', () => {
+test('the hand-written encoder produces the same bytes as the generated one', () => {
   const event = fc.record({
     type: fc.constantFrom('put' as const, 'delete' as const),
     key: fc.uint8Array({ maxLength: 300 }).map((raw) => Buffer.from(raw).toString('latin1')),

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { entry, openStore, put, remove } from './harness.js';
@@ -14,7 +14,7 @@ function storeWith(changes: readonly string[]) {
   return store;
 }
 
-it('does not depend on the progress of compaction or on later writes', async () => {
+test('does not depend on the progress of compaction or on later writes', async () => {
   const changes = ['a=1', 'a=2', 'c=1', 'c', 'a=3', 'b=1', 'a'];
   const [here, there] = [storeWith(changes), storeWith([...changes, 'b=2', 'a=4', 'b'])];
   await entry(there, (txn) => txn.compact(5));
@@ -23,7 +23,7 @@ it('does not depend on the progress of compaction or on later writes', async () 
   expect(await here.hash(0)).toEqual(await there.hash(here.revision));
 });
 
-it('detects any difference in the readable versions', async () => {
+test('detects any difference in the readable versions', async () => {
   const histories = [
     ['a=1', 'b=1', 'a', 'c=1'],
     ['a=2', 'b=1', 'a', 'c=1'],
@@ -47,7 +47,7 @@ function filled(keys: number, clock = new VirtualClock()) {
   return { store, clock };
 }
 
-it('is unaffected by concurrent writes, deletes and compactions of older revisions', async () => {
+test('is unaffected by concurrent writes, deletes and compactions of older revisions', async () => {
   const [here, there] = [filled(3_000), filled(3_000)];
   const { revision } = here.store;
   const expected = await there.clock.until(there.store.hash(revision));
@@ -59,7 +59,7 @@ it('is unaffected by concurrent writes, deletes and compactions of older revisio
   expect(await here.clock.until(hashing)).toEqual(expected);
 });
 
-it('fails with etcd’s error when its revision is compacted, and does not block the compaction', async () => {
+test('fails with etcd’s error when its revision is compacted, and does not block the compaction', async () => {
   const { store, clock } = filled(3_000);
   const { revision } = store;
   put(store, 'z');

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { toByteString } from '../../../../src/lib/bytes.js';
 import {
   endOfRun,
@@ -22,7 +22,7 @@ const key = fc.oneof(
 const revision = fc.integer({ min: 0, max: 2 ** 47 });
 const sign = (a: string | number, b: string | number): number => (a < b ? -1 : a > b ? 1 : 0);
 
-it('sorts runs by key and previous versions by revision, and reads them back', () => {
+test('sorts runs by key and previous versions by revision, and reads them back', () => {
   fc.assert(
     fc.property(key, revision, key, revision, (a, atA, b, atB) => {
       expect(sign(runKey(a, atA), runKey(b, atB))).toBe(sign(a, b) || sign(atA, atB));
@@ -36,7 +36,7 @@ it('sorts runs by key and previous versions by revision, and reads them back', (
   );
 });
 
-it('finds exactly the versions of a range of keys between escaped bounds', () => {
+test('finds exactly the versions of a range of keys between escaped bounds', () => {
   fc.assert(
     fc.property(key, revision, key, key, (name, at, start, end) => {
       const bounds = runBounds({ start, end });
@@ -48,7 +48,7 @@ it('finds exactly the versions of a range of keys between escaped bounds', () =>
   );
 });
 
-it('keeps the order of a bound that is longer than any key', () => {
+test('keeps the order of a bound that is longer than any key', () => {
   const long = fc.constantFrom(
     '\0'.repeat(1_901),
     `${'\0'.repeat(950)}a`,
@@ -74,7 +74,7 @@ it('keeps the order of a bound that is longer than any key', () => {
   );
 });
 
-it('sorts events by revision, then position', () => {
+test('sorts events by revision, then position', () => {
   fc.assert(
     fc.property(revision, fc.nat(), revision, fc.nat(), (a, subA, b, subB) => {
       expect(sign(eventKey(a, subA), eventKey(b, subB))).toBe(sign(a, b) || sign(subA, subB));

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import {
   createRevisionOf,
   decodeRecord,
@@ -10,7 +10,7 @@ import {
 
 const MAX = 2 ** 48 - 1;
 
-it('reads back what it wrote', () => {
+test('reads back what it wrote', () => {
   const number = fc.integer({ min: 0, max: MAX });
   const pair = fc.record({
     key: fc.constant('k'),
@@ -31,7 +31,7 @@ it('reads back what it wrote', () => {
   );
 });
 
-it('copies the value', () => {
+test('copies the value', () => {
   const value = Buffer.from('abc');
   const record = encodeRecord({ key: 'k', value, createRevision: 1, modRevision: 1, version: 1, lease: 0n });
   value.fill(0);

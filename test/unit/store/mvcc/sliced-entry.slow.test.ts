@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
 import {
   type Row,
@@ -64,7 +64,7 @@ function halfWay(sliceRows = 2) {
 }
 
 describe('an entry in slices', () => {
-  it('is invisible until it ends, and then visible at one revision', async () => {
+  test('is invisible until it ends, and then visible at one revision', async () => {
     const { store, finish } = halfWay();
     const before = await pairs(store);
     const hash = await store.hash(0);
@@ -89,7 +89,7 @@ describe('an entry in slices', () => {
     expect(store.table('leases').get('\0\0\0\0\0\0\0\u0007')?.toString()).toBe('row');
   });
 
-  it('sees its own writes', async () => {
+  test('sees its own writes', async () => {
     const { txn, finish } = halfWay(100);
     expect(txn.get('a')?.value.toString()).toBe('new');
     expect(runToCompletion(txn.range(all)).kvs.map(({ key }) => key)).toEqual([
@@ -105,7 +105,7 @@ describe('an entry in slices', () => {
     expect(() => finish()).not.toThrow();
   });
 
-  it('does not affect a read that began before it', async () => {
+  test('does not affect a read that began before it', async () => {
     const store = openStore(undefined, undefined, 100);
     fill(store, 3_000);
     const before = await pairs(store);
@@ -120,7 +120,7 @@ describe('an entry in slices', () => {
     expect(await pairs(store)).toHaveLength(10);
   });
 
-  it('is delivered once and completely, also to watchers that are created meanwhile', async () => {
+  test('is delivered once and completely, also to watchers that are created meanwhile', async () => {
     const { store, finish } = halfWay();
     const [early, late, replaying] = [new Recorder(), new Recorder(), new Recorder()];
     store.watch(watchAll, early);
@@ -139,7 +139,7 @@ describe('an entry in slices', () => {
     expect(replaying.events.slice(10)).toEqual(early.events);
   });
 
-  it('isn’t in a copy or a flush that is made before it ends', async () => {
+  test('isn’t in a copy or a flush that is made before it ends', async () => {
     const { store, backend, finish } = halfWay();
     const before = await pairs(store);
     const copy = await store.copy();
@@ -153,7 +153,7 @@ describe('an entry in slices', () => {
     expect(await pairs(openStore(backend))).toHaveLength(4);
   });
 
-  it('is abandoned when the state is replaced, and leaves no trace in either state', async () => {
+  test('is abandoned when the state is replaced, and leaves no trace in either state', async () => {
     const { store, txn, backend } = halfWay();
     const leader = openStore();
     for (let at = 0; at < 5; at++) put(leader, `leader${at}`);
@@ -169,7 +169,7 @@ describe('an entry in slices', () => {
     expect(backend.get('latest', 'a')).toBeUndefined();
   });
 
-  it.each(['stopWithoutFlush', 'close'] as const)(
+  test.each(['stopWithoutFlush', 'close'] as const)(
     'is abandoned by %s, and replaying it yields the same bytes as an uninterrupted run',
     async (end) => {
       const { store, backend, txn } = halfWay();
@@ -190,7 +190,7 @@ describe('an entry in slices', () => {
     },
   );
 
-  it('prevents other entries from beginning', () => {
+  test('prevents other entries from beginning', () => {
     const { store, finish } = halfWay();
     expect(() => store.begin()).toThrow('the previous entry has not ended');
     expect(() => store.beginSliced()).toThrow('the previous entry has not ended');
@@ -199,7 +199,7 @@ describe('an entry in slices', () => {
     expect(store.revision).toBe(4);
   });
 
-  it('runs concurrently with compaction, which keeps the versions that it reads', async () => {
+  test('runs concurrently with compaction, which keeps the versions that it reads', async () => {
     const store = openStore(undefined, undefined, 3);
     for (let round = 0; round < 4; round++) fill(store, 30);
     entry(store, (txn) => void txn.compact(4));
@@ -220,7 +220,7 @@ describe('an entry in slices', () => {
     expect(await pairs(store, 4)).toHaveLength(30);
   });
 
-  it('a read view stays at one revision across slices, and nothing that it needs is deleted', async () => {
+  test('a read view stays at one revision across slices, and nothing that it needs is deleted', async () => {
     const store = openStore(undefined, undefined, 5);
     fill(store, 40);
     put(store, name(3), 'changed');
@@ -247,7 +247,7 @@ describe('an entry in slices', () => {
     ).rejects.toThrow('future revision');
   });
 
-  it('a read view fails when the state is closed', async () => {
+  test('a read view fails when the state is closed', async () => {
     const store = openStore(undefined, undefined, 5);
     fill(store, 40);
     const reading = store.withReadView((view) => view.range(all));
@@ -255,7 +255,7 @@ describe('an entry in slices', () => {
     await expect(reading).rejects.toThrow('closed or replaced');
   });
 
-  it('yields the same rows as a synchronous entry, for any operations and any slice size', async () => {
+  test('yields the same rows as a synchronous entry, for any operations and any slice size', async () => {
     const key = fc.constantFrom('a', 'a\0', 'ab', 'b', 'ba', 'c', '\u00ff');
     const op = fc.oneof(
       { weight: 3, arbitrary: fc.record({ put: key, lease: fc.constantFrom(0n, 5n, 6n) }) },
@@ -314,7 +314,7 @@ describe('many tombstones in the memtable', () => {
     }
   }
 
-  it('are skipped in bounded steps', async () => {
+  test('are skipped in bounded steps', async () => {
     const backend = new Counting();
     const store = openStore(backend);
     fill(store, 5_000);
@@ -330,7 +330,7 @@ describe('many tombstones in the memtable', () => {
     expect((await store.range(query('', '\0', { revision: 2, countOnly: true }))).count).toBe(5_000);
   });
 
-  it('consecutive large entries are frozen separately, and are read and written in order', async () => {
+  test('consecutive large entries are frozen separately, and are read and written in order', async () => {
     let open: () => void = () => undefined;
     const gate = new Promise<void>((done) => {
       open = done;

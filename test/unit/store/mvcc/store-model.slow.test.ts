@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { messageOf } from '../../../../src/lib/errors.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
@@ -314,7 +314,7 @@ const SLICES = [undefined, 1, 2];
 describe.each(BACKENDS)('store over $name', (kind) => {
   const numRuns = kind.name === 'memory' ? 300 : 60;
 
-  it('matches the model for any order of writes, reads, watches, compactions, flushes and crashes', async () => {
+  test('matches the model for any order of writes, reads, watches, compactions, flushes and crashes', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(step, { minLength: 5, maxLength: 60 }),

@@ -1,4 +1,4 @@
-import { describe, expect, it, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { V2Record } from '../../../../src/proto/generated/store.js';
@@ -19,7 +19,7 @@ function filled(count: number) {
 }
 
 describe('store', () => {
-  it('starts at revision 1, and advances only for entries that change keys', () => {
+  test('starts at revision 1, and advances only for entries that change keys', () => {
     const store = openStore();
     expect(store.revision).toBe(1);
     remove(store, 'a');
@@ -31,7 +31,7 @@ describe('store', () => {
     expect(store.revision).toBe(2);
   });
 
-  it('restarts a key’s version after a delete', () => {
+  test('restarts a key’s version after a delete', () => {
     const store = openStore();
     put(store, 'a', '1');
     put(store, 'a', '2');
@@ -40,7 +40,7 @@ describe('store', () => {
     expect([currentPair(store, 'a')].map((kv) => kv && show(kv))).toEqual(['a=3 5/5/1']);
   });
 
-  it('returns a short range synchronously, and a long one in slices', async () => {
+  test('returns a short range synchronously, and a long one in slices', async () => {
     expect(filled(900).range(query('', '\0'))).not.toBeInstanceOf(Promise);
     const large = filled(5_000);
     const result = large.range(query('', '\0'));
@@ -48,7 +48,7 @@ describe('store', () => {
     expect((await result).kvs).toHaveLength(5_000);
   });
 
-  it('reads a few large values in slices too', async () => {
+  test('reads a few large values in slices too', async () => {
     const store = openStore();
     for (let at = 0; at < 20; at++) put(store, name(at), 'v'.repeat(50_000));
     const result = store.range(query('', '\0'));
@@ -56,7 +56,7 @@ describe('store', () => {
     expect((await result).kvs).toHaveLength(20);
   });
 
-  it('reads all slices at one revision, whatever is written or compacted meanwhile', async () => {
+  test('reads all slices at one revision, whatever is written or compacted meanwhile', async () => {
     const store = filled(5_000);
     put(store, 'x');
     await entry(store, (txn) => txn.compact(3));
@@ -81,14 +81,14 @@ describe('store', () => {
     expect(() => store.range(query('', '\0', { revision: 3 }))).toThrow('has been compacted');
   });
 
-  it('fails a read when the state is closed', async () => {
+  test('fails a read when the state is closed', async () => {
     const store = filled(5_000);
     const reading = store.range(query('', '\0'));
     await store.close();
     await expect(reading).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('rejects a compaction at or below the compacted revision, or in the future, with etcd’s errors', async () => {
+  test('rejects a compaction at or below the compacted revision, or in the future, with etcd’s errors', async () => {
     const store = openStore();
     put(store, 'a');
     put(store, 'a');
@@ -110,7 +110,7 @@ describe('store', () => {
     expect(tryCompact(3)).toBe('accepted');
   });
 
-  it('compaction deletes every unreadable row', async () => {
+  test('compaction deletes every unreadable row', async () => {
     const backend = new MemoryBackend();
     const store = openStore(backend);
     for (let at = 0; at < 500; at++) {
@@ -128,7 +128,7 @@ describe('store', () => {
     expect(rows('events')).toHaveLength(1);
   });
 
-  it('rejects a key that is too long, with zero bytes counted twice, before it has any effect', () => {
+  test('rejects a key that is too long, with zero bytes counted twice, before it has any effect', () => {
     const store = openStore();
     const fits = ['k'.repeat(MAX_ENCODED_KEY_BYTES), '\0'.repeat(MAX_ENCODED_KEY_BYTES / 2)];
     for (const key of fits) put(store, key, 'v');
@@ -144,7 +144,7 @@ describe('store', () => {
     }
   });
 
-  it('reads ranges whose bounds are longer than any key', () => {
+  test('reads ranges whose bounds are longer than any key', () => {
     const store = openStore();
     for (const key of ['a', 'k'.repeat(MAX_ENCODED_KEY_BYTES), 'z']) put(store, key);
     const count = (key: string, end: string, revision = 0) => store.range(query(key, end, { revision }));
@@ -156,7 +156,7 @@ describe('store', () => {
     }
   });
 
-  it('opens a store without reading its keys', async () => {
+  test('opens a store without reading its keys', async () => {
     const backend = new MemoryBackend();
     const store = openStore(backend);
     for (let at = 0; at < 2_000; at++) put(store, name(at));
@@ -182,7 +182,7 @@ describe('store', () => {
     expect(reads).toBeLessThan(5);
   });
 
-  it('writes the rows of other modules in the batch of their entry', async () => {
+  test('writes the rows of other modules in the batch of their entry', async () => {
     const backend = new MemoryBackend();
     const store = openStore(backend);
     entry(store, (txn) => {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { ConfetdError } from '../../../../src/lib/errors.js';
 import { BackendFullError } from '../../../../src/store/mvcc/backend/backend.js';
 import { Tables } from '../../../../src/store/mvcc/tables.js';
@@ -52,7 +52,7 @@ function setUp(writeMs = 10) {
 }
 
 describe('tables', () => {
-  it('flushes a small memtable after a delay', async () => {
+  test('flushes a small memtable after a delay', async () => {
     const { clock, tables, apply } = setUp();
     apply(1);
     await clock.advance(499);
@@ -62,7 +62,7 @@ describe('tables', () => {
     expect(tables.pendingBytes).toBe(0);
   });
 
-  it('flushes a thousand rows immediately, one batch at a time', async () => {
+  test('flushes a thousand rows immediately, one batch at a time', async () => {
     const { clock, tables, apply } = setUp();
     apply(1, 999);
     apply(2);
@@ -73,7 +73,7 @@ describe('tables', () => {
     expect(tables.flushedIndex).toBe(3);
   });
 
-  it('flushes large values immediately', async () => {
+  test('flushes large values immediately', async () => {
     const { clock, tables } = setUp();
     for (let index = 1; index <= 5; index++) {
       tables.beginEntry();
@@ -84,7 +84,7 @@ describe('tables', () => {
     expect(tables.flushedIndex).toBe(4);
   });
 
-  it('never splits an entry across batches', async () => {
+  test('never splits an entry across batches', async () => {
     const { clock, tables, backend, apply } = setUp();
     apply(1);
     tables.beginEntry();
@@ -99,7 +99,7 @@ describe('tables', () => {
     expect(backend.get('latest', 'other half')).toBeDefined();
   });
 
-  it('merges the active memtable, the batch in progress and the backend, newest first', async () => {
+  test('merges the active memtable, the batch in progress and the backend, newest first', async () => {
     const { clock, tables } = setUp();
     const keys = (): string[] =>
       tables
@@ -127,7 +127,7 @@ describe('tables', () => {
     expect(keys()).toEqual(['a3', 'c1', 'e3']);
   });
 
-  it('signals backpressure while the backend is far behind', async () => {
+  test('signals backpressure while the backend is far behind', async () => {
     const { clock, tables, apply } = setUp();
     expect(tables.backpressure()).toBeUndefined();
     for (let index = 1; index <= 10; index++) apply(index, 1_000);
@@ -140,7 +140,7 @@ describe('tables', () => {
     expect(tables.flushedIndex).toBe(10);
   });
 
-  it('reports a failed write once, and accepts no more entries', async () => {
+  test('reports a failed write once, and accepts no more entries', async () => {
     const { clock, tables, failures, apply, breakDisk } = setUp();
     breakDisk();
     apply(1);
@@ -157,7 +157,7 @@ describe('tables', () => {
     expect(failures).toHaveLength(1);
   });
 
-  it('retries a batch while the disk is full, bounds memory meanwhile, and recovers', async () => {
+  test('retries a batch while the disk is full, bounds memory meanwhile, and recovers', async () => {
     const { clock, tables, reports, failures, backend, apply, attempts, fillDisk } = setUp();
     fillDisk(true);
     apply(1);
@@ -184,7 +184,7 @@ describe('tables', () => {
     expect(failures).toEqual([]);
   });
 
-  it('fails a flush on a full disk, and stops retrying when halted', async () => {
+  test('fails a flush on a full disk, and stops retrying when halted', async () => {
     const { clock, tables, apply, attempts, fillDisk } = setUp();
     apply(1);
     const flushed = tables.flush().catch((error: ConfetdError) => error.code);
@@ -198,7 +198,7 @@ describe('tables', () => {
     expect(attempts()).toBe(before);
   });
 
-  it('completes a flush despite continuous writes', async () => {
+  test('completes a flush despite continuous writes', async () => {
     const { clock, tables, apply } = setUp();
     apply(1);
     apply(2);
@@ -213,7 +213,7 @@ describe('tables', () => {
     expect(tables.pendingBytes).toBeGreaterThan(0);
   });
 
-  it('flushes rows that were written outside an entry', async () => {
+  test('flushes rows that were written outside an entry', async () => {
     const { clock, tables, apply } = setUp();
     apply(1);
     await clock.until(tables.flush());
@@ -222,7 +222,7 @@ describe('tables', () => {
     expect(tables.pendingBytes).toBe(0);
   });
 
-  it('reports a stalled write, and fails it after five minutes', async () => {
+  test('reports a stalled write, and fails it after five minutes', async () => {
     const { clock, tables, reports, failures, apply, stopDisk } = setUp();
     stopDisk();
     apply(1);

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
 import { readChanges } from '../../../../src/store/mvcc/changes.js';
 import { decodeRecord } from '../../../../src/store/mvcc/record.js';
@@ -24,7 +24,7 @@ const step = fc.record({
   times: fc.constantFrom(1, 1, 2, 15, 16, 33),
 });
 
-it('finds each version until it is compacted, and compaction leaves no other rows', async () => {
+test('finds each version until it is compacted, and compaction leaves no other rows', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 8 }), fc.nat(), async (steps, choice) => {
       const [store, model] = [openStore(), new Model()];
@@ -64,7 +64,7 @@ it('finds each version until it is compacted, and compaction leaves no other row
   );
 });
 
-it('appends to table `past`, and writes to `runs` for one put in 16', () => {
+test('appends to table `past`, and writes to `runs` for one put in 16', () => {
   const store = openStore();
   const keys = ['c', 'a', 'b'];
   for (let round = 0; round <= 32; round++) for (const key of keys) put(store, key);
@@ -94,7 +94,7 @@ describe('rows read for a key with 100,000 versions', () => {
     return rows;
   }
 
-  it.each([2, 50_000, 99_999])('a read at revision %i', async (revision) => {
+  test.each([2, 50_000, 99_999])('a read at revision %i', async (revision) => {
     const read = async (end: string) => {
       const { kvs } = await store.range(query('hot', end, { revision }));
       expect(kvs.map(({ value }) => value.toString())).toEqual([`${revision - 1}`]);
@@ -103,7 +103,7 @@ describe('rows read for a key with 100,000 versions', () => {
     expect(await rowsRead(() => read('\0'))).toBeLessThan(50);
   });
 
-  it('a page of its history', async () => {
+  test('a page of its history', async () => {
     const page = { key: 'hot', end: '', before: { revision: 5_000, sub: 0 }, limit: 100 };
     const read = () => {
       const source = { rows: store.tables, compacted: 0 };
@@ -116,7 +116,7 @@ describe('rows read for a key with 100,000 versions', () => {
     expect(await rowsRead(read)).toBeLessThan(220);
   });
 
-  it('a watch from history', async () => {
+  test('a watch from history', async () => {
     const recorder = new Recorder();
     const read = () => {
       const startRevision = store.revision - 9_999;

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { messageOf } from '../../../../src/lib/errors.js';
 import { repeats } from '../../../support/nightly.js';
 import { Chaos, type Faults } from './chaos.js';
@@ -51,26 +51,26 @@ function runSeeds(seeds: number, steps: number, size: number, faults: Faults, sp
 }
 
 describe('a cluster under faults keeps the safety properties of figure 3', () => {
-  it('three members with message loss, duplication, reordering and partitions', () => {
+  test('three members with message loss, duplication, reordering and partitions', () => {
     const { committed, reads } = runSeeds(100, 2000, 3, NETWORK);
     expect(committed).toBeGreaterThan(repeats(1000));
     expect(reads).toBeGreaterThan(repeats(100));
   });
 
-  it('three members that crash, losing or tearing what was being written', () => {
+  test('three members that crash, losing or tearing what was being written', () => {
     const { committed, crashes, snapshots } = runSeeds(150, 2000, 3, CRASHES);
     expect(committed).toBeGreaterThan(repeats(1000));
     expect(crashes).toBeGreaterThan(repeats(100));
     expect(snapshots).toBeGreaterThan(repeats(10));
   });
 
-  it('five members that crash', () => {
+  test('five members that crash', () => {
     const { committed, crashes } = runSeeds(60, 3000, 5, CRASHES);
     expect(committed).toBeGreaterThan(repeats(500));
     expect(crashes).toBeGreaterThan(repeats(100));
   });
 
-  it('members whose followers wait for entries read back from the disk', () => {
+  test('members whose followers wait for entries read back from the disk', () => {
     const { committed, crashes, snapshots, onDisk } = runSeeds(100, 2000, 3, ON_DISK);
     expect(committed).toBeGreaterThan(repeats(1000));
     expect(crashes).toBeGreaterThan(repeats(100));
@@ -78,14 +78,14 @@ describe('a cluster under faults keeps the safety properties of figure 3', () =>
     expect(onDisk).toBeGreaterThan(repeats(500));
   });
 
-  it('three to five members with configuration changes and crashes', () => {
+  test('three to five members with configuration changes and crashes', () => {
     const { committed, confChanges, snapshots } = runSeeds(100, 3000, 3, MEMBERSHIP, 2);
     expect(committed).toBeGreaterThan(repeats(500));
     expect(confChanges).toBeGreaterThan(repeats(100));
     expect(snapshots).toBeGreaterThan(repeats(10));
   });
 
-  it('one member alone', () => {
+  test('one member alone', () => {
     const { committed, crashes, reads } = runSeeds(50, 1000, 1, CRASHES);
     expect(committed).toBeGreaterThan(repeats(500));
     expect(crashes).toBeGreaterThan(repeats(50));

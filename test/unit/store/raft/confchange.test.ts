@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ConfChange, ConfChangeType, EntryType, MessageType } from '../../../../src/proto/generated/raft.js';
 import { nextConfState } from '../../../../src/store/raft/confchange.js';
 import { majority } from '../../../../src/store/raft/quorum.js';
@@ -17,7 +17,7 @@ import {
 } from './harness.js';
 
 describe('nextConfState', () => {
-  it('adds, promotes, demotes and removes one member', () => {
+  test('adds, promotes, demotes and removes one member', () => {
     const three = confState(3);
     expect(nextConfState(three, confChange(ADD, 4n))).toEqual(confState(4));
     expect(nextConfState(three, confChange(ADD_LEARNER, 4n))).toEqual(confState(3, [4n]));
@@ -28,13 +28,13 @@ describe('nextConfState', () => {
     expect(nextConfState(three, confChange(ConfChangeType.UPDATE_NODE, 3n))).toEqual(three);
   });
 
-  it('keeps the last voter, and ignores member ID 0', () => {
+  test('keeps the last voter, and ignores member ID 0', () => {
     expect(nextConfState(confState(1), confChange(REMOVE, 1n))).toBeUndefined();
     expect(nextConfState(confState(1), confChange(ADD_LEARNER, 1n))).toBeUndefined();
     expect(nextConfState(confState(2), confChange(REMOVE, 0n))).toEqual(confState(2));
   });
 
-  it('thesis, section 4.1: every majority before shares a voter with every majority after', () => {
+  test('thesis, section 4.1: every majority before shares a voter with every majority after', () => {
     const types = fc.constantFrom(ADD, ADD_LEARNER, REMOVE);
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 8 }), types, fc.bigInt(1n, 10n), (size, type, id) => {
@@ -55,7 +55,7 @@ describe('membership changes', () => {
     cluster.stabilize();
   }
 
-  it('a new member gets the whole log, and counts from when the change is applied', () => {
+  test('a new member gets the whole log, and counts from when the change is applied', () => {
     const cluster = new Cluster(1);
     cluster.elect(1);
     cluster.propose(1, 'a', 'b');
@@ -69,7 +69,7 @@ describe('membership changes', () => {
     expect(cluster.member(1).history).toEqual(['a', 'b']);
   });
 
-  it('only one change may be pending', () => {
+  test('only one change may be pending', () => {
     const node = new SingleNode({ confState: confState(3) });
     node.becomeLeader();
     expect(node.raft.proposeConfChange(confChange(ADD, 4n))).toBe('a configuration change is pending');
@@ -92,13 +92,13 @@ describe('membership changes', () => {
     expect(node.raft.proposeConfChange(confChange(ADD, 5n))).toBeUndefined();
   });
 
-  it('the last voter stays', () => {
+  test('the last voter stays', () => {
     const node = new SingleNode();
     node.becomeLeader();
     expect(node.raft.proposeConfChange(confChange(REMOVE, 1n))).toBe('no voter would be left');
   });
 
-  it('thesis, section 4.2.2: a leader that is removed steps down, and the others elect one', () => {
+  test('thesis, section 4.2.2: a leader that is removed steps down, and the others elect one', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     propose(cluster, REMOVE, 1n);
@@ -111,7 +111,7 @@ describe('membership changes', () => {
     expect(cluster.member(2).history).toEqual(['after']);
   });
 
-  it('thesis, section 4.2.3: a member that is unaware of its removal does not disrupt the cluster', () => {
+  test('thesis, section 4.2.3: a member that is unaware of its removal does not disrupt the cluster', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.partition([3], [1, 2]);
@@ -126,7 +126,7 @@ describe('membership changes', () => {
     ]);
   });
 
-  it('a learner follows, but neither votes for a majority nor campaigns', () => {
+  test('a learner follows, but neither votes for a majority nor campaigns', () => {
     const cluster = new Cluster(1);
     cluster.elect(1);
     cluster.add(2n, confState(1));
@@ -143,7 +143,7 @@ describe('membership changes', () => {
     expect([cluster.status(2).role, cluster.status(2).confState]).toEqual(['follower', confState(1, [2n])]);
   });
 
-  it('removing a voter commits what the smaller majority has already', () => {
+  test('removing a voter commits what the smaller majority has already', () => {
     const node = new SingleNode({ confState: confState(4) });
     node.becomeLeader();
     node.acknowledge(2);
@@ -159,7 +159,7 @@ describe('membership changes', () => {
     expect(node.raft.status.commit).toBe(3);
   });
 
-  it('no campaign while a committed change waits to be applied', () => {
+  test('no campaign while a committed change waits to be applied', () => {
     const change = {
       ...entry(1, 1),
       type: EntryType.CONF_CHANGE,
@@ -175,7 +175,7 @@ describe('membership changes', () => {
     expect(node.raft.status.role).toBe('pre-candidate');
   });
 
-  it('all but the last change in a log are committed, even if the hard state was lost', () => {
+  test('all but the last change in a log are committed, even if the hard state was lost', () => {
     const change = (index: number) => ({ ...entry(index, 1), type: EntryType.CONF_CHANGE });
     const log = [entry(1, 1), change(2), entry(3, 1), change(4), entry(5, 1)];
     expect(new SingleNode({ log }).raft.status.commit).toBe(2);
@@ -183,7 +183,7 @@ describe('membership changes', () => {
     expect(new SingleNode({ log: log.slice(0, 3) }).raft.status.commit).toBe(0);
   });
 
-  it('a rejected change counts as applied', () => {
+  test('a rejected change counts as applied', () => {
     const node = new SingleNode();
     node.becomeLeader();
     node.raft.proposeConfChange(confChange(ADD, 2n));

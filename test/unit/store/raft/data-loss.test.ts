@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   ConfChange,
   ConfChangeType,
@@ -18,7 +18,7 @@ function changeEntry(index: number, term: number, type: ConfChangeType, id: bigi
 }
 
 describe('rules that prevent data loss: durability', () => {
-  it('an acknowledgement of entries that have since been replaced is ignored', () => {
+  test('an acknowledgement of entries that have since been replaced is ignored', () => {
     const node = new SingleNode({
       ...three,
       log: entries(1, 1),
@@ -33,7 +33,7 @@ describe('rules that prevent data loss: durability', () => {
     expect(node.raft.status.progress.find(({ id }) => id === 2n)?.match).toBe(0);
   });
 
-  it("a leader's own write that ends after it was deposed acknowledges nothing", () => {
+  test("a leader's own write that ends after it was deposed acknowledges nothing", () => {
     const node = new SingleNode(three);
     node.becomeLeader();
     node.acknowledge(2);
@@ -47,7 +47,7 @@ describe('rules that prevent data loss: durability', () => {
     expect(node.storage.term(2)).toBe(2);
   });
 
-  it('acknowledgements of one write are merged into the highest; a rejection stays separate', () => {
+  test('acknowledgements of one write are merged into the highest; a rejection stays separate', () => {
     const { raft } = new SingleNode(three);
     const append = (index: number, sent: Entry[]) =>
       raft.step(message(MessageType.APP, 2, { index, logTerm: index === 0 ? 0 : 1, entries: sent }));
@@ -65,7 +65,7 @@ describe('rules that prevent data loss: durability', () => {
     ]);
   });
 
-  it('acknowledgements of different terms are not merged', () => {
+  test('acknowledgements of different terms are not merged', () => {
     const { raft } = new SingleNode(three);
     raft.step(message(MessageType.APP, 2, { term: 1, entries: entries(1, 1) }));
     raft.step(message(MessageType.APP, 2, { term: 3, index: 1, logTerm: 1, entries: entries(2, 3) }));
@@ -76,7 +76,7 @@ describe('rules that prevent data loss: durability', () => {
     ]);
   });
 
-  it('a commit index is written only together with entries, and losing it is harmless', () => {
+  test('a commit index is written only together with entries, and losing it is harmless', () => {
     const node = new SingleNode({ ...three, hardState: { term: 1, vote: 0n, commit: 0 } });
     node.step(MessageType.APP, 2, { entries: entries(1, 1) });
     node.readies.length = 0;
@@ -101,7 +101,7 @@ describe('rules that prevent data loss: durability', () => {
     expect(again.committed.map(({ index }) => index)).toEqual([1, 2]);
   });
 
-  it('a snapshot cannot be reported durable before the storage has it', () => {
+  test('a snapshot cannot be reported durable before the storage has it', () => {
     const { raft } = new SingleNode(three);
     const snapshot = { data: bytes(''), metadata: { index: 7, term: 2, confState: confState(3) } };
     raft.step(message(MessageType.SNAP, 2, { term: 2, snapshot }));
@@ -109,7 +109,7 @@ describe('rules that prevent data loss: durability', () => {
     expect(() => raft.appended(append as LogAppend)).toThrow('before the storage began after it');
   });
 
-  it('a member whose state is being replaced does not campaign, not even when its leader asks it to', () => {
+  test('a member whose state is being replaced does not campaign, not even when its leader asks it to', () => {
     const { raft } = new SingleNode(three);
     const snapshot = { data: bytes(''), metadata: { index: 7, term: 2, confState: confState(3) } };
     raft.step(message(MessageType.SNAP, 2, { term: 2, snapshot }));
@@ -121,7 +121,7 @@ describe('rules that prevent data loss: durability', () => {
 });
 
 describe('rules that prevent data loss: membership', () => {
-  it('a new leader assumes that a change is pending up to its last index', () => {
+  test('a new leader assumes that a change is pending up to its last index', () => {
     const log = [entry(1, 1), changeEntry(2, 1, ADD, 4n)];
     const node = new SingleNode({ ...three, log, hardState: { term: 1, vote: 0n, commit: 1 } });
     node.becomeLeader();
@@ -142,7 +142,7 @@ describe('rules that prevent data loss: membership', () => {
     expect(node.raft.proposeConfChange(confChange(ADD, 5n))).toBeUndefined();
   });
 
-  it('a change takes effect when it is applied, not when it is in the log', () => {
+  test('a change takes effect when it is applied, not when it is in the log', () => {
     const node = new SingleNode({ confState: confState(2) });
     node.becomeLeader();
     node.acknowledge(2);
@@ -153,7 +153,7 @@ describe('rules that prevent data loss: membership', () => {
     expect(node.raft.status.confState.voters).toEqual([1n, 2n]);
   });
 
-  it('a member with an unapplied committed change does not campaign, even on TIMEOUT_NOW', () => {
+  test('a member with an unapplied committed change does not campaign, even on TIMEOUT_NOW', () => {
     const node = new SingleNode({
       ...three,
       log: [entry(1, 1), changeEntry(2, 1, ADD, 4n)],
@@ -166,7 +166,7 @@ describe('rules that prevent data loss: membership', () => {
     expect(node.raft.status.role).toBe('follower');
   });
 
-  it('a learner does not count towards commits, elections or reads', () => {
+  test('a learner does not count towards commits, elections or reads', () => {
     const node = new SingleNode({ confState: { voters: [1n, 2n, 3n], learners: [4n] } });
     node.raft.campaign();
     node.run();
@@ -188,7 +188,7 @@ describe('rules that prevent data loss: membership', () => {
     expect(node.readies.flatMap(({ readStates }) => readStates)).toHaveLength(1);
   });
 
-  it('the quorum check counts only voters, not an active learner', () => {
+  test('the quorum check counts only voters, not an active learner', () => {
     const node = new SingleNode({ confState: { voters: [1n, 2n, 3n], learners: [4n] } });
     node.becomeLeader();
     node.tick(10);
@@ -203,7 +203,7 @@ describe('rules that prevent data loss: membership', () => {
 describe('a member that joins', () => {
   const joiner = { id: 9n, confState: { voters: [], learners: [] } };
 
-  it('has an empty configuration and does not campaign', () => {
+  test('has an empty configuration and does not campaign', () => {
     const node = new SingleNode(joiner);
     expect(node.tick(200)).toEqual([]);
     node.raft.campaign();
@@ -213,7 +213,7 @@ describe('a member that joins', () => {
     expect(node.raft.readIndex(bytes('r'))).toBe(false);
   });
 
-  it('accepts entries from an unknown leader, and learns the configuration from them', () => {
+  test('accepts entries from an unknown leader, and learns the configuration from them', () => {
     const node = new SingleNode(joiner);
     const log = [changeEntry(1, 1, ADD, 1n), changeEntry(2, 1, ADD, 9n)];
     const sent = node.step(MessageType.APP, 1, { to: 9n, term: 5, entries: log, commit: 1 });
@@ -222,7 +222,7 @@ describe('a member that joins', () => {
     expect(node.raft.status).toMatchObject({ leader: 1n, term: 5, commit: 1 });
   });
 
-  it('accepts a snapshot from an unknown leader', () => {
+  test('accepts a snapshot from an unknown leader', () => {
     const node = new SingleNode(joiner);
     const conf = { voters: [1n, 9n], learners: [] };
     const snapshot = { data: bytes(''), metadata: { index: 40, term: 3, confState: conf } };
@@ -231,20 +231,20 @@ describe('a member that joins', () => {
     expect(node.raft.status).toMatchObject({ confState: conf, lastIndex: 40, applied: 40, leader: 1n });
   });
 
-  it('grants a vote regardless of its own configuration (thesis, section 4.1)', () => {
+  test('grants a vote regardless of its own configuration (thesis, section 4.1)', () => {
     const node = new SingleNode(joiner);
     const sent = node.step(MessageType.VOTE, 2, { to: 9n, term: 4, index: 5, logTerm: 3 });
     expect(sent).toMatchObject([{ type: MessageType.VOTE_RESP, reject: false, term: 4 }]);
   });
 
-  it('ignores a change with member ID 0, also with an empty configuration', () => {
+  test('ignores a change with member ID 0, also with an empty configuration', () => {
     const node = new SingleNode(joiner);
     expect(node.raft.applyConfChange(confChange(ADD, 0n))).toEqual({ voters: [], learners: [] });
   });
 });
 
 describe('a lost leader', () => {
-  it('is forgotten after an election timeout, also by members that cannot campaign', () => {
+  test('is forgotten after an election timeout, also by members that cannot campaign', () => {
     const learner = new SingleNode({ id: 4n, confState: confState(3, [4n]) });
     learner.step(MessageType.HEARTBEAT, 2, { to: 4n, term: 1 });
     expect(learner.raft.status.leader).toBe(2n);
@@ -256,7 +256,7 @@ describe('a lost leader', () => {
 });
 
 describe('messages that are not for the core', () => {
-  it('proposals, local message types and unknown types are ignored in any term and role', () => {
+  test('proposals, local message types and unknown types are ignored in any term and role', () => {
     const { PROP, HUP, BEAT, UNREACHABLE, SNAP_STATUS, CHECK_QUORUM, TRANSFER_LEADER } = MessageType;
     for (const role of ['follower', 'leader'] as const) {
       for (const type of [PROP, HUP, BEAT, UNREACHABLE, SNAP_STATUS, CHECK_QUORUM, TRANSFER_LEADER, 77, -1]) {
@@ -274,7 +274,7 @@ describe('messages that are not for the core', () => {
 });
 
 describe('reads that are forwarded', () => {
-  it('wait for the first commit of the term, up to a limit', () => {
+  test('wait for the first commit of the term, up to a limit', () => {
     const node = new SingleNode(three);
     node.becomeLeader();
     for (let at = 0; at < 5000; at++) {
@@ -290,7 +290,7 @@ describe('reads that are forwarded', () => {
     ).toBe(true);
   });
 
-  it('may come from a learner', () => {
+  test('may come from a learner', () => {
     const cluster = new Cluster(2);
     cluster.elect(1);
     cluster.add(3n, confState(2));

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { Cluster } from './cluster.js';
 import { bytes, confChange, confState, REMOVE, SingleNode } from './harness.js';
@@ -6,7 +6,7 @@ import { bytes, confChange, confState, REMOVE, SingleNode } from './harness.js';
 const three = { confState: confState(3) };
 
 describe('pre-vote (thesis, section 9.6)', () => {
-  it('neither the pre-candidate nor the voter increases its term', () => {
+  test('neither the pre-candidate nor the voter increases its term', () => {
     const node = new SingleNode({ ...three, hardState: { term: 3, vote: 2n, commit: 0 } });
     node.raft.campaign();
     expect(node.run()).toMatchObject([
@@ -19,7 +19,7 @@ describe('pre-vote (thesis, section 9.6)', () => {
     expect(other.raft.status).toMatchObject({ term: 3, vote: 2n });
   });
 
-  it('a partitioned member rejoins without disrupting the leader', () => {
+  test('a partitioned member rejoins without disrupting the leader', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.partition([3], [1, 2]);
@@ -31,7 +31,7 @@ describe('pre-vote (thesis, section 9.6)', () => {
     expect(cluster.status(3)).toMatchObject({ role: 'follower', leader: 1n });
   });
 
-  it('a pre-vote for another term, or an unsolicited one, is ignored', () => {
+  test('a pre-vote for another term, or an unsolicited one, is ignored', () => {
     const node = new SingleNode(three);
     node.step(MessageType.PRE_VOTE_RESP, 2, { term: 9 });
     expect(node.raft.status).toMatchObject({ role: 'follower', term: 0 });
@@ -40,21 +40,21 @@ describe('pre-vote (thesis, section 9.6)', () => {
     expect(node.raft.status).toMatchObject({ role: 'pre-candidate', term: 0 });
   });
 
-  it('a rejection with a newer term updates the term', () => {
+  test('a rejection with a newer term updates the term', () => {
     const node = new SingleNode(three);
     node.raft.campaign();
     node.step(MessageType.PRE_VOTE_RESP, 2, { term: 9, reject: true });
     expect(node.raft.status).toMatchObject({ role: 'follower', term: 9 });
   });
 
-  it('a request with a stale term is rejected with the current term', () => {
+  test('a request with a stale term is rejected with the current term', () => {
     const node = new SingleNode({ ...three, hardState: { term: 9, vote: 0n, commit: 0 } });
     expect(node.step(MessageType.PRE_VOTE, 2, { term: 4 })).toMatchObject([{ reject: true, term: 9 }]);
   });
 });
 
 describe('leader stickiness and quorum check (thesis, sections 4.2.3 and 6.2)', () => {
-  it('a follower with an active leader ignores vote requests until its election timeout', () => {
+  test('a follower with an active leader ignores vote requests until its election timeout', () => {
     const node = new SingleNode(three);
     node.step(MessageType.HEARTBEAT, 2, { term: 1 });
     for (const type of [MessageType.VOTE, MessageType.PRE_VOTE]) {
@@ -67,7 +67,7 @@ describe('leader stickiness and quorum check (thesis, sections 4.2.3 and 6.2)', 
     ]);
   });
 
-  it('a leader that does not hear from a majority for an election timeout steps down', () => {
+  test('a leader that does not hear from a majority for an election timeout steps down', () => {
     const node = new SingleNode({ confState: confState(5) });
     node.becomeLeader();
     for (let time = 0; time < 3; time++) {
@@ -82,7 +82,7 @@ describe('leader stickiness and quorum check (thesis, sections 4.2.3 and 6.2)', 
     expect(node.raft.status).toMatchObject({ role: 'follower', leader: 0n });
   });
 
-  it('a single voter remains leader, with or without learners', () => {
+  test('a single voter remains leader, with or without learners', () => {
     const node = new SingleNode({ confState: confState(1, [2n]) });
     node.becomeLeader();
     node.tick(100);
@@ -91,7 +91,7 @@ describe('leader stickiness and quorum check (thesis, sections 4.2.3 and 6.2)', 
 });
 
 describe('leadership transfer (thesis, section 3.10)', () => {
-  it('the target takes over at once', () => {
+  test('the target takes over at once', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -107,7 +107,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     ]);
   });
 
-  it('waits until the target has the whole log, and rejects proposals meanwhile', () => {
+  test('waits until the target has the whole log, and rejects proposals meanwhile', () => {
     const node = new SingleNode(three);
     node.becomeLeader();
     node.acknowledge(2);
@@ -120,7 +120,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     ]);
   });
 
-  it('is aborted after an election timeout', () => {
+  test('is aborted after an election timeout', () => {
     const node = new SingleNode(three);
     node.becomeLeader();
     node.raft.transferLeadership(3n);
@@ -131,7 +131,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(node.raft.propose([bytes('a')])).toBeUndefined();
   });
 
-  it('has a whole election timeout, whenever it begins', () => {
+  test('has a whole election timeout, whenever it begins', () => {
     const node = new SingleNode(three);
     node.becomeLeader();
     node.tick(8);
@@ -141,7 +141,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(node.raft.propose([bytes('a')])).toBe('leadership is being transferred');
   });
 
-  it('is aborted when its target is removed', () => {
+  test('is aborted when its target is removed', () => {
     const node = new SingleNode(three);
     node.becomeLeader();
     node.acknowledge(2);
@@ -154,7 +154,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(node.raft.propose([bytes('a')])).toBeUndefined();
   });
 
-  it('goes to another voter only, and only from the leader', () => {
+  test('goes to another voter only, and only from the leader', () => {
     const node = new SingleNode({ confState: confState(3, [4n]) });
     expect(node.raft.transferLeadership(2n)).toBe(false);
     node.becomeLeader();

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Inflights } from '../../../../src/store/raft/inflights.js';
 
 describe('Inflights', () => {
-  it('is full at its message limit, or at its byte limit once a message is in flight', () => {
+  test('is full at its message limit, or at its byte limit once a message is in flight', () => {
     const byCount = new Inflights(2, 1000);
     byCount.add(1, 1);
     expect(byCount.full).toBe(false);
@@ -18,7 +18,7 @@ describe('Inflights', () => {
     expect([byBytes.full, byBytes.count, byBytes.bytes]).toEqual([false, 0, 0]);
   });
 
-  it('matches a plain list for any order of sends and acknowledgements', () => {
+  test('matches a plain list for any order of sends and acknowledgements', () => {
     const action = fc.oneof(
       fc.record({ send: fc.integer({ min: 1, max: 3 }), bytes: fc.nat(50) }),
       fc.record({ free: fc.nat(30) }),
@@ -45,7 +45,7 @@ describe('Inflights', () => {
     );
   });
 
-  it('must allow one message', () => {
+  test('must allow one message', () => {
     expect(() => new Inflights(0, 1)).toThrow('at least one');
   });
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { RaftLog } from '../../../../src/store/raft/log.js';
 import { confState, entries, entry } from './harness.js';
 import { TestStorage } from './storage.js';
@@ -22,14 +22,14 @@ const terms = (log: RaftLog) =>
   Array.from({ length: log.lastIndex - log.firstIndex + 1 }, (_, at) => log.term(log.firstIndex + at));
 
 describe('RaftLog', () => {
-  it('reads across what is durable and what is not', () => {
+  test('reads across what is durable and what is not', () => {
     const { log } = createLog([1, 1], [2, 3]);
     expect([log.lastIndex, log.lastTerm, log.durableIndex]).toEqual([4, 3, 2]);
     expect([0, 1, 2, 3, 4, 5].map((index) => log.term(index))).toEqual([0, 1, 1, 2, 3, undefined]);
     expect(log.entriesFrom(2, 1000)).toEqual(entries(2, 1, 2, 3));
   });
 
-  it('respects maxBytes, but returns at least one entry', () => {
+  test('respects maxBytes, but returns at least one entry', () => {
     const { log } = createLog([1, 1], [1, 1]);
     // Each entry has three bytes.
     expect(log.entriesFrom(1, 0)).toEqual(entries(1, 1));
@@ -38,14 +38,14 @@ describe('RaftLog', () => {
     expect(log.entriesFrom(5, 5)).toEqual([]);
   });
 
-  it('reports compacted entries as unavailable', () => {
+  test('reports compacted entries as unavailable', () => {
     const { storage, log } = createLog([1, 1, 2]);
     storage.compact(2);
     expect(log.entriesFrom(2, 100)).toBe('compacted');
     expect([log.firstIndex, log.term(1), log.term(2), log.term(3)]).toEqual([3, undefined, 1, 2]);
   });
 
-  it('section 5.3: keeps what agrees and replaces all from the first entry that differs', () => {
+  test('section 5.3: keeps what agrees and replaces all from the first entry that differs', () => {
     const same = createLog([1, 1, 1], [1]);
     same.log.append(entries(2, 1, 1));
     expect(terms(same.log)).toEqual([1, 1, 1, 1]);
@@ -59,26 +59,26 @@ describe('RaftLog', () => {
     expect(terms(longer.log)).toEqual([1, 1, 1, 1]);
   });
 
-  it('never replaces a committed entry', () => {
+  test('never replaces a committed entry', () => {
     const { log } = createLog([1, 1, 1], [], 2);
     expect(() => log.append(entries(2, 2))).toThrow('conflicts with a committed one');
   });
 
-  it('never has a gap', () => {
+  test('never has a gap', () => {
     expect(() => createLog([1]).log.append(entries(3, 1))).toThrow('a gap in the log');
   });
 
-  it('a commit index past the end halts: "log lost"', () => {
+  test('a commit index past the end halts: "log lost"', () => {
     expect(() => createLog([1, 1]).log.commitTo(3)).toThrow('log lost');
     expect(() => createLog([1, 1], [], 3)).toThrow('log lost');
     expect(() => createLog([1, 1], [], 0, 3)).toThrow('log lost');
   });
 
-  it('what was applied at the start is committed, whatever the hard state says', () => {
+  test('what was applied at the start is committed, whatever the hard state says', () => {
     expect(createLog([1, 1, 1], [], 1, 2).log.committed).toBe(2);
   });
 
-  it('section 5.4.1: compares the last terms first, then the lengths', () => {
+  test('section 5.4.1: compares the last terms first, then the lengths', () => {
     const { log } = createLog([1, 2, 2]);
     const ends: [number, number, boolean][] = [
       [1, 3, true],
@@ -90,7 +90,7 @@ describe('RaftLog', () => {
     for (const [index, term, expected] of ends) expect(log.isUpToDate(index, term)).toBe(expected);
   });
 
-  it('finds the last index at which two logs may agree', () => {
+  test('finds the last index at which two logs may agree', () => {
     const { log } = createLog([1, 1, 3, 3, 5]);
     expect(log.findConflictByTerm(5, 4)).toBe(4);
     expect(log.findConflictByTerm(9, 2)).toBe(2);
@@ -98,7 +98,7 @@ describe('RaftLog', () => {
     expect(log.findConflictByTerm(5, 0)).toBe(0);
   });
 
-  it('hands out committed entries once, and only what is durable here', () => {
+  test('hands out committed entries once, and only what is durable here', () => {
     const both = createLog([1], [1, 1]);
     const { log } = both;
     log.commitTo(3);
@@ -109,7 +109,7 @@ describe('RaftLog', () => {
     expect(log.takeCommitted(1000)).toEqual([]);
   });
 
-  it('hands out no more bytes than may wait to be applied', () => {
+  test('hands out no more bytes than may wait to be applied', () => {
     const { log } = createLog([1, 1, 1, 1], [], 4);
     expect(log.takeCommitted(6)).toEqual(entries(1, 1, 1));
     expect(log.hasCommitted(6)).toBe(false);
@@ -120,11 +120,11 @@ describe('RaftLog', () => {
     expect(log.takeCommitted(1)).toEqual(entries(3, 1));
   });
 
-  it('applies nothing that was not handed out', () => {
+  test('applies nothing that was not handed out', () => {
     expect(() => createLog([1, 1], [], 2).log.appliedTo(1)).toThrow('before it was handed out');
   });
 
-  it('continues from a snapshot, handing out nothing until that is durable', () => {
+  test('continues from a snapshot, handing out nothing until that is durable', () => {
     const both = createLog([1, 1], [], 1);
     const { log } = both;
     log.restore({ data: Buffer.alloc(0), metadata: { index: 10, term: 4, confState: confState(3) } });

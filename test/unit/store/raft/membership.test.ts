@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Membership, nextConfState } from '../../../../src/store/raft/confchange.js';
 import { Progress } from '../../../../src/store/raft/progress.js';
 import { ADD, ADD_LEARNER, confChange, REMOVE } from './harness.js';
@@ -23,7 +23,7 @@ function createMembership({ voters, learners }: { voters: number[]; learners: nu
 }
 
 describe('Membership', () => {
-  it('the quorum index is what more than half of the voters have; learners do not affect it', () => {
+  test('the quorum index is what more than half of the voters have; learners do not affect it', () => {
     fc.assert(
       fc.property(members, (sample) => {
         const index = createMembership(sample).quorumMatch();
@@ -35,7 +35,7 @@ describe('Membership', () => {
     );
   });
 
-  it('a departing member has a progress, but is neither in the configuration nor in a quorum', () => {
+  test('a departing member has a progress, but is neither in the configuration nor in a quorum', () => {
     const membership = createMembership({ voters: [5, 3], learners: [1] });
     const { confState } = membership;
     membership.setDeparting(new Set([9n]), 5);
@@ -45,7 +45,7 @@ describe('Membership', () => {
     expect([membership.confState, membership.progress.has(9n)]).toEqual([confState, false]);
   });
 
-  it('an acknowledgement never lowers the quorum index, and a learner’s never changes it', () => {
+  test('an acknowledgement never lowers the quorum index, and a learner’s never changes it', () => {
     fc.assert(
       fc.property(members, fc.nat(9), fc.nat(40), (sample, position, match) => {
         const membership = createMembership(sample);
@@ -58,7 +58,7 @@ describe('Membership', () => {
     );
   });
 
-  it('the quorum check passes if a majority of the voters, including the leader, was active, and then resets', () => {
+  test('the quorum check passes if a majority of the voters, including the leader, was active, and then resets', () => {
     fc.assert(
       fc.property(members, fc.uniqueArray(fc.nat(9)), (sample, active) => {
         const membership = createMembership(sample);
@@ -78,7 +78,7 @@ describe('Membership', () => {
     );
   });
 
-  it('any sequence of changes leaves disjoint voters and learners, at least one voter, and progress for exactly them', () => {
+  test('any sequence of changes leaves disjoint voters and learners, at least one voter, and progress for exactly them', () => {
     const change = fc.record({ type: fc.constantFrom(ADD, ADD_LEARNER, REMOVE), id: fc.bigInt(1n, 6n) });
     fc.assert(
       fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
@@ -113,7 +113,7 @@ describe('Membership', () => {
 });
 
 describe('Progress, in any order of events', () => {
-  it('0 ≤ match < next, the inflight bounds hold, and match never falls', () => {
+  test('0 ≤ match < next, the inflight bounds hold, and match never falls', () => {
     const event = fc.oneof(
       fc.record({ kind: fc.constant('send' as const), count: fc.nat(3), bytes: fc.nat(60) }),
       fc.record({ kind: fc.constant('ack' as const), index: fc.nat(40) }),

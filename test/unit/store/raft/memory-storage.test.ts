@@ -1,11 +1,11 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../../src/proto/generated/raft.js';
 import { ENTRY_OVERHEAD_BYTES, MemoryStorage } from '../../../../src/store/raft/memory-storage.js';
 import { entries, entry } from './harness.js';
 
 describe('MemoryStorage', () => {
-  it('knows the entry before the first by its term only', () => {
+  test('knows the entry before the first by its term only', () => {
     const storage = new MemoryStorage({ index: 10, term: 3 });
     storage.append(entries(11, 3, 4));
     expect([storage.firstIndex(), storage.lastIndex()]).toEqual([11, 12]);
@@ -14,7 +14,7 @@ describe('MemoryStorage', () => {
     expect(storage.entries(11, 13, 100)).toEqual(entries(11, 3, 4));
   });
 
-  it('replaces entries from the first appended on', () => {
+  test('replaces entries from the first appended on', () => {
     const storage = new MemoryStorage();
     storage.append(entries(1, 1, 1, 1));
     storage.append(entries(2, 2));
@@ -22,28 +22,31 @@ describe('MemoryStorage', () => {
     expect(storage.bytes).toBe(6 + 2 * ENTRY_OVERHEAD_BYTES);
   });
 
-  it.each([20, 3_000, 40_000])('keeps little more memory than it counts, for entries of %i bytes', (size) => {
-    const storage = new MemoryStorage();
-    for (let index = 1; index <= 300; index++) {
-      const data = Buffer.alloc(64 * 1024, index).subarray(0, size);
-      storage.append([{ ...entry(index, 1), data }]);
-    }
-    storage.compact(100);
-    const kept = storage.entries(101, 301, Number.POSITIVE_INFINITY) as Entry[];
-    expect(kept.filter(({ index, data }) => data.equals(Buffer.alloc(size, index)))).toHaveLength(200);
-    const allocations = [...new Set(kept.map(({ data }) => data.buffer))];
-    const allocated = allocations.reduce((sum, { byteLength }) => sum + byteLength, 0);
-    expect(allocated).toBeLessThan(1.1 * storage.bytes + 128 * 1024);
-  });
+  test.each([20, 3_000, 40_000])(
+    'keeps little more memory than it counts, for entries of %i bytes',
+    (size) => {
+      const storage = new MemoryStorage();
+      for (let index = 1; index <= 300; index++) {
+        const data = Buffer.alloc(64 * 1024, index).subarray(0, size);
+        storage.append([{ ...entry(index, 1), data }]);
+      }
+      storage.compact(100);
+      const kept = storage.entries(101, 301, Number.POSITIVE_INFINITY) as Entry[];
+      expect(kept.filter(({ index, data }) => data.equals(Buffer.alloc(size, index)))).toHaveLength(200);
+      const allocations = [...new Set(kept.map(({ data }) => data.buffer))];
+      const allocated = allocations.reduce((sum, { byteLength }) => sum + byteLength, 0);
+      expect(allocated).toBeLessThan(1.1 * storage.bytes + 128 * 1024);
+    },
+  );
 
-  it('rejects a gap, and entries before its first index', () => {
+  test('rejects a gap, and entries before its first index', () => {
     const storage = new MemoryStorage({ index: 5, term: 1 });
     expect(() => storage.append(entries(7, 1))).toThrow("don't follow");
     expect(() => storage.append(entries(5, 1))).toThrow("don't follow");
     expect(() => storage.compact(6)).toThrow("can't compact");
   });
 
-  it('compaction does not affect the remaining entries', () => {
+  test('compaction does not affect the remaining entries', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 3000 }), fc.nat(3000), fc.nat(3000), (length, first, second) => {
         const storage = new MemoryStorage();
@@ -67,7 +70,7 @@ describe('MemoryStorage', () => {
     );
   });
 
-  it('trims the oldest entries down to a size, never one after the index given', () => {
+  test('trims the oldest entries down to a size, never one after the index given', () => {
     const storage = new MemoryStorage();
     storage.append(entries(1, 1, 1, 1, 1));
     const entryBytes = 3 + ENTRY_OVERHEAD_BYTES;

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { RawNode } from '../../../../src/store/raft/rawnode.js';
 import { Cluster } from './cluster.js';
@@ -44,7 +44,7 @@ const rejection = message(MessageType.APP_RESP, 2, {
 const follower = (raft: RawNode) => raft.status.progress.find(({ id }) => id === 2n);
 
 describe('entries on disk', () => {
-  it('a follower that needs them is sent nothing until they are fetched, and its progress does not change', () => {
+  test('a follower that needs them is sent nothing until they are fetched, and its progress does not change', () => {
     const { raft, storage, run } = leader();
     raft.step(rejection);
     expect(run()).toEqual([]);
@@ -68,7 +68,7 @@ describe('entries on disk', () => {
     ]);
   });
 
-  it('one page leads to the next, and then to what is in memory', () => {
+  test('one page leads to the next, and then to what is in memory', () => {
     const { raft, storage, run } = leader();
     raft.step(
       message(MessageType.APP_RESP, 2, { term: 2, reject: true, index: 8, rejectHint: 0, logTerm: 0 }),
@@ -88,7 +88,7 @@ describe('entries on disk', () => {
     expect(follower(raft)).toMatchObject({ state: 'replicate', match: 9 });
   });
 
-  it('an empty fetch is repeated, and does not delay other followers', () => {
+  test('an empty fetch is repeated, and does not delay other followers', () => {
     const { raft, storage, run } = leader();
     raft.step(rejection);
     run();
@@ -101,7 +101,7 @@ describe('entries on disk', () => {
     expect(run().map(({ to, entries: sent }) => [to, sent.length])).toContainEqual([3n, 1]);
   });
 
-  it('a fetch that completes after the leader has stepped down has no effect', () => {
+  test('a fetch that completes after the leader has stepped down has no effect', () => {
     const { raft, run } = leader();
     raft.step(rejection);
     run();
@@ -111,7 +111,7 @@ describe('entries on disk', () => {
     expect(raft.hasReady()).toBe(false);
   });
 
-  it('if they are compacted meanwhile, the follower is sent a snapshot', () => {
+  test('if they are compacted meanwhile, the follower is sent a snapshot', () => {
     const { raft, storage, run } = leader();
     raft.step(rejection);
     run();
@@ -120,7 +120,7 @@ describe('entries on disk', () => {
     expect(run().map(({ type, to }) => [type, to])).toEqual([[MessageType.SNAP, 2n]]);
   });
 
-  it('a member that was away catches up from the disk of a leader that has nothing in memory', () => {
+  test('a member that was away catches up from the disk of a leader that has nothing in memory', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.partition([3], [1, 2]);

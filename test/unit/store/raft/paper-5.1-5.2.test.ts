@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { Prng } from '../../../../src/store/raft/prng.js';
 import { Cluster } from './cluster.js';
@@ -9,7 +9,7 @@ const five = { confState: confState(5) };
 
 describe('Raft paper, section 5.1: terms', () => {
   for (const role of ['follower', 'pre-candidate', 'candidate', 'leader'] as const) {
-    it(`a ${role} that sees a newer term becomes a follower in that term`, () => {
+    test(`a ${role} that sees a newer term becomes a follower in that term`, () => {
       const node = new SingleNode(three);
       if (role === 'leader') node.becomeLeader();
       else if (role !== 'follower') node.raft.campaign();
@@ -20,7 +20,7 @@ describe('Raft paper, section 5.1: terms', () => {
     });
   }
 
-  it('a request of an older term has no effect', () => {
+  test('a request of an older term has no effect', () => {
     const node = new SingleNode({ ...three, hardState: { term: 5, vote: 0n, commit: 0 } });
     const sent = node.step(MessageType.APP, 2, { term: 4, entries: [entry(1, 4)] });
     expect(node.raft.status).toMatchObject({ lastIndex: 0, leader: 0n });
@@ -28,7 +28,7 @@ describe('Raft paper, section 5.1: terms', () => {
     expect(node.step(MessageType.VOTE, 2, { term: 4 })).toEqual([]);
   });
 
-  it('a deposed leader learns the newer term and steps down', () => {
+  test('a deposed leader learns the newer term and steps down', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.partition([1], [2, 3]);
@@ -38,7 +38,7 @@ describe('Raft paper, section 5.1: terms', () => {
     expect(cluster.status(1)).toMatchObject({ role: 'follower', leader: cluster.leader?.id });
   });
 
-  it('terms are exchanged with every message', () => {
+  test('terms are exchanged with every message', () => {
     const cluster = new Cluster(3);
     const types = new Set<MessageType>();
     cluster.filter = ({ type, term, from }) => {
@@ -55,7 +55,7 @@ describe('Raft paper, section 5.1: terms', () => {
     expect(types.size).toBeGreaterThanOrEqual(8);
   });
 
-  it('any message with a newer term updates the term and clears the vote', () => {
+  test('any message with a newer term updates the term and clears the vote', () => {
     const types = [
       MessageType.APP,
       MessageType.APP_RESP,
@@ -77,11 +77,11 @@ describe('Raft paper, section 5.1: terms', () => {
 });
 
 describe('Raft paper, section 5.2: election', () => {
-  it('starts as a follower', () => {
+  test('starts as a follower', () => {
     expect(new SingleNode(three).raft.status).toMatchObject({ role: 'follower', leader: 0n });
   });
 
-  it('a leader sends heartbeats at its interval to all others', () => {
+  test('a leader sends heartbeats at its interval to all others', () => {
     const node = new SingleNode({ ...three, heartbeatTicks: 2 });
     node.becomeLeader();
     expect(node.tick(1)).toEqual([]);
@@ -92,7 +92,7 @@ describe('Raft paper, section 5.2: election', () => {
     ]);
   });
 
-  it('a candidate raises its term, votes for itself and asks all others', () => {
+  test('a candidate raises its term, votes for itself and asks all others', () => {
     const node = new SingleNode({ ...three, hardState: { term: 4, vote: 0n, commit: 0 } });
     node.raft.campaign();
     node.run();
@@ -104,7 +104,7 @@ describe('Raft paper, section 5.2: election', () => {
     ]);
   });
 
-  it('wins with a majority, its own vote among them', () => {
+  test('wins with a majority, its own vote among them', () => {
     const cases: [number, boolean[], string][] = [
       [3, [true], 'leader'],
       [5, [true, true], 'leader'],
@@ -124,7 +124,7 @@ describe('Raft paper, section 5.2: election', () => {
     }
   });
 
-  it('counts a vote once', () => {
+  test('counts a vote once', () => {
     const node = new SingleNode(five);
     node.raft.campaign();
     for (let id = 2; id <= 5; id++) node.step(MessageType.PRE_VOTE_RESP, id, { term: 1 });
@@ -132,7 +132,7 @@ describe('Raft paper, section 5.2: election', () => {
     expect(node.raft.status.role).toBe('candidate');
   });
 
-  it('its own vote counts once it is durable', () => {
+  test('its own vote counts once it is durable', () => {
     const node = new SingleNode(three);
     node.raft.campaign();
     node.run();
@@ -145,7 +145,7 @@ describe('Raft paper, section 5.2: election', () => {
     expect(node.raft.status.role).toBe('leader');
   });
 
-  it('grants one vote per term, first come, first served, also across a restart', () => {
+  test('grants one vote per term, first come, first served, also across a restart', () => {
     const node = new SingleNode(three);
     expect(node.step(MessageType.VOTE, 2, { term: 3 })).toMatchObject([
       { type: MessageType.VOTE_RESP, reject: false },
@@ -157,7 +157,7 @@ describe('Raft paper, section 5.2: election', () => {
     expect(again.step(MessageType.VOTE, 3, { term: 4 })).toMatchObject([{ reject: false }]);
   });
 
-  it('a candidate becomes a follower of the winner of its term', () => {
+  test('a candidate becomes a follower of the winner of its term', () => {
     const node = new SingleNode(three);
     node.raft.campaign();
     node.step(MessageType.PRE_VOTE_RESP, 2, { term: 1 });
@@ -165,7 +165,7 @@ describe('Raft paper, section 5.2: election', () => {
     expect(node.raft.status).toMatchObject({ role: 'follower', term: 1, leader: 3n, vote: 1n });
   });
 
-  it('draws election timeouts from [n, 2n), all of them', () => {
+  test('draws election timeouts from [n, 2n), all of them', () => {
     const prng = new Prng(3);
     const seen = new Set<number>();
     const node = new SingleNode({ ...three, random: () => prng.uint32() });
@@ -181,7 +181,7 @@ describe('Raft paper, section 5.2: election', () => {
     expect([...seen].toSorted((a, b) => a - b)).toEqual([10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
   });
 
-  it('split votes are resolved', () => {
+  test('split votes are resolved', () => {
     for (let seed = 1; seed <= 30; seed++) {
       const cluster = new Cluster(5, {}, seed);
       for (let id = 1; id <= 5; id++) cluster.member(id).raft.campaign();
@@ -190,7 +190,7 @@ describe('Raft paper, section 5.2: election', () => {
     }
   });
 
-  it('remains a follower as long as it hears from a leader', () => {
+  test('remains a follower as long as it hears from a leader', () => {
     const node = new SingleNode(three);
     for (let round = 0; round < 50; round++) {
       node.step(MessageType.HEARTBEAT, 2, { term: 1 });
@@ -199,12 +199,12 @@ describe('Raft paper, section 5.2: election', () => {
     expect(node.raft.status).toMatchObject({ role: 'follower', term: 1, leader: 2n });
   });
 
-  it('a new leader sends appends to all followers immediately, which prevents another election', () => {
+  test('a new leader sends appends to all followers immediately, which prevents another election', () => {
     const sent = new SingleNode(five).becomeLeader();
     expect(sent.filter(({ type }) => type === MessageType.APP).map(({ to }) => to)).toEqual([2n, 3n, 4n, 5n]);
   });
 
-  it('a candidate rejects a leader of an older term and remains a candidate', () => {
+  test('a candidate rejects a leader of an older term and remains a candidate', () => {
     const node = new SingleNode({ ...three, hardState: { term: 4, vote: 0n, commit: 0 } });
     node.raft.campaign();
     node.step(MessageType.PRE_VOTE_RESP, 2, { term: 5 });
@@ -214,7 +214,7 @@ describe('Raft paper, section 5.2: election', () => {
     expect(node.raft.status).toMatchObject({ role: 'candidate', term: 5 });
   });
 
-  it('a candidate that neither wins nor loses begins a new election, in a newer term', () => {
+  test('a candidate that neither wins nor loses begins a new election, in a newer term', () => {
     const node = new SingleNode(five);
     node.raft.campaign();
     for (const id of [2, 3]) node.step(MessageType.PRE_VOTE_RESP, id, { term: 1 });
@@ -224,7 +224,7 @@ describe('Raft paper, section 5.2: election', () => {
     expect(node.raft.status).toMatchObject({ role: 'candidate', term: 2, vote: 1n });
   });
 
-  it('granting a vote resets the election timer', () => {
+  test('granting a vote resets the election timer', () => {
     const hardState = { term: 1, vote: 0n, commit: 0 };
     const node = new SingleNode({ ...three, random: () => 0, hardState });
     node.tick(9);
@@ -235,7 +235,7 @@ describe('Raft paper, section 5.2: election', () => {
     expect(node.raft.status.role).toBe('pre-candidate');
   });
 
-  it('its own vote of an older term does not count if it becomes durable in a newer term', () => {
+  test('its own vote of an older term does not count if it becomes durable in a newer term', () => {
     const { raft } = new SingleNode(three);
     raft.campaign();
     raft.ready();
@@ -250,7 +250,7 @@ describe('Raft paper, section 5.2: election', () => {
     expect(raft.status).toMatchObject({ role: 'candidate', term: 2 });
   });
 
-  it('a vote from an older term does not count in a newer one', () => {
+  test('a vote from an older term does not count in a newer one', () => {
     const node = new SingleNode(three);
     node.raft.campaign();
     node.step(MessageType.PRE_VOTE_RESP, 2, { term: 1 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { Prng } from '../../../../src/store/raft/prng.js';
 import { Cluster } from './cluster.js';
@@ -7,7 +7,7 @@ import { confState, entries, entry, SingleNode } from './harness.js';
 const three = { confState: confState(3) };
 
 describe('Raft paper, section 5.3: log replication', () => {
-  it('a leader appends, replicates, commits with a majority, and sends the commit index', () => {
+  test('a leader appends, replicates, commits with a majority, and sends the commit index', () => {
     const node = new SingleNode(three);
     node.becomeLeader();
     node.acknowledge(2);
@@ -29,7 +29,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     ]);
   });
 
-  it('commits with any majority', () => {
+  test('commits with any majority', () => {
     const cases: [number, number[], boolean][] = [
       [3, [], false],
       [3, [2], true],
@@ -44,7 +44,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     }
   });
 
-  it('a follower rejects an append that does not match its log, with a hint', () => {
+  test('a follower rejects an append that does not match its log, with a hint', () => {
     const node = new SingleNode({
       ...three,
       log: entries(1, 1, 1, 2),
@@ -57,7 +57,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     expect(node.raft.status.lastIndex).toBe(3);
   });
 
-  it('figure 7: a leader makes each of six different logs like its own, in few rounds', () => {
+  test('figure 7: a leader makes each of six different logs like its own, in few rounds', () => {
     const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
     const followers = [
       [1, 1, 1, 4, 4, 5, 5, 6, 6],
@@ -86,7 +86,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     }
   });
 
-  it('a follower commits no further than the entries that it was sent with the commit index', () => {
+  test('a follower commits no further than the entries that it was sent with the commit index', () => {
     const node = new SingleNode({
       ...three,
       log: entries(1, 1, 1, 1),
@@ -96,7 +96,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     expect(node.raft.status.commit).toBe(1);
   });
 
-  it('a duplicate or late append does not truncate the log', () => {
+  test('a duplicate or late append does not truncate the log', () => {
     const node = new SingleNode({ ...three, hardState: { term: 1, vote: 0n, commit: 0 } });
     const first = { entries: entries(1, 1, 1), commit: 0 };
     node.step(MessageType.APP, 2, first);
@@ -105,7 +105,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     expect(node.raft.status).toMatchObject({ lastIndex: 3, commit: 3 });
   });
 
-  it('a follower applies what is committed, in the order of the log', () => {
+  test('a follower applies what is committed, in the order of the log', () => {
     const node = new SingleNode({ ...three, hardState: { term: 1, vote: 0n, commit: 0 } });
     node.step(MessageType.APP, 2, { entries: entries(1, 1, 1, 1, 1), commit: 2 });
     expect(node.committed.map(({ index }) => index)).toEqual([1, 2]);
@@ -113,7 +113,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     expect(node.committed.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
   });
 
-  it('a conflicting entry is deleted with all that follow it; matching entries are kept', () => {
+  test('a conflicting entry is deleted with all that follow it; matching entries are kept', () => {
     const cases: [number, number, number[], number[]][] = [
       [2, 2, [3], [1, 2, 3]],
       [1, 1, [3, 4], [1, 3, 4]],
@@ -134,7 +134,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     }
   });
 
-  it('leader append-only: no response makes a leader delete or change its own entries', () => {
+  test('leader append-only: no response makes a leader delete or change its own entries', () => {
     const node = new SingleNode({
       ...three,
       log: entries(1, 1, 1, 2),
@@ -154,7 +154,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     expect(own()).toEqual(before);
   });
 
-  it('a leader retries appends until the follower responds', () => {
+  test('a leader retries appends until the follower responds', () => {
     const node = new SingleNode(three);
     node.becomeLeader();
     for (let round = 0; round < 20; round++) {
@@ -165,7 +165,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     }
   });
 
-  it('a slow minority delays nothing', () => {
+  test('a slow minority delays nothing', () => {
     const cluster = new Cluster(5);
     cluster.elect(1);
     cluster.partition([4, 5], [1, 2, 3]);
@@ -177,7 +177,7 @@ describe('Raft paper, section 5.3: log replication', () => {
     ]);
   });
 
-  it('log matching: if two logs agree at an index, they agree before it (checked after each of many random runs)', () => {
+  test('log matching: if two logs agree at an index, they agree before it (checked after each of many random runs)', () => {
     const random = new Prng(8);
     for (let run = 0; run < 20; run++) {
       const cluster = new Cluster(3, {}, run + 1);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { Cluster } from './cluster.js';
 import { confState, entries, entry, SingleNode } from './harness.js';
@@ -6,7 +6,7 @@ import { confState, entries, entry, SingleNode } from './harness.js';
 const three = { confState: confState(3) };
 
 describe('Raft paper, section 5.4: safety', () => {
-  it('5.4.1: votes only for a log that is at least as new', () => {
+  test('5.4.1: votes only for a log that is at least as new', () => {
     const cases: [number, number, boolean][] = [
       [3, 2, true],
       [4, 2, true],
@@ -26,7 +26,7 @@ describe('Raft paper, section 5.4: safety', () => {
     }
   });
 
-  it('5.4.2, figure 8: entries of older terms are committed only through one of the own term', () => {
+  test('5.4.2, figure 8: entries of older terms are committed only through one of the own term', () => {
     const node = new SingleNode({
       ...three,
       log: entries(1, 1, 2),
@@ -40,7 +40,7 @@ describe('Raft paper, section 5.4: safety', () => {
     expect(node.raft.status.commit).toBe(3);
   });
 
-  it('5.4.3: a member without the committed entries is not elected', () => {
+  test('5.4.3: a member without the committed entries is not elected', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.partition([3], [1, 2]);
@@ -52,7 +52,7 @@ describe('Raft paper, section 5.4: safety', () => {
     expect(cluster.member(3).history).toEqual(['a', 'b']);
   });
 
-  it('5.4.2: committing an entry of the own term commits everything before it', () => {
+  test('5.4.2: committing an entry of the own term commits everything before it', () => {
     const node = new SingleNode({
       ...three,
       log: entries(1, 1, 1, 2),
@@ -63,7 +63,7 @@ describe('Raft paper, section 5.4: safety', () => {
     expect(node.committed.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
   });
 
-  it('5.4.3: what was committed survives any order of leaders', () => {
+  test('5.4.3: what was committed survives any order of leaders', () => {
     const cluster = new Cluster(5);
     const expected: string[] = [];
     for (let round = 0; round < 10; round++) {
@@ -84,7 +84,7 @@ describe('Raft paper, section 5.4: safety', () => {
     expect(cluster.histories()).toEqual(Array.from({ length: 5 }, () => expected));
   });
 
-  it('5.4.3, state machine safety: no member applies a different entry at an index (checked by invariants.ts)', () => {
+  test('5.4.3, state machine safety: no member applies a different entry at an index (checked by invariants.ts)', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -94,7 +94,7 @@ describe('Raft paper, section 5.4: safety', () => {
 });
 
 describe('Raft paper, section 5.5 and 5.6: crashes and availability', () => {
-  it('a follower that crashed gets what it missed', () => {
+  test('a follower that crashed gets what it missed', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -105,7 +105,7 @@ describe('Raft paper, section 5.5 and 5.6: crashes and availability', () => {
     expect(cluster.member(2).history).toEqual(['a', 'b', 'c']);
   });
 
-  it('makes progress with two of five members down, but not with three', () => {
+  test('makes progress with two of five members down, but not with three', () => {
     const cluster = new Cluster(5);
     cluster.elect(1);
     cluster.member(4).crash('nothing');
@@ -117,7 +117,7 @@ describe('Raft paper, section 5.5 and 5.6: crashes and availability', () => {
     expect(cluster.member(1).history).toEqual(['a']);
   });
 
-  it('5.5: requests are idempotent', () => {
+  test('5.5: requests are idempotent', () => {
     const cases: [MessageType, Partial<Message>][] = [
       [MessageType.VOTE, { term: 2, index: 2, logTerm: 1 }],
       [MessageType.APP, { term: 2, index: 1, logTerm: 1, entries: entries(2, 1, 2), commit: 1 }],
@@ -136,7 +136,7 @@ describe('Raft paper, section 5.5 and 5.6: crashes and availability', () => {
     }
   });
 
-  it('5.5: a crash between a write and its response loses nothing, and the request is retried', () => {
+  test('5.5: a crash between a write and its response loses nothing, and the request is retried', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.filter = ({ type, from }) => type !== MessageType.APP_RESP || from !== 2n;

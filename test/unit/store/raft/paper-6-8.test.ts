@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type ConfChangeType, MessageType } from '../../../../src/proto/generated/raft.js';
 import { Cluster } from './cluster.js';
 import { ADD, ADD_LEARNER, bytes, confChange, confState, entries, REMOVE, SingleNode } from './harness.js';
@@ -12,7 +12,7 @@ function change(cluster: Cluster, type: ConfChangeType, id: bigint): void {
 }
 
 describe('Raft paper, section 6: membership (one member at a time, as in the thesis, chapter 4)', () => {
-  it('a new member is brought up to date without a vote, then counts', () => {
+  test('a new member is brought up to date without a vote, then counts', () => {
     const cluster = new Cluster(2);
     cluster.elect(1);
     cluster.add(3n, confState(2));
@@ -28,7 +28,7 @@ describe('Raft paper, section 6: membership (one member at a time, as in the the
     expect(cluster.member(1).history).toEqual(['a', 'b']);
   });
 
-  it('a leader that is not part of the new configuration steps down once it is committed, not before', () => {
+  test('a leader that is not part of the new configuration steps down once it is committed, not before', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.filter = ({ type }) => type !== MessageType.APP_RESP;
@@ -40,7 +40,7 @@ describe('Raft paper, section 6: membership (one member at a time, as in the the
     expect(cluster.status(1)).toMatchObject({ role: 'follower', confState: { voters: [2n, 3n] } });
   });
 
-  it('a single change never allows two leaders, whichever members have applied it', () => {
+  test('a single change never allows two leaders, whichever members have applied it', () => {
     const cluster = new Cluster(3);
     cluster.add(4n, confState(3));
     cluster.elect(1);
@@ -61,7 +61,7 @@ describe('Raft paper, section 7: log compaction', () => {
     metadata: { index, term, confState: confState(voters) },
   });
 
-  it('a snapshot that is ahead of the log, or of another history, replaces it whole', () => {
+  test('a snapshot that is ahead of the log, or of another history, replaces it whole', () => {
     for (const log of [entries(1, 1, 1), entries(1, 1, 1, 1, 1, 1, 1, 1)]) {
       const node = new SingleNode({ ...three, log, hardState: { term: 2, vote: 0n, commit: 0 } });
       node.step(MessageType.SNAP, 2, { term: 2, snapshot: snapshot(5, 2, 4) });
@@ -75,7 +75,7 @@ describe('Raft paper, section 7: log compaction', () => {
     }
   });
 
-  it('a snapshot of a prefix of the log keeps the entries after it', () => {
+  test('a snapshot of a prefix of the log keeps the entries after it', () => {
     const node = new SingleNode({
       ...three,
       log: entries(1, 1, 1, 2, 2),
@@ -86,7 +86,7 @@ describe('Raft paper, section 7: log compaction', () => {
     expect(node.storage.term(4)).toBe(2);
   });
 
-  it('the consistency check uses the snapshot’s term for the first entry after it', () => {
+  test('the consistency check uses the snapshot’s term for the first entry after it', () => {
     const node = new SingleNode({ ...three, hardState: { term: 2, vote: 0n, commit: 0 } });
     node.step(MessageType.SNAP, 2, { term: 2, snapshot: snapshot(5, 2) });
     const append = (logTerm: number) =>
@@ -94,7 +94,7 @@ describe('Raft paper, section 7: log compaction', () => {
     expect(append(2)).toMatchObject([{ type: MessageType.APP_RESP, reject: false, index: 6 }]);
   });
 
-  it('a snapshot is sent only to a follower that the log cannot bring up to date', () => {
+  test('a snapshot is sent only to a follower that the log cannot bring up to date', () => {
     const cluster = new Cluster(3);
     const types: MessageType[] = [];
     cluster.filter = ({ type }) => {
@@ -116,7 +116,7 @@ describe('Raft paper, section 7: log compaction', () => {
     expect(cluster.member(3).history).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('members compact their logs independently, and can still lead afterwards', () => {
+  test('members compact their logs independently, and can still lead afterwards', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a', 'b');
@@ -130,14 +130,14 @@ describe('Raft paper, section 7: log compaction', () => {
 });
 
 describe('Raft paper, section 8: clients', () => {
-  it('a new leader commits an empty entry first', () => {
+  test('a new leader commits an empty entry first', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     expect(cluster.status(1)).toMatchObject({ commit: 1, applied: 1 });
     expect(cluster.histories()).toEqual([[], [], []]);
   });
 
-  it('a leader serves a read only after a round of heartbeats that began after the request', () => {
+  test('a leader serves a read only after a round of heartbeats that began after the request', () => {
     const node = new SingleNode({ confState: confState(3) });
     node.becomeLeader();
     node.acknowledge(2);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Progress } from '../../../../src/store/raft/progress.js';
 
 const LIMITS = { maxInflightMessages: 3, maxInflightBytes: 1000 };
@@ -12,7 +12,7 @@ function replicating(match: number): Progress {
 }
 
 describe('Progress', () => {
-  it('probes with one message at a time', () => {
+  test('probes with one message at a time', () => {
     const follower = progress();
     expect(follower.paused).toBe(false);
     follower.sent(8, 10, 0);
@@ -21,7 +21,7 @@ describe('Progress', () => {
     expect([follower.paused, follower.match, follower.next]).toEqual([false, 8, 9]);
   });
 
-  it('replicates message after message without waiting', () => {
+  test('replicates message after message without waiting', () => {
     const follower = replicating(5);
     follower.sent(7, 10, 0);
     follower.sent(9, 10, 0);
@@ -30,26 +30,26 @@ describe('Progress', () => {
     ]);
   });
 
-  it('an empty append does not count as in flight', () => {
+  test('an empty append does not count as in flight', () => {
     const follower = replicating(5);
     follower.sent(5, 0, 5);
     expect([follower.next, follower.inflights.count, follower.sentCommit]).toEqual([6, 0, 5]);
   });
 
-  it('limits the sent commit index to the last entry sent', () => {
+  test('limits the sent commit index to the last entry sent', () => {
     const follower = replicating(5);
     follower.sent(7, 10, 100);
     expect(follower.sentCommit).toBe(7);
   });
 
-  it('ignores stale acknowledgements', () => {
+  test('ignores stale acknowledgements', () => {
     const follower = replicating(5);
     expect(follower.acknowledge(5)).toBe(false);
     expect(follower.acknowledge(3)).toBe(false);
     expect([follower.match, follower.next]).toEqual([5, 6]);
   });
 
-  it('returns to probing after its match index when an append is rejected', () => {
+  test('returns to probing after its match index when an append is rejected', () => {
     const follower = replicating(5);
     follower.sent(9, 10, 9);
     expect(follower.decreaseTo(9, 6)).toBe(true);
@@ -61,12 +61,12 @@ describe('Progress', () => {
     ]);
   });
 
-  it('ignores stale rejections', () => {
+  test('ignores stale rejections', () => {
     expect(replicating(5).decreaseTo(5, 3)).toBe(false);
     expect(progress(6).decreaseTo(3, 2)).toBe(false);
   });
 
-  it('a probe follows the hint, not below the first entry and not at or below the match', () => {
+  test('a probe follows the hint, not below the first entry and not at or below the match', () => {
     const hinted = progress(10);
     expect(hinted.decreaseTo(9, 3)).toBe(true);
     expect(hinted.next).toBe(4);
@@ -78,7 +78,7 @@ describe('Progress', () => {
     expect(empty.next).toBe(1);
   });
 
-  it('sends nothing while a snapshot is on its way, and then what follows it', () => {
+  test('sends nothing while a snapshot is on its way, and then what follows it', () => {
     const follower = progress();
     follower.becomeSnapshot(20);
     expect([follower.paused, follower.pendingSnapshot]).toEqual([true, 20]);
@@ -87,7 +87,7 @@ describe('Progress', () => {
     expect([follower.paused, follower.next, follower.pendingSnapshot]).toEqual([false, 21, 0]);
   });
 
-  it('restarts from the match index after a failed snapshot', () => {
+  test('restarts from the match index after a failed snapshot', () => {
     const follower = progress();
     follower.becomeSnapshot(20);
     follower.snapshotFailed();

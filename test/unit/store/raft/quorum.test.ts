@@ -1,11 +1,11 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { hasQuorum, majority, quorumIndex, voteResult } from '../../../../src/store/raft/quorum.js';
 
 const ids = fc.uniqueArray(fc.bigInt(1n, 12n), { maxLength: 9 });
 
 describe('quorum', () => {
-  it('the quorum index is the highest that a majority has reached', () => {
+  test('the quorum index is the highest that a majority has reached', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 9 }), (matches) => {
         const reached = (index: number) =>
@@ -17,19 +17,19 @@ describe('quorum', () => {
     );
   });
 
-  it('without voters nothing is reached, won or confirmed', () => {
+  test('without voters nothing is reached, won or confirmed', () => {
     expect(quorumIndex([])).toBe(0);
     expect(voteResult(new Set(), new Map())).toBe('lost');
     expect(hasQuorum(new Set(), new Set([1n]))).toBe(false);
   });
 
-  it('does not modify its argument', () => {
+  test('does not modify its argument', () => {
     const matches = [1, 5, 3];
     expect(quorumIndex(matches)).toBe(3);
     expect(matches).toEqual([1, 5, 3]);
   });
 
-  it('any two majorities overlap, also of configurations that differ in one voter', () => {
+  test('any two majorities overlap, also of configurations that differ in one voter', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 100 }), (voters) => {
         expect(2 * majority(voters)).toBeGreaterThan(voters);
@@ -39,7 +39,7 @@ describe('quorum', () => {
     );
   });
 
-  it('an election is decided exactly when the outstanding votes cannot change it; non-voters do not count', () => {
+  test('an election is decided exactly when the outstanding votes cannot change it; non-voters do not count', () => {
     fc.assert(
       fc.property(ids, fc.array(fc.tuple(fc.bigInt(1n, 12n), fc.boolean())), (voters, cast) => {
         const votes = new Map(cast);
@@ -52,7 +52,7 @@ describe('quorum', () => {
     );
   });
 
-  it('a set of members is a quorum when it holds more than half of the voters', () => {
+  test('a set of members is a quorum when it holds more than half of the voters', () => {
     fc.assert(
       fc.property(ids, ids, (voters, members) => {
         const count = voters.filter((id) => members.includes(id)).length;

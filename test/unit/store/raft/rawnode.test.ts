@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type Entry, type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { RawNode } from '../../../../src/store/raft/rawnode.js';
 import type { LogAppend } from '../../../../src/store/raft/types.js';
@@ -6,7 +6,7 @@ import { bytes, config, confState, entries, entry, message, SingleNode } from '.
 import { TestStorage } from './storage.js';
 
 describe('RawNode, a single voter', () => {
-  it('leads once its vote is durable, and opens its term with an empty entry', () => {
+  test('leads once its vote is durable, and opens its term with an empty entry', () => {
     const storage = new TestStorage();
     const raft = new RawNode(config({ storage }));
     raft.campaign();
@@ -26,7 +26,7 @@ describe('RawNode, a single voter', () => {
     expect(second.committed).toEqual([]);
   });
 
-  it('a batch of proposals costs one ready to write it and one to apply it', () => {
+  test('a batch of proposals costs one ready to write it and one to apply it', () => {
     const node = new SingleNode();
     node.becomeLeader();
     node.readies.length = 0;
@@ -39,7 +39,7 @@ describe('RawNode, a single voter', () => {
     expect(node.readies[1]?.committed).toEqual([entry(2, 1, 'a'), entry(3, 1, 'b')]);
   });
 
-  it('one write is in progress at a time, and proposals are batched meanwhile', () => {
+  test('one write is in progress at a time, and proposals are batched meanwhile', () => {
     const node = new SingleNode();
     node.becomeLeader();
     const { raft, storage } = node;
@@ -56,7 +56,7 @@ describe('RawNode, a single voter', () => {
     expect(next.committed.map(({ data }) => data.toString())).toEqual(['a']);
   });
 
-  it('the commit index is included in the next write, and causes none of its own', () => {
+  test('the commit index is included in the next write, and causes none of its own', () => {
     const node = new SingleNode();
     node.becomeLeader();
     expect(node.readies.at(-1)?.append).toBeUndefined();
@@ -66,13 +66,13 @@ describe('RawNode, a single voter', () => {
     expect(node.readies[0]?.append?.hardState).toEqual({ term: 1, vote: 1n, commit: 1 });
   });
 
-  it('elects itself by the clock, within two election timeouts', () => {
+  test('elects itself by the clock, within two election timeouts', () => {
     const node = new SingleNode();
     node.tick(20);
     expect(node.raft.status).toMatchObject({ role: 'leader', term: 1, commit: 1, applied: 1 });
   });
 
-  it('after a restart applies the entries of the old term with the first of its own', () => {
+  test('after a restart applies the entries of the old term with the first of its own', () => {
     const node = new SingleNode({
       log: entries(1, 1, 1, 1),
       hardState: { term: 1, vote: 1n, commit: 1 },
@@ -83,18 +83,18 @@ describe('RawNode, a single voter', () => {
     expect(node.raft.status.term).toBe(2);
   });
 
-  it('a log that ends before the applied index is rejected', () => {
+  test('a log that ends before the applied index is rejected', () => {
     expect(() => new SingleNode({ log: entries(1, 1), applied: 3 })).toThrow('log lost');
   });
 
-  it('a term known only by an entry is not used again', () => {
+  test('a term known only by an entry is not used again', () => {
     const node = new SingleNode({ log: entries(1, 1, 5), hardState: { term: 4, vote: 1n, commit: 0 } });
     expect(node.raft.status).toMatchObject({ term: 5, vote: 0n });
   });
 });
 
 describe('RawNode, its contract', () => {
-  it('appended() accepts only the write in progress, and only after the storage has it', () => {
+  test('appended() accepts only the write in progress, and only after the storage has it', () => {
     const node = new SingleNode();
     node.becomeLeader();
     node.raft.propose([bytes('a')]);
@@ -103,7 +103,7 @@ describe('RawNode, its contract', () => {
     expect(() => node.raft.appended(append as LogAppend)).toThrow('before the storage held it');
   });
 
-  it('proposals are accepted all or none, within maxUncommittedBytes', () => {
+  test('proposals are accepted all or none, within maxUncommittedBytes', () => {
     const node = new SingleNode({ confState: confState(3), maxUncommittedBytes: 10 });
     node.becomeLeader();
     const { raft } = node;
@@ -119,7 +119,7 @@ describe('RawNode, its contract', () => {
     expect(raft.propose([bytes('1')])).toBe('uncommitted log is full');
   });
 
-  it('committing entries of older terms does not free the budget for proposals', () => {
+  test('committing entries of older terms does not free the budget for proposals', () => {
     const log = entries(1, 1, 1, 1);
     const hardState = { term: 1, vote: 0n, commit: 0 };
     const node = new SingleNode({ confState: confState(3), log, hardState, maxUncommittedBytes: 10 });
@@ -131,7 +131,7 @@ describe('RawNode, its contract', () => {
     expect(node.raft.propose([bytes('1')])).toBe('uncommitted log is full');
   });
 
-  it('rejects proposals unless it is the leader', () => {
+  test('rejects proposals unless it is the leader', () => {
     const node = new SingleNode({ confState: confState(3) });
     expect(node.raft.propose([bytes('a')])).toBe('no leader');
     node.step(MessageType.HEARTBEAT, 2, { term: 1 });
@@ -141,7 +141,7 @@ describe('RawNode, its contract', () => {
     );
   });
 
-  it('an acknowledgement is sent after the write, not before', () => {
+  test('an acknowledgement is sent after the write, not before', () => {
     const node = new SingleNode({ confState: confState(3) });
     const { raft } = node;
     raft.step({ ...append(2, 0, 0, [entry(1, 1)]), term: 1 });
@@ -153,7 +153,7 @@ describe('RawNode, its contract', () => {
     expect(ready.append?.hardState).toEqual({ term: 1, vote: 0n, commit: 0 });
   });
 
-  it('vote responses are sent after the write that contains the term and the vote', () => {
+  test('vote responses are sent after the write that contains the term and the vote', () => {
     const { raft } = new SingleNode({ confState: confState(3) });
     raft.step(message(MessageType.VOTE, 2, { term: 3 }));
     raft.step(message(MessageType.VOTE, 3, { term: 3 }));
@@ -166,7 +166,7 @@ describe('RawNode, its contract', () => {
     ]);
   });
 
-  it('an acknowledgement waits for the write that holds its entries, also when it comes during another', () => {
+  test('an acknowledgement waits for the write that holds its entries, also when it comes during another', () => {
     const node = new SingleNode({ confState: confState(3) });
     const { raft, storage } = node;
     raft.step(append(2, 0, 0, [entry(1, 1)]));
@@ -182,7 +182,7 @@ describe('RawNode, its contract', () => {
     expect(second.committed.map(({ index }) => index)).toEqual([1]);
   });
 
-  it('an entry overwritten while it was written is neither acknowledged nor applied', () => {
+  test('an entry overwritten while it was written is neither acknowledged nor applied', () => {
     const node = new SingleNode({ confState: confState(3) });
     const { raft, storage } = node;
     raft.step(append(2, 0, 0, [entry(1, 1), entry(2, 1)]));
@@ -199,18 +199,18 @@ describe('RawNode, its contract', () => {
     expect(raft.ready().committed).toEqual([entry(2, 2)]);
   });
 
-  it('a commit index past the end of the log halts it', () => {
+  test('a commit index past the end of the log halts it', () => {
     const node = new SingleNode({ confState: confState(3), log: entries(1, 1) });
     expect(() => node.step(MessageType.HEARTBEAT, 2, { term: 1, commit: 2 })).toThrow('log lost');
   });
 
-  it('two leaders in one term halt it', () => {
+  test('two leaders in one term halt it', () => {
     const node = new SingleNode({ confState: confState(3) });
     node.becomeLeader();
     expect(() => node.step(MessageType.APP, 2)).toThrow('two leaders in term 1');
   });
 
-  it('ignores messages for other members, local message types, and responses from unknown members', () => {
+  test('ignores messages for other members, local message types, and responses from unknown members', () => {
     const node = new SingleNode({ confState: confState(3) });
     node.becomeLeader();
     const before = JSON.stringify(node.raft.status, (_, value) =>

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { ReadRounds } from '../../../../src/store/raft/readonly.js';
 import { bytes, confState, SingleNode } from './harness.js';
@@ -7,7 +7,7 @@ const VOTERS = new Set([1n, 2n, 3n]);
 const request = (name: string, from = 1n) => ({ context: bytes(name), from });
 
 describe('ReadRounds', () => {
-  it('a round confirms the requests that preceded it, at the commit index of its start', () => {
+  test('a round confirms the requests that preceded it, at the commit index of its start', () => {
     const rounds = new ReadRounds();
     rounds.add(request('a'));
     rounds.add(request('b', 3n));
@@ -19,7 +19,7 @@ describe('ReadRounds', () => {
     expect([rounds.isRoundActive, rounds.hasWaiting, rounds.context.length]).toEqual([false, true, 0]);
   });
 
-  it('a response to an earlier round confirms nothing', () => {
+  test('a response to an earlier round confirms nothing', () => {
     const rounds = new ReadRounds();
     rounds.add(request('a'));
     rounds.begin(1n, 1);
@@ -33,7 +33,7 @@ describe('ReadRounds', () => {
     expect(rounds.acknowledge(2n, rounds.context, VOTERS)?.index).toBe(2);
   });
 
-  it('needs a majority of the voters; duplicates count once, and learners not at all', () => {
+  test('needs a majority of the voters; duplicates count once, and learners not at all', () => {
     const rounds = new ReadRounds();
     const five = new Set([1n, 2n, 3n, 4n, 5n]);
     rounds.add(request('a'));
@@ -45,14 +45,14 @@ describe('ReadRounds', () => {
     expect(rounds.acknowledge(3n, context, five)).toBeDefined();
   });
 
-  it('discards the requests of the previous term', () => {
+  test('discards the requests of the previous term', () => {
     const rounds = new ReadRounds();
     rounds.add(request('a'));
     rounds.reset();
     expect([rounds.hasWaiting, rounds.isRoundActive]).toEqual([false, false]);
   });
 
-  it('rejects requests beyond its limit', () => {
+  test('rejects requests beyond its limit', () => {
     const rounds = new ReadRounds();
     let accepted = 0;
     while (rounds.add(request('x'))) accepted++;
@@ -66,7 +66,7 @@ describe('read index (thesis, section 6.4)', () => {
       readStates.map(({ context, index }) => `${context.toString()}@${index}`),
     );
 
-  it('a single voter confirms a read immediately', () => {
+  test('a single voter confirms a read immediately', () => {
     const node = new SingleNode();
     node.becomeLeader();
     expect(node.raft.readIndex(bytes('a'))).toBe(true);
@@ -75,11 +75,11 @@ describe('read index (thesis, section 6.4)', () => {
     expect(ready.append).toBeUndefined();
   });
 
-  it('is rejected without a leader', () => {
+  test('is rejected without a leader', () => {
     expect(new SingleNode().raft.readIndex(bytes('a'))).toBe(false);
   });
 
-  it('waits for the first commit of the term, then for a round of heartbeats', () => {
+  test('waits for the first commit of the term, then for a round of heartbeats', () => {
     const node = new SingleNode({ confState: confState(3) });
     node.becomeLeader();
     node.raft.readIndex(bytes('a'));
@@ -91,7 +91,7 @@ describe('read index (thesis, section 6.4)', () => {
     expect(states(node)).toEqual(['a@1']);
   });
 
-  it('requests that come in during a round share the next one', () => {
+  test('requests that come in during a round share the next one', () => {
     const node = new SingleNode({ confState: confState(3) });
     node.becomeLeader();
     node.acknowledge(2);
@@ -109,7 +109,7 @@ describe('read index (thesis, section 6.4)', () => {
     expect(states(node)).toEqual(['a@1', 'b@1', 'c@1']);
   });
 
-  it('a round whose messages were lost is repeated with the next heartbeat', () => {
+  test('a round whose messages were lost is repeated with the next heartbeat', () => {
     const node = new SingleNode({ confState: confState(3) });
     node.becomeLeader();
     node.acknowledge(2);
@@ -119,7 +119,7 @@ describe('read index (thesis, section 6.4)', () => {
     expect(again?.context).toEqual(lost?.context);
   });
 
-  it('a follower forwards the request to its leader and returns the result', () => {
+  test('a follower forwards the request to its leader and returns the result', () => {
     const node = new SingleNode({ confState: confState(3), log: [] });
     node.step(MessageType.HEARTBEAT, 2, { term: 4 });
     node.raft.readIndex(bytes('a'));
@@ -133,7 +133,7 @@ describe('read index (thesis, section 6.4)', () => {
     expect(states(node)).toEqual(['a@9']);
   });
 
-  it('a leader responds to the follower that made the request', () => {
+  test('a leader responds to the follower that made the request', () => {
     const node = new SingleNode({ confState: confState(3) });
     node.becomeLeader();
     node.acknowledge(2);
@@ -145,7 +145,7 @@ describe('read index (thesis, section 6.4)', () => {
     expect(responses[0]?.context).toEqual(bytes('q'));
   });
 
-  it('a deposed leader never confirms its pending reads', () => {
+  test('a deposed leader never confirms its pending reads', () => {
     const node = new SingleNode({ confState: confState(3) });
     node.becomeLeader();
     node.acknowledge(2);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import type { RaftConfig } from '../../../../src/store/raft/types.js';
 import { Cluster } from './cluster.js';
@@ -23,7 +23,7 @@ function propose(node: SingleNode, ...data: string[]): Message[] {
 }
 
 describe('replication', () => {
-  it('appends are sent while the leader’s own write is in progress', () => {
+  test('appends are sent while the leader’s own write is in progress', () => {
     const node = leader();
     node.raft.propose([bytes('a')]);
     const ready = node.raft.ready();
@@ -31,13 +31,13 @@ describe('replication', () => {
     expect(ready.messages.map(({ type }) => type)).toEqual([MessageType.APP, MessageType.APP]);
   });
 
-  it('proposals between two Readys are sent in one message', () => {
+  test('proposals between two Readys are sent in one message', () => {
     const node = leader();
     for (const name of ['a', 'b', 'c']) node.raft.propose([bytes(name)]);
     expect(appendsTo(2n, node.run()).map(({ entries: out }) => out.length)).toEqual([3]);
   });
 
-  it('a majority without the leader commits, but the leader applies only what is durable here', () => {
+  test('a majority without the leader commits, but the leader applies only what is durable here', () => {
     const node = leader();
     node.raft.propose([bytes('a')]);
     const { append } = node.raft.ready();
@@ -49,7 +49,7 @@ describe('replication', () => {
     expect(node.raft.ready().committed.map(({ index }) => index)).toEqual([2]);
   });
 
-  it('appends are pipelined up to maxInflightMessages', () => {
+  test('appends are pipelined up to maxInflightMessages', () => {
     const node = leader({ maxInflightMessages: 2 });
     expect(appendsTo(2n, propose(node, 'a'))).toHaveLength(1);
     expect(appendsTo(2n, propose(node, 'b'))).toHaveLength(1);
@@ -58,7 +58,7 @@ describe('replication', () => {
     expect(next.flatMap(({ entries: out }) => out.map(({ index }) => index))).toEqual([4]);
   });
 
-  it('appends are pipelined up to maxInflightBytes', () => {
+  test('appends are pipelined up to maxInflightBytes', () => {
     const node = leader({ maxInflightBytes: 10 });
     expect(appendsTo(2n, propose(node, '123456'))).toHaveLength(1);
     expect(appendsTo(2n, propose(node, '123456'))).toHaveLength(1);
@@ -66,14 +66,14 @@ describe('replication', () => {
     expect(follower(node, 2n)).toMatchObject({ inflightMessages: 2, inflightBytes: 12 });
   });
 
-  it('a long log goes in several messages, each within its bytes', () => {
+  test('a long log goes in several messages, each within its bytes', () => {
     const node = leader({ maxMessageBytes: 8 });
     const sent = appendsTo(2n, propose(node, '1234', '1234', '1234', '123456789', '1'));
     expect(sent.map(({ entries: out }) => out.map(({ index }) => index))).toEqual([[2, 3], [4], [5], [6]]);
     expect(sent.map(({ index }) => index)).toEqual([1, 3, 4, 5]);
   });
 
-  it('a lost append is noticed by the follower at the next one', () => {
+  test('a lost append is noticed by the follower at the next one', () => {
     const node = leader();
     propose(node, 'lost');
     propose(node, 'next');
@@ -84,7 +84,7 @@ describe('replication', () => {
     expect(follower(node, 2n)).toMatchObject({ state: 'replicate', match: 3 });
   });
 
-  it('a lost append is detected after a heartbeat response, once per heartbeat', () => {
+  test('a lost append is detected after a heartbeat response, once per heartbeat', () => {
     const node = leader();
     propose(node, 'lost');
     node.tick(1);
@@ -93,7 +93,7 @@ describe('replication', () => {
     expect(node.step(MessageType.HEARTBEAT_RESP, 2)).toEqual([]);
   });
 
-  it('recovers after all inflight messages, or all their responses, were lost', () => {
+  test('recovers after all inflight messages, or all their responses, were lost', () => {
     for (const lost of ['messages', 'responses'] as const) {
       const node = leader({ maxInflightMessages: 2 });
       for (const name of ['a', 'b', 'c']) propose(node, name);
@@ -110,7 +110,7 @@ describe('replication', () => {
     }
   });
 
-  it('an update of the commit index needs no response, but probes and entries do', () => {
+  test('an update of the commit index needs no response, but probes and entries do', () => {
     const node = leader();
     const commitOnly = (sent: readonly Message[]) => appendsTo(2n, sent).map((item) => item.commitOnly);
     expect(commitOnly(propose(node, 'a'))).toEqual([false]);
@@ -119,7 +119,7 @@ describe('replication', () => {
     expect(commitOnly(node.step(MessageType.HEARTBEAT_RESP, 2))).toEqual([false]);
   });
 
-  it('a follower does not respond to an update of the commit index, unless its log differs', () => {
+  test('a follower does not respond to an update of the commit index, unless its log differs', () => {
     const node = new SingleNode({ confState: confState(3) });
     const lead = { term: 1, commitOnly: true };
     node.step(MessageType.APP, 2, { ...lead, entries: entries(1, 1, 1), commitOnly: false });
@@ -131,7 +131,7 @@ describe('replication', () => {
     expect(rejection).toMatchObject({ type: MessageType.APP_RESP, reject: true, index: 3, rejectHint: 2 });
   });
 
-  it('heartbeats carry min(match, commit)', () => {
+  test('heartbeats carry min(match, commit)', () => {
     const node = leader();
     propose(node, 'a');
     node.acknowledge(2);
@@ -143,7 +143,7 @@ describe('replication', () => {
     ]);
   });
 
-  it('sends an unreachable follower one message until it responds', () => {
+  test('sends an unreachable follower one message until it responds', () => {
     const node = leader();
     node.raft.reportUnreachable(2n);
     expect(appendsTo(2n, propose(node, 'a'))).toHaveLength(1);
@@ -152,7 +152,7 @@ describe('replication', () => {
     expect(appendsTo(2n, propose(node, 'c'))).toHaveLength(1);
   });
 
-  it('an acknowledgement of what was never sent halts the leader', () => {
+  test('an acknowledgement of what was never sent halts the leader', () => {
     const node = leader();
     expect(() => node.step(MessageType.APP_RESP, 2, { index: 99 })).toThrow('never sent');
   });
@@ -177,7 +177,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     return node;
   }
 
-  it('a follower whose entries are compacted is sent a snapshot, and nothing else meanwhile', () => {
+  test('a follower whose entries are compacted is sent a snapshot, and nothing else meanwhile', () => {
     const node = compacted();
     const sent = propose(node, 'd').filter(({ to }) => to === 2n);
     expect(sent.map(({ type, snapshot }) => [type, snapshot?.metadata?.index])).toEqual([
@@ -187,7 +187,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     expect(appendsTo(2n, propose(node, 'e'))).toEqual([]);
   });
 
-  it('replication continues after the snapshot', () => {
+  test('replication continues after the snapshot', () => {
     const node = compacted();
     propose(node, 'd');
     node.raft.reportSnapshot(2n, true);
@@ -196,7 +196,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     expect(follower(node, 2n)?.state).toBe('replicate');
   });
 
-  it('a failed snapshot is sent again after the follower has responded', () => {
+  test('a failed snapshot is sent again after the follower has responded', () => {
     const node = compacted();
     propose(node, 'd');
     node.raft.reportSnapshot(2n, false);
@@ -205,7 +205,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     expect(node.step(MessageType.HEARTBEAT_RESP, 2).map(({ type }) => type)).toEqual([MessageType.SNAP]);
   });
 
-  it('after a transfer, nothing is sent until the follower has responded', () => {
+  test('after a transfer, nothing is sent until the follower has responded', () => {
     for (const succeeded of [true, false]) {
       const node = compacted();
       propose(node, 'd');
@@ -214,7 +214,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     }
   });
 
-  it('no snapshot is sent to a follower that has been inactive since the last quorum check', () => {
+  test('no snapshot is sent to a follower that has been inactive since the last quorum check', () => {
     const node = compacted();
     node.tick(10);
     node.step(MessageType.HEARTBEAT_RESP, 3);
@@ -223,7 +223,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     expect(node.step(MessageType.HEARTBEAT_RESP, 2).map(({ type }) => type)).toContain(MessageType.SNAP);
   });
 
-  it('a snapshot older than the follower’s compacted log has no effect', () => {
+  test('a snapshot older than the follower’s compacted log has no effect', () => {
     const node = new SingleNode({
       confState: confState(3),
       log: entries(1, 1, 1, 1, 1, 1),
@@ -235,7 +235,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     expect(node.raft.status).toMatchObject({ lastIndex: 5, commit: 5 });
   });
 
-  it('a snapshot is sent as soon as it is available', () => {
+  test('a snapshot is sent as soon as it is available', () => {
     const restarted = new SingleNode({ confState: confState(3), log: entries(1, 1, 1), applied: 2 });
     restarted.storage.compact(2);
     restarted.becomeLeader();
@@ -246,7 +246,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     expect(restarted.step(MessageType.HEARTBEAT_RESP, 2).map(({ type }) => type)).toEqual([MessageType.SNAP]);
   });
 
-  it('a follower replaces its log with the snapshot, and acknowledges it after that write', () => {
+  test('a follower replaces its log with the snapshot, and acknowledges it after that write', () => {
     const node = new SingleNode({
       confState: confState(3),
       log: entries(1, 1),
@@ -264,7 +264,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     expect(node.raft.status).toMatchObject({ lastIndex: 9, commit: 9, applied: 9, confState: confState(4) });
   });
 
-  it('a follower that has the entries only commits them; a stale snapshot is acknowledged with the commit index', () => {
+  test('a follower that has the entries only commits them; a stale snapshot is acknowledged with the commit index', () => {
     const node = new SingleNode({
       confState: confState(3),
       log: entries(1, 1, 1, 1),
@@ -276,7 +276,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     expect(node.readies.every(({ append }) => append?.snapshot === undefined)).toBe(true);
   });
 
-  it('a member that was down for long catches up through a snapshot', () => {
+  test('a member that was down for long catches up through a snapshot', () => {
     const cluster = new Cluster(3);
     cluster.elect(1);
     cluster.member(3).crash('nothing');

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { replay } from './transcript.js';
 
 const DIRECTORY = new URL('transcripts/', import.meta.url);
@@ -9,12 +9,12 @@ const update = UPDATE_TRANSCRIPTS === '1';
 const names = readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt'));
 
 describe('transcripts', () => {
-  it('there are some', () => {
+  test('there are some', () => {
     expect(names.length).toBeGreaterThan(14);
   });
 
   for (const name of names) {
-    it(name.replace('.txt', ''), () => {
+    test(name.replace('.txt', ''), () => {
       const file = new URL(name, DIRECTORY);
       const expected = readFileSync(file, 'utf8');
       const found = replay(expected);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Unstable } from '../../../../src/store/raft/unstable.js';
 import { entries, entry } from './harness.js';
 
@@ -19,7 +19,7 @@ const termsOf = (unstable: Unstable) =>
   );
 
 describe('Unstable', () => {
-  it('returns the waiting entries, and collects later ones for the next write', () => {
+  test('returns the waiting entries, and collects later ones for the next write', () => {
     const unstable = createUnstable(5, 1, 1);
     expect(unstable.take().entries).toEqual(entries(5, 1, 1));
     expect(unstable.hasWaiting).toBe(false);
@@ -30,21 +30,21 @@ describe('Unstable', () => {
     expect(unstable.take().entries).toEqual(entries(7, 1));
   });
 
-  it('allows one write at a time', () => {
+  test('allows one write at a time', () => {
     const unstable = createUnstable(1, 1);
     unstable.take();
     unstable.push(entry(2, 1));
     expect(() => unstable.take()).toThrow('two writes');
   });
 
-  it('a write without entries never gains any', () => {
+  test('a write without entries never gains any', () => {
     const unstable = new Unstable(1);
     const { entries: handedOut } = unstable.take();
     unstable.push(entry(1, 1));
     expect(handedOut).toEqual([]);
   });
 
-  it('an entry overwritten while it is written does not become durable with that write', () => {
+  test('an entry overwritten while it is written does not become durable with that write', () => {
     const unstable = createUnstable(5, 1, 1, 1);
     const { entries: out } = unstable.take();
     unstable.truncate(6);
@@ -56,7 +56,7 @@ describe('Unstable', () => {
     expect(unstable.take().entries).toEqual([entry(6, 2)]);
   });
 
-  it('overwriting durable entries while others are written makes nothing of that write durable', () => {
+  test('overwriting durable entries while others are written makes nothing of that write durable', () => {
     const unstable = createUnstable(5, 1, 1);
     unstable.take();
     unstable.truncate(3);
@@ -66,7 +66,7 @@ describe('Unstable', () => {
     expect(unstable.take().entries).toEqual([entry(3, 2)]);
   });
 
-  it('truncates waiting entries without affecting those being written', () => {
+  test('truncates waiting entries without affecting those being written', () => {
     const unstable = createUnstable(5, 1, 1);
     unstable.take();
     unstable.push(entry(7, 1));
@@ -77,7 +77,7 @@ describe('Unstable', () => {
     expect(unstable.offset).toBe(7);
   });
 
-  it('a snapshot replaces everything, and is written before what follows it', () => {
+  test('a snapshot replaces everything, and is written before what follows it', () => {
     const unstable = createUnstable(5, 1, 1);
     unstable.take();
     const received = snapshot(20);
@@ -90,7 +90,7 @@ describe('Unstable', () => {
     expect([unstable.snapshot, unstable.offset]).toEqual([undefined, 22]);
   });
 
-  it('a newer snapshot does not become durable with the write of an older one', () => {
+  test('a newer snapshot does not become durable with the write of an older one', () => {
     const unstable = new Unstable(1);
     unstable.restore(snapshot(10), 10);
     unstable.take();

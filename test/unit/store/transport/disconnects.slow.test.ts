@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { assert, expect, it, vi } from 'vitest';
+import { assert, expect, test, vi } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
@@ -9,10 +9,7 @@ import { append, message, PeerNode } from './harness.js';
 import { start } from './nodes.js';
 
 type Step =
-  | { kind: 'send'; count: number; bytes: number }
-  | { kind: 'cut' }
-  | { kind: 'close' }
-  | { kind: 'wait' };
+  { kind: 'send'; count: number; bytes: number } | { kind: 'cut' } | { kind: 'close' } | { kind: 'wait' };
 
 const step: fc.Arbitrary<Step> = fc.oneof(
   {
@@ -28,7 +25,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: 'close' as const }) },
 );
 
-it('under any disconnects, urgent and bulk messages each arrive as an ordered subsequence, and delivery resumes', async () => {
+test('under any disconnects, urgent and bulk messages each arrive as an ordered subsequence, and delivery resumes', async () => {
   const one = await PeerNode.start(1n, { limits: { batchBytes: 50_000 } });
   const two = await PeerNode.start(2n);
   one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
@@ -72,7 +69,7 @@ it('under any disconnects, urgent and bulk messages each arrive as an ordered su
   }
 }, 60_000);
 
-it('warns of a lost member only when it stays away for longer than a restart', async () => {
+test('warns of a lost member only when it stays away for longer than a restart', async () => {
   const log = { ...silentLog, info: vi.fn(), warn: vi.fn() };
   const [one, two] = [await start(1n, { log }), await start(2n)];
   one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);

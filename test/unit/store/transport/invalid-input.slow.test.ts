@@ -4,7 +4,7 @@ import http2 from 'node:http2';
 import net from 'node:net';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import fc from 'fast-check';
-import { afterEach, assert, describe, expect, it } from 'vitest';
+import { afterEach, assert, describe, expect, test } from 'vitest';
 import {
   HandshakeResult,
   MessageBatch,
@@ -89,7 +89,7 @@ const batchOf = (messages: Message[]): Buffer =>
 const { path } = PeerService.messages;
 
 describe('invalid input on the peer port', () => {
-  it('random bytes close only their own connection', async () => {
+  test('random bytes close only their own connection', async () => {
     const node = await start(1n);
     const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
     for (let round = 0; round < 60; round++) {
@@ -111,7 +111,7 @@ describe('invalid input on the peer port', () => {
     index: 4,
     entries: [entry(5, Buffer.from('x')), entry(7, Buffer.from('y'))],
   });
-  it.each<[string, Buffer]>([
+  test.each<[string, Buffer]>([
     ['a payload that is no message', framed(Buffer.from([0x1a, 0x05, 0xff]))],
     ['a batch without messages', framed(Buffer.alloc(0))],
     ['a payload of unknown fields', framed(Buffer.alloc(500, 0x78))],
@@ -143,7 +143,7 @@ describe('invalid input on the peer port', () => {
     await expectHealthy(node);
   });
 
-  it.each<[string, Buffer, number]>([
+  test.each<[string, Buffer, number]>([
     ['a frame with a huge length', Buffer.from([0, 255, 255, 255, 255]), status.RESOURCE_EXHAUSTED],
     ['a compressed frame', Buffer.from([1, 0, 0, 0, 1, 0]), status.INTERNAL],
   ])('an invalid frame (%s) ends its stream', async (_what, frame, code) => {
@@ -153,7 +153,7 @@ describe('invalid input on the peer port', () => {
     await expectHealthy(node);
   });
 
-  it.each<[string, Buffer[]]>([
+  test.each<[string, Buffer[]]>([
     ['nothing', []],
     [
       'messages with the hello',
@@ -179,7 +179,7 @@ describe('invalid input on the peer port', () => {
     await expectHealthy(node);
   });
 
-  it.each([path, PeerService.call.path])('a call without a request (%s) times out', async (called) => {
+  test.each([path, PeerService.call.path])('a call without a request (%s) times out', async (called) => {
     const node = await start(1n, { limits: { handshakeMs: 50 } });
     const session = http2.connect(node.port.url);
     closing.push(async () => session.destroy());
@@ -191,7 +191,7 @@ describe('invalid input on the peer port', () => {
     expect(headers['grpc-status']).toBe(String(status.DEADLINE_EXCEEDED));
   });
 
-  it('random bytes after a hello affect only their stream', async () => {
+  test('random bytes after a hello affect only their stream', async () => {
     const node = await start(1n);
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 200 }), async (bytes) => {
@@ -202,7 +202,7 @@ describe('invalid input on the peer port', () => {
     await expectHealthy(node);
   });
 
-  it('invalid calls fail with a gRPC status', async () => {
+  test('invalid calls fail with a gRPC status', async () => {
     const node = await start(1n);
     const unimplemented = { status: String(status.UNIMPLEMENTED), welcomed: false };
     expect(await rawCall(node, '/peerpb.Peer/Nonsense', [HELLO])).toEqual(unimplemented);
@@ -224,7 +224,7 @@ describe('invalid input on the peer port', () => {
     await expectHealthy(node);
   });
 
-  it('an invalid response fails the call and the handshake', async () => {
+  test('an invalid response fails the call and the handshake', async () => {
     const one = await start(1n);
     const badServer = http2.createServer();
     badServer.on('sessionError', () => {});
@@ -250,7 +250,7 @@ describe('invalid input on the peer port', () => {
 });
 
 describe('interoperability with grpc-js', () => {
-  it('serves a client of grpc-js', async () => {
+  test('serves a client of grpc-js', async () => {
     const node = await start(1n);
     const client = new Client(`127.0.0.1:${node.port.port}`, credentials.createInsecure());
     closing.push(async () => client.close());
@@ -282,7 +282,7 @@ describe('interoperability with grpc-js', () => {
     expect(await ended).toMatchObject({ code: status.OK });
   });
 
-  it('calls a server of grpc-js', async () => {
+  test('calls a server of grpc-js', async () => {
     const server = new Server();
     const received: Message[] = [];
     server.addService(PeerService, {

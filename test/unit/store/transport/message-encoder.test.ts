@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { MessageBatch } from '../../../../src/proto/generated/peer.js';
 import type { Message } from '../../../../src/proto/generated/raft.js';
 import { MessageReader } from '../../../../src/proto/grpc-framing.js';
@@ -44,7 +44,7 @@ function decoded(encoder: MessageEncoder, messages: readonly Message[]): readonl
 }
 
 describe('batches', () => {
-  it('preserve all fields of their messages', () => {
+  test('preserve all fields of their messages', () => {
     const encoder = new MessageEncoder();
     fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 6 }), (messages) => {
@@ -54,7 +54,7 @@ describe('batches', () => {
     );
   });
 
-  it('are correct when consecutive messages carry different parts of one log', () => {
+  test('are correct when consecutive messages carry different parts of one log', () => {
     const parts = fc.array(fc.tuple(fc.nat(9), fc.nat(9)), { maxLength: 20 });
     fc.assert(
       fc.property(

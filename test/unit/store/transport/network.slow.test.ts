@@ -1,5 +1,5 @@
 import net, { type Socket } from 'node:net';
-import { assert, describe, expect, it, onTestFinished } from 'vitest';
+import { assert, describe, expect, onTestFinished, test } from 'vitest';
 import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { eventually } from '../../../support/daemon.js';
@@ -13,7 +13,7 @@ function indexes(messages: readonly Message[]): string[] {
 }
 
 describe('messages between members', () => {
-  it('arrive unchanged and in order, batched if they are sent together', async () => {
+  test('arrive unchanged and in order, batched if they are sent together', async () => {
     const [one, two] = await pair();
     const sent = Array.from({ length: 50 }, (_, at) => append(1n, 2n, at + 1, 100));
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
@@ -23,7 +23,7 @@ describe('messages between members', () => {
     expect(two.host.batches).toEqual([50]);
   });
 
-  it('are sent asynchronously, or immediately on flush()', async () => {
+  test('are sent asynchronously, or immediately on flush()', async () => {
     const [one] = await pair();
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const counts = one.network.traffic.forPeer(2n);
@@ -34,7 +34,7 @@ describe('messages between members', () => {
     expect(counts.sentBytes).toBeGreaterThan(before + 100);
   });
 
-  it('are split into batches of bounded size', async () => {
+  test('are split into batches of bounded size', async () => {
     const [one, two] = await pair({ limits: { batchBytes: 100_000 } });
     const sent = Array.from({ length: 30 }, (_, at) => append(1n, 2n, at + 1, 40_000));
     one.transport.send(sent.slice(0, 10));
@@ -45,7 +45,7 @@ describe('messages between members', () => {
     expect(Math.max(...two.host.batches)).toBe(2);
   });
 
-  it('are queued until there is a connection', async () => {
+  test('are queued until there is a connection', async () => {
     const one = await start(1n);
     const two = await start(2n);
     one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
@@ -54,7 +54,7 @@ describe('messages between members', () => {
     expect(two.host.received[0]?.type).toBe(MessageType.VOTE);
   });
 
-  it('overtake entries if they are urgent, and keep their own order', async () => {
+  test('overtake entries if they are urgent, and keep their own order', async () => {
     const [one, two] = await pair();
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const heartbeats = [1, 2].map((commit) => message(1n, 2n, { type: MessageType.HEARTBEAT, commit }));
@@ -64,7 +64,7 @@ describe('messages between members', () => {
     expect(indexes(two.host.received)).toEqual(indexes([...heartbeats, ...appends]));
   });
 
-  it('resume when the peer comes back, after it was reported unreachable', async () => {
+  test('resume when the peer comes back, after it was reported unreachable', async () => {
     const [one, two] = await pair();
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const since = one.transport.activeSince(2n) as number;
@@ -78,7 +78,7 @@ describe('messages between members', () => {
     await two.host.until(() => two.host.received.length === 1);
   });
 
-  it('use the one peer URL of several that is reachable', async () => {
+  test('use the one peer URL of several that is reachable', async () => {
     const one = await start(1n);
     const two = await start(2n);
     const closedPort = await Port.open(() => {});
@@ -88,7 +88,7 @@ describe('messages between members', () => {
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
   });
 
-  it('follow a member to another URL', async () => {
+  test('follow a member to another URL', async () => {
     const [one, two] = await pair();
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const moved = await start(2n);
@@ -99,7 +99,7 @@ describe('messages between members', () => {
     await moved.host.until(() => moved.host.received.length === 1);
   });
 
-  it('reach a member at its last known URL if a replayed log configures an old one', async () => {
+  test('reach a member at its last known URL if a replayed log configures an old one', async () => {
     const [one, two] = await pair();
     await eventually(() =>
       assert([one.transport.activeSince(2n), two.transport.activeSince(1n)].every(Boolean)),
@@ -111,7 +111,7 @@ describe('messages between members', () => {
     await eventually(() => assert((one.transport.activeSince(2n) ?? 0) > sinceMs));
   });
 
-  it('reach a member that is known only from its hello', async () => {
+  test('reach a member that is known only from its hello', async () => {
     const one = await start(1n);
     const two = await start(2n);
     one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
@@ -126,7 +126,7 @@ describe('messages between members', () => {
     await eventually(() => assert(two.transport.activeSince(1n) === undefined && one.port.connections === 0));
   });
 
-  it('go to a limited number of members that are not in the configuration', async () => {
+  test('go to a limited number of members that are not in the configuration', async () => {
     const known = await start(9n, { limits: { maxUnlistedPeers: 2 } });
     const others = await Promise.all([1n, 2n, 3n, 4n].map((id) => start(id)));
     for (const other of others) other.transport.setPeers([{ id: 9n, peerUrls: [known.port.url] }]);
@@ -136,7 +136,7 @@ describe('messages between members', () => {
     expect(reached.length).toBeLessThanOrEqual(2);
   });
 
-  it('are dropped for a removed peer', async () => {
+  test('are dropped for a removed peer', async () => {
     const [one, two] = await pair();
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     two.transport.setPeers([]);
@@ -149,13 +149,13 @@ describe('messages between members', () => {
 });
 
 describe('a direct connection', () => {
-  it('carries the messages; calls go over HTTP/2', async () => {
+  test('carries the messages; calls go over HTTP/2', async () => {
     const [one, two] = await pair();
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     expect(two.port.connections).toBe(2);
   });
 
-  it('is replaced when it is lost, after the peer was reported unreachable', async () => {
+  test('is replaced when it is lost, after the peer was reported unreachable', async () => {
     const [one, two] = await pair();
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     two.port.cutLast();
@@ -164,7 +164,7 @@ describe('a direct connection', () => {
     await two.host.until(() => two.host.received.length === 1);
   });
 
-  it('is replaced when it is silent, although HTTP/2 works', async () => {
+  test('is replaced when it is silent, although HTTP/2 works', async () => {
     const [one, two] = await pair({ limits: { closeAfterMs: 600 } });
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     // Twenty pings of five bytes take longer than the silence that is tolerated.
@@ -176,7 +176,7 @@ describe('a direct connection', () => {
     await two.host.until(() => two.host.received.length === 1);
   });
 
-  it('is optional: if only HTTP/2 gets through, the gRPC stream carries the messages', async () => {
+  test('is optional: if only HTTP/2 gets through, the gRPC stream carries the messages', async () => {
     const [one, two] = await pair({ http2Only: true });
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined && two.port.connections === 1));
     one.transport.send([append(1n, 2n, 7, 10)]);
@@ -185,7 +185,7 @@ describe('a direct connection', () => {
 });
 
 describe('a peer that does not read', () => {
-  it('does not delay other peers, is limited by its queue, and is reported', async () => {
+  test('does not delay other peers, is limited by its queue, and is reported', async () => {
     const [one, two] = await pair({ limits: { unconnectedBytes: 1_000_000, handshakeMs: 60_000 } });
     const dead = await Port.open((socket) => socket.pause());
     onTestFinished(() => dead.close());
@@ -201,7 +201,7 @@ describe('a peer that does not read', () => {
     expect(one.host.unreachables).toEqual([3n]);
   });
 
-  it('is detected by the keepalive after it has connected, and its queue is bounded', async () => {
+  test('is detected by the keepalive after it has connected, and its queue is bounded', async () => {
     const one = await start(1n, { limits: { queueBytes: 3_000_000, closeAfterMs: 600 } });
     const two = await start(2n);
     // A proxy that silently stops forwarding.
@@ -230,7 +230,7 @@ describe('a peer that does not read', () => {
 });
 
 describe('the handshake', () => {
-  it.each([
+  test.each([
     ['another cluster', HandshakeResult.OTHER_CLUSTER],
     ['another data directory', HandshakeResult.OTHER_INSTANCE],
     ['a removed member', HandshakeResult.REMOVED],
@@ -252,7 +252,7 @@ describe('the handshake', () => {
     expect(one.transport.activeSince(2n)).toBeUndefined();
   });
 
-  it('fails if the caller rejects the callee', async () => {
+  test('fails if the caller rejects the callee', async () => {
     const [one, two] = await pair();
     let handshakes = 0;
     one.host.admission = () => {
@@ -265,7 +265,7 @@ describe('the handshake', () => {
     expect(one.transport.activeSince(2n)).toBeUndefined();
   });
 
-  it('fails if another member listens at the URL', async () => {
+  test('fails if another member listens at the URL', async () => {
     const one = await start(1n);
     const three = await start(3n);
     one.transport.setPeers([{ id: 2n, peerUrls: [three.port.url] }]);
@@ -273,7 +273,7 @@ describe('the handshake', () => {
     expect(one.host.rejections[0]).toEqual([2n, HandshakeResult.OTHER_MEMBER]);
   });
 
-  it('waits for a member that starts', async () => {
+  test('waits for a member that starts', async () => {
     const one = await start(1n);
     const two = await PeerNode.listen(2n);
     onTestFinished(() => two.close());
@@ -285,7 +285,7 @@ describe('the handshake', () => {
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
   });
 
-  it('completes before the first message is sent, however long admission takes', async () => {
+  test('completes before the first message is sent, however long admission takes', async () => {
     const [one, two] = await pair();
     await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const waiting: (() => void)[] = [];
@@ -309,7 +309,7 @@ describe('calls', () => {
     kind: { $case: 'describe' as const, value: { about: 5n } },
   };
 
-  it('work on the open connection and without one', async () => {
+  test('work on the open connection and without one', async () => {
     const [one, two] = await pair();
     two.host.reply = async (request) => ({
       handshake: HandshakeResult.ADMITTED,
@@ -337,7 +337,7 @@ describe('calls', () => {
     expect(two.host.requests.at(-1)?.hello).toEqual(one.host.hello);
   });
 
-  it('fail with the peer’s error', async () => {
+  test('fail with the peer’s error', async () => {
     const [one, two] = await pair();
     two.host.reply = async () => ({
       handshake: HandshakeResult.ADMITTED,
@@ -350,7 +350,7 @@ describe('calls', () => {
     });
   });
 
-  it('fail if nothing listens, the response is late, or the member is unknown or starting', async () => {
+  test('fail if nothing listens, the response is late, or the member is unknown or starting', async () => {
     const one = await start(1n);
     const starting = await PeerNode.listen(2n);
     onTestFinished(() => starting.close());
@@ -384,7 +384,7 @@ describe('calls', () => {
     );
   });
 
-  it('from another cluster are rejected, except for describe', async () => {
+  test('from another cluster are rejected, except for describe', async () => {
     const one = await start(1n, { hello: { ...createHello(1n), clusterId: 4n } });
     const two = await start(2n);
     two.host.admission = () => HandshakeResult.OTHER_CLUSTER;

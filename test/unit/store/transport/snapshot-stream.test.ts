@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { SnapshotChunk } from '../../../../src/proto/generated/peer.js';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { snapshotChunks, snapshotParts } from '../../../../src/store/transport/snapshots/snapshot-stream.js';
@@ -26,7 +26,7 @@ async function read(parts: readonly SnapshotChunk[]): Promise<Buffer> {
 const chunkLists = fc.array(fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)));
 
 describe("a snapshot's parts", () => {
-  it('reproduce the data for any size of chunks and parts', async () => {
+  test('reproduce the data for any size of chunks and parts', async () => {
     await fc.assert(
       fc.asyncProperty(chunkLists, fc.integer({ min: 1, max: 50 }), async (chunks, partBytes) => {
         const parts = await collectParts(chunks, partBytes);
@@ -37,7 +37,7 @@ describe("a snapshot's parts", () => {
     );
   });
 
-  it('are rejected if any is lost, repeated, swapped or damaged', async () => {
+  test('are rejected if any is lost, repeated, swapped or damaged', async () => {
     await fc.assert(
       fc.asyncProperty(
         chunkLists,
@@ -74,7 +74,7 @@ describe("a snapshot's parts", () => {
     );
   });
 
-  it('release the copy if reading stops early', async () => {
+  test('release the copy if reading stops early', async () => {
     let released = false;
     async function* copy(): AsyncGenerator<Buffer> {
       try {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import net from 'node:net';
-import { afterEach, assert, describe, expect, it } from 'vitest';
+import { afterEach, assert, describe, expect, test } from 'vitest';
 import type { Delay } from '../../../../src/lib/io/clock.js';
 import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
@@ -113,7 +113,7 @@ async function pair(
 }
 
 describe('a snapshot', () => {
-  it('arrives intact, alongside the messages, and is reported once', async () => {
+  test('arrives intact, alongside the messages, and is reported once', async () => {
     const { one, two, receiver } = await pair();
     const copy = new Copy(40, 150_000);
     one.host.snapshot = () => Promise.resolve(copy);
@@ -126,7 +126,7 @@ describe('a snapshot', () => {
     expect(two.host.received.map(({ type }) => type)).toEqual([MessageType.HEARTBEAT]);
   });
 
-  it('may be empty', async () => {
+  test('may be empty', async () => {
     const { one, receiver } = await pair();
     one.host.snapshot = () => Promise.resolve(new Copy(0, 0));
     one.transport.send([SNAP]);
@@ -135,7 +135,7 @@ describe('a snapshot', () => {
     expect(receiver).toMatchObject({ bytes: 0, ended: true, error: undefined });
   });
 
-  it.each([0, 9, 1_000, 60_000, 250_000, 599_000])(
+  test.each([0, 9, 1_000, 60_000, 250_000, 599_000])(
     'fails on both sides if the connection breaks after %i bytes',
     async (at) => {
       let passed = 0;
@@ -156,7 +156,7 @@ describe('a snapshot', () => {
     },
   );
 
-  it('is rejected if a bit is flipped', async () => {
+  test('is rejected if a bit is flipped', async () => {
     let passed = 0;
     const { one, receiver } = await pair({}, (chunk) => {
       const at = 300_000 - passed;
@@ -176,7 +176,7 @@ describe('a snapshot', () => {
     });
   });
 
-  it('times out if the receiver stalls', async () => {
+  test('times out if the receiver stalls', async () => {
     const { one, receiver } = await pair({ limits: { snapshotStallMs: 100, closeAfterMs: 10_000 } });
     receiver.afterChunk = () => new Promise(() => {});
     const copy = new Copy(100, 200_000);
@@ -187,7 +187,7 @@ describe('a snapshot', () => {
     expect(copy.closed).toBe(1);
   });
 
-  it('times out if the receiver never confirms it', async () => {
+  test('times out if the receiver never confirms it', async () => {
     const { one, receiver } = await pair({ limits: { snapshotReceiptMs: 50 } });
     receiver.afterChunk = () => new Promise(() => {});
     one.host.snapshot = () => Promise.resolve(new Copy(1, 10));
@@ -196,7 +196,7 @@ describe('a snapshot', () => {
     expect(one.host.sent).toEqual([[2n, false]]);
   });
 
-  it('times out at the receiver if the sender stalls', async () => {
+  test('times out at the receiver if the sender stalls', async () => {
     const { one, receiver } = await pair({ limits: { snapshotStallMs: 50 } });
     one.host.snapshot = () =>
       Promise.resolve({
@@ -215,7 +215,7 @@ describe('a snapshot', () => {
     expect(one.host.sent).toEqual([[2n, false]]);
   });
 
-  it('is superseded by a newer one, which waits until the first has been aborted', async () => {
+  test('is superseded by a newer one, which waits until the first has been aborted', async () => {
     const { one, two } = await pair();
     const three = await start(3n);
     three.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
@@ -240,7 +240,7 @@ describe('a snapshot', () => {
     expect([one.host.sent, three.host.sent]).toEqual([[[2n, false]], [[2n, true]]]);
   });
 
-  it('is reported before its copy is freed, and the transport closes after that', async () => {
+  test('is reported before its copy is freed, and the transport closes after that', async () => {
     const { one } = await pair();
     const copy = new Copy(2, 1_000);
     let free = (): void => {};
@@ -266,7 +266,7 @@ describe('a snapshot', () => {
     await closing;
   });
 
-  it('is sent once if it is requested twice, and both requests are reported', async () => {
+  test('is sent once if it is requested twice, and both requests are reported', async () => {
     const { one } = await pair();
     one.host.snapshot = () => Promise.resolve(new Copy(2, 1_000));
     one.transport.send([SNAP, SNAP]);
@@ -274,7 +274,7 @@ describe('a snapshot', () => {
     expect(one.host.sent.filter(([, succeeded]) => succeeded).length).toBe(1);
   });
 
-  it.each([
+  test.each([
     ['no copy can be made', false],
     ['the copy can not be read', true],
   ])('fails if %s', async (_why, broken) => {
@@ -301,7 +301,7 @@ describe('a snapshot', () => {
     expect(two.host.sent).toEqual([]);
   });
 
-  it('is not sent to a member that is unknown, rejects the sender, or is down', async () => {
+  test('is not sent to a member that is unknown, rejects the sender, or is down', async () => {
     const { one, two } = await pair();
     one.host.snapshot = () => Promise.resolve(new Copy(20, 1_000_000));
     let received = 0;
@@ -321,7 +321,7 @@ describe('a snapshot', () => {
     expect(received).toBe(0);
   });
 
-  it('is aborted and reported when the member stops', async () => {
+  test('is aborted and reported when the member stops', async () => {
     const { one, receiver } = await pair();
     receiver.afterChunk = () => new Promise(() => {});
     const copy = new Copy(100, 200_000);
@@ -333,7 +333,7 @@ describe('a snapshot', () => {
     expect(copy.closed).toBe(1);
   });
 
-  it('respects the rate limit', async () => {
+  test('respects the rate limit', async () => {
     const bytesPerSecond = 4_000_000;
     const { one, receiver } = await pair({ limits: { snapshotBytesPerSecond: bytesPerSecond } });
     const copy = new Copy(30, 100_000);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Entry, HardState, SnapshotMetadata } from '../../../../src/proto/generated/raft.js';
 import { Prng } from '../../../../src/store/raft/prng.js';
 import type { WalContents } from '../../../../src/store/wal/types.js';
@@ -200,7 +200,7 @@ async function crashAndRecover(seed: number, step: number, kind: 'power' | 'proc
 
 for (const kind of ['power', 'process'] as const) {
   describe(`a log after the ${kind} was lost`, () => {
-    it('at any disk operation contains everything that was acknowledged, in order, and nothing that was never written', async () => {
+    test('at any disk operation contains everything that was acknowledged, in order, and nothing that was never written', async () => {
       const rounds = repeats(kind === 'power' ? 4 : 2);
       for (let seed = 1; seed <= rounds; seed++) {
         let step = 1;

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../../../src/lib/crc32c.js';
 import { Entry, HardState } from '../../../../src/proto/generated/raft.js';
 import { Record } from '../../../../src/proto/generated/wal.js';
@@ -37,7 +37,7 @@ function records(batch: Buffer, crc: number): Record[] {
 }
 
 describe('Encoder', () => {
-  it('writes entries that the generated codec reads back, within their estimated size', () => {
+  test('writes entries that the generated codec reads back, within their estimated size', () => {
     fc.assert(
       fc.property(fc.array(anyEntry, { maxLength: 20 }), fc.nat(0xffff_ffff), (entries, crc) => {
         const encoder = new Encoder(crc);
@@ -51,7 +51,7 @@ describe('Encoder', () => {
     );
   });
 
-  it('writes hard states of any 64-bit vote', () => {
+  test('writes hard states of any 64-bit vote', () => {
     fc.assert(
       fc.property(safe, u64, safe, (term, vote, commit) => {
         const encoder = new Encoder(0);
@@ -63,7 +63,7 @@ describe('Encoder', () => {
     );
   });
 
-  it('writes frames byte for byte as etcd does', () => {
+  test('writes frames byte for byte as etcd does', () => {
     // Made by hand from walpb and raftpb: every field written, data left out when empty.
     const encoder = new Encoder(0);
     encoder.addCrc();
@@ -91,7 +91,7 @@ describe('Encoder', () => {
     expect(encoder.batch).toEqual(Buffer.concat([length, record, Buffer.alloc(pad)]));
   });
 
-  it('its records are read back by the readers of recovery', () => {
+  test('its records are read back by the readers of recovery', () => {
     fc.assert(
       fc.property(anyEntry, safe, safe, fc.array(u64, { maxLength: 5 }), (entry, index, term, voters) => {
         const encoder = new Encoder(0);
@@ -112,7 +112,7 @@ describe('Encoder', () => {
     );
   });
 
-  it('encodes correctly after a batch of many megabytes has grown the buffer', () => {
+  test('encodes correctly after a batch of many megabytes has grown the buffer', () => {
     const encoder = new Encoder(0);
     encoder.addEntry({ type: 0, term: 1, index: 1, data: Buffer.alloc(9 * 1024 * 1024, 3) });
     const first = records(encoder.batch, 0);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Wal } from '../../../../src/store/wal/wal.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { createLog, DIRECTORY, entries, entry, METADATA, machine, openLog, SEGMENT } from './harness.js';
@@ -7,7 +7,7 @@ const nextIteration = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('a Wal on a bad disk', () => {
   for (const operation of ['write', 'sync'] as const) {
-    it(`a failed ${operation} is permanent: every later call rejects with the same error`, async () => {
+    test(`a failed ${operation} is permanent: every later call rejects with the same error`, async () => {
       const disk = await machine();
       const wal = await createLog(disk);
       await wal.append([entry(1)], undefined);
@@ -26,7 +26,7 @@ describe('a Wal on a bad disk', () => {
     });
   }
 
-  it('ENOSPC while writing a batch is permanent too', async () => {
+  test('ENOSPC while writing a batch is permanent too', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     disk.failWhen((step) => (step.operation === 'write' ? 'ENOSPC' : undefined));
@@ -35,7 +35,7 @@ describe('a Wal on a bad disk', () => {
     await expect(wal.append([entry(1)], undefined)).rejects.toMatchObject({ code: 'disk' });
   });
 
-  it('an error other than ENOSPC while preallocating is permanent', async () => {
+  test('an error other than ENOSPC while preallocating is permanent', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     disk.failWhen((step) => (step.operation === 'create' ? 'EIO' : undefined));
@@ -44,7 +44,7 @@ describe('a Wal on a bad disk', () => {
     await expect(wal.append([entry(2)], undefined)).rejects.toMatchObject({ code: 'disk' });
   });
 
-  it('a log is not created on a full disk', async () => {
+  test('a log is not created on a full disk', async () => {
     const disk = await machine();
     disk.setCapacity(SEGMENT / 2);
     await expect(createLog(disk)).rejects.toMatchObject({ code: 'disk' });
@@ -53,7 +53,7 @@ describe('a Wal on a bad disk', () => {
 });
 
 describe('a Wal on a full disk', () => {
-  it('continues in its current segment, and delays a batch that needs the next one until there is space', async () => {
+  test('continues in its current segment, and delays a batch that needs the next one until there is space', async () => {
     const disk = await machine();
     const clock = new VirtualClock();
     const reports: [boolean, string][] = [];
@@ -89,7 +89,7 @@ describe('a Wal on a full disk', () => {
     expect(contents.entries.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
   });
 
-  it('retries with exponential backoff, up to five seconds', async () => {
+  test('retries with exponential backoff, up to five seconds', async () => {
     const disk = await machine();
     const clock = new VirtualClock();
     const wal = await createLog(disk, clock);
@@ -107,7 +107,7 @@ describe('a Wal on a full disk', () => {
     await wal.close();
   });
 
-  it('closing cancels the batch that waits, and loses nothing else', async () => {
+  test('closing cancels the batch that waits, and loses nothing else', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     disk.setCapacity(SEGMENT + 1000);

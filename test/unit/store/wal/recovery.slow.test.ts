@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { readFile } from '../../../../src/lib/io/disk.js';
 import type { SimDisk } from '../../../sim/disk.js';
 import { createLog, DIRECTORY, entries, entry, machine, openLog } from './harness.js';
@@ -33,7 +33,7 @@ async function written(): Promise<{ disk: SimDisk; names: readonly string[] }> {
 }
 
 describe('a damaged log', () => {
-  it('any changed byte in a record’s data is reported with file and offset, and the file is not modified', async () => {
+  test('any changed byte in a record’s data is reported with file and offset, and the file is not modified', async () => {
     const { disk, names } = await written();
     for (const name of names) {
       const bytes = await readFile(disk, `${DIRECTORY}/${name}`);
@@ -54,7 +54,7 @@ describe('a damaged log', () => {
     expect((await openLog(disk)).contents.entries).toEqual(entries(1, 120));
   });
 
-  it('a damaged length is rejected', async () => {
+  test('a damaged length is rejected', async () => {
     const { disk, names } = await written();
     const last = names.at(-1) as string;
     const bytes = await readFile(disk, `${DIRECTORY}/${last}`);
@@ -70,7 +70,7 @@ describe('a damaged log', () => {
     }
   });
 
-  it('a zero length that is followed by data in its sector is rejected', async () => {
+  test('a zero length that is followed by data in its sector is rejected', async () => {
     const { disk, names } = await written();
     const last = names.at(-1) as string;
     const bytes = await readFile(disk, `${DIRECTORY}/${last}`);
@@ -82,13 +82,13 @@ describe('a damaged log', () => {
     });
   });
 
-  it('a zeroed sector before the last segment is not treated as a torn tail', async () => {
+  test('a zeroed sector before the last segment is not treated as a torn tail', async () => {
     const { disk, names } = await written();
     await overwrite(disk, names[0] as string, SECTOR, Buffer.alloc(SECTOR));
     await expect(openLog(disk)).rejects.toMatchObject({ code: 'wal_corrupt' });
   });
 
-  it('records missing from the end of an earlier segment are detected', async () => {
+  test('records missing from the end of an earlier segment are detected', async () => {
     const { disk, names } = await written();
     const bytes = await readFile(disk, `${DIRECTORY}/${names[0]}`);
     const last = frames(bytes).at(-1) as number;
@@ -99,7 +99,7 @@ describe('a damaged log', () => {
     });
   });
 
-  it('a missing segment is detected', async () => {
+  test('a missing segment is detected', async () => {
     const { disk, names } = await written();
     await disk.remove(`${DIRECTORY}/${names[1]}`);
     await expect(openLog(disk)).rejects.toMatchObject({
@@ -127,7 +127,7 @@ describe('a torn tail', () => {
     return { disk, name, from, to };
   }
 
-  it('whichever sectors of the last batch were lost, earlier entries are kept and appending continues', async () => {
+  test('whichever sectors of the last batch were lost, earlier entries are kept and appending continues', async () => {
     const { from, to } = await withLastBatch();
     const first = Math.floor(from / SECTOR);
     const count = Math.ceil(to / SECTOR) - first;
@@ -153,7 +153,7 @@ describe('a torn tail', () => {
     }
   });
 
-  it('is zeroed and synced, so that it does not reappear after a power loss', async () => {
+  test('is zeroed and synced, so that it does not reappear after a power loss', async () => {
     for (let seed = 0; seed < 40; seed++) {
       const { disk, name, from } = await withLastBatch();
       await overwrite(disk, name, from, Buffer.alloc(SECTOR - (from % SECTOR)));

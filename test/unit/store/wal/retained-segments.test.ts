@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { readFile } from '../../../../src/lib/io/disk.js';
 import type { Entry } from '../../../../src/proto/generated/raft.js';
 import type { Wal } from '../../../../src/store/wal/wal.js';
@@ -27,7 +27,7 @@ async function longLog(disk: SimDisk, count = 200): Promise<Wal> {
 }
 
 describe('Wal.read', () => {
-  it('returns any range of the log, across segments, before and after a restart', async () => {
+  test('returns any range of the log, across segments, before and after a restart', async () => {
     const disk = await machine();
     let wal = await longLog(disk);
     expect(wal.segments.length).toBeGreaterThan(3);
@@ -53,7 +53,7 @@ describe('Wal.read', () => {
     }
   });
 
-  it('returns at least one entry, and otherwise respects maxBytes', async () => {
+  test('returns at least one entry, and otherwise respects maxBytes', async () => {
     const wal = await createLog(await machine());
     await wal.append(entries(1, 20, 1, 100), undefined);
     expect(await wal.read(1, 21, 0)).toEqual(entries(1, 1, 1, 100));
@@ -62,14 +62,14 @@ describe('Wal.read', () => {
     expect(some.length).toBeLessThanOrEqual(5);
   });
 
-  it('reads an entry larger than a segment', async () => {
+  test('reads an entry larger than a segment', async () => {
     const wal = await createLog(await machine());
     const log = [entry(1), entry(2, 1, 5 * SEGMENT), entry(3)];
     for (const next of log) await wal.append([next], undefined);
     expect(await readAll(wal, 1, 4, 1000)).toEqual(log);
   });
 
-  it('never returns a replaced entry', async () => {
+  test('never returns a replaced entry', async () => {
     const disk = await machine();
     let wal = await createLog(disk);
     await wal.append(entries(1, 9, 1, 300), undefined);
@@ -85,7 +85,7 @@ describe('Wal.read', () => {
     }
   });
 
-  it('replacing the first entry of a segment leaves the previous segment readable', async () => {
+  test('replacing the first entry of a segment leaves the previous segment readable', async () => {
     const disk = await machine();
     let wal = await createLog(disk);
     let last = 0;
@@ -100,7 +100,7 @@ describe('Wal.read', () => {
     }
   });
 
-  it('finds entries below the first index in their segment’s name', async () => {
+  test('finds entries below the first index in their segment’s name', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     let last = 0;
@@ -117,7 +117,7 @@ describe('Wal.read', () => {
     expect(await readAll(again, from, last + 1, ALL)).toEqual(entries(from, last, 2));
   });
 
-  it('does not read what lies before a snapshot in its segment', async () => {
+  test('does not read what lies before a snapshot in its segment', async () => {
     const disk = await machine();
     const wal = await createLog(disk, new VirtualClock(), 64 * 1024);
     await wal.append(entries(1, 100, 1, 400), undefined);
@@ -137,7 +137,7 @@ describe('Wal.read', () => {
     expect(bytes).toBeLessThan(1000);
   });
 
-  it('starts after an installed snapshot, and knows its term', async () => {
+  test('starts after an installed snapshot, and knows its term', async () => {
     const disk = await machine();
     let wal = await createLog(disk);
     await wal.append(entries(1, 5), undefined);
@@ -151,7 +151,7 @@ describe('Wal.read', () => {
     }
   });
 
-  it('a snapshot never leaves a commit index past the end of the log', async () => {
+  test('a snapshot never leaves a commit index past the end of the log', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.saveSnapshot({ index: 100, term: 3, confState: undefined }, state(3, 102));
@@ -159,7 +159,7 @@ describe('Wal.read', () => {
     expect((await openLog(disk, 100)).contents.hardState).toEqual(state(3, 100));
   });
 
-  it('drops the entries of a released segment, but keeps the term of the last one', async () => {
+  test('drops the entries of a released segment, but keeps the term of the last one', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     for (let index = 1; index <= 200; index++)
@@ -178,7 +178,7 @@ describe('Wal.read', () => {
     expect(await readAll(again, first, 201, 999)).toHaveLength(201 - first);
   });
 
-  it('runs while entries are appended and replaced, and segments released', async () => {
+  test('runs while entries are appended and replaced, and segments released', async () => {
     const disk = await machine();
     const wal = await longLog(disk, 100);
     const reads: { low: number; read: Promise<Entry[]> }[] = [];
@@ -197,7 +197,7 @@ describe('Wal.read', () => {
     expect(wal.segments.length).toBeLessThan(6);
   });
 
-  it('a segment that is being read is deleted only after the read', async () => {
+  test('a segment that is being read is deleted only after the read', async () => {
     const disk = await machine();
     const wal = await longLog(disk);
     const [oldest] = wal.segments as [string];
@@ -210,7 +210,7 @@ describe('Wal.read', () => {
     expect(await disk.list(DIRECTORY)).not.toContain(oldest);
   });
 
-  it('rejects with wal_corrupt, naming the file, if a record was damaged after it was written', async () => {
+  test('rejects with wal_corrupt, naming the file, if a record was damaged after it was written', async () => {
     const disk = await machine();
     const wal = await longLog(disk, 60);
     const [name] = wal.segments as [string];
@@ -231,7 +231,7 @@ describe('Wal.read', () => {
     expect(await wal.read(1, 1 + count, SEGMENT)).toEqual(entries(1, count));
   });
 
-  it('damage to the preceding frame’s CRC is detected by the next frame', async () => {
+  test('damage to the preceding frame’s CRC is detected by the next frame', async () => {
     const disk = await machine();
     const wal = await longLog(disk, 20);
     const path = `${DIRECTORY}/${wal.segments[0]}`;
@@ -253,7 +253,7 @@ describe('Wal.read', () => {
     expect(rejected).toBeGreaterThan(5);
   });
 
-  it('rejects if a segment is missing or the log is closed', async () => {
+  test('rejects if a segment is missing or the log is closed', async () => {
     const disk = await machine();
     const wal = await longLog(disk);
     await disk.remove(`${DIRECTORY}/${wal.segments[0]}`);
@@ -265,7 +265,7 @@ describe('Wal.read', () => {
     await expect(wal.read(190, 200, ALL)).rejects.toMatchObject({ code: 'cancelled' });
   });
 
-  it('matches a model after any appends, replacements, releases and restarts', async () => {
+  test('matches a model after any appends, replacements, releases and restarts', async () => {
     const step = fc.oneof(
       fc.record({
         kind: fc.constant('append' as const),

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { AssertionError } from '../../../../src/lib/assert.js';
 import { readFile } from '../../../../src/lib/io/disk.js';
 import type { Entry, HardState } from '../../../../src/proto/generated/raft.js';
@@ -26,7 +26,7 @@ import {
 const nextIteration = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('Wal', () => {
-  it('returns the appended entries after any index', async () => {
+  test('returns the appended entries after any index', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 3), state(1, 0));
@@ -47,7 +47,7 @@ describe('Wal', () => {
     }
   });
 
-  it('encodes a large batch in slices that yield to the event loop, and completes it if closed meanwhile', async () => {
+  test('encodes a large batch in slices that yield to the event loop, and completes it if closed meanwhile', async () => {
     const disk = await machine();
     let yields = 0;
     let resume = (): void => {};
@@ -71,7 +71,7 @@ describe('Wal', () => {
     expect(contents.hardState).toEqual(state(1, 100));
   });
 
-  it('continues the CRC chain after it is reopened', async () => {
+  test('continues the CRC chain after it is reopened', async () => {
     const disk = await machine();
     let wal = await createLog(disk);
     for (let index = 1; index <= 300; index++) {
@@ -87,7 +87,7 @@ describe('Wal', () => {
     expect(contents.hardState).toEqual(state(1, 300));
   });
 
-  it('a later entry replaces those from its index on', async () => {
+  test('a later entry replaces those from its index on', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 5, 1), undefined);
@@ -97,7 +97,7 @@ describe('Wal', () => {
     expect(contents.entries).toEqual([...entries(2, 2, 1), ...entries(3, 4, 2)]);
   });
 
-  it('cuts into segments named by sequence and first index, and repeats the hard state in each', async () => {
+  test('cuts into segments named by sequence and first index, and repeats the hard state in each', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 1), state(3, 0, 9n));
@@ -115,7 +115,7 @@ describe('Wal', () => {
     expect(contents.entries).toEqual(entries(101, 200));
   });
 
-  it('never grows a segment: a batch too large for one gets a larger one', async () => {
+  test('never grows a segment: a batch too large for one gets a larger one', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     const sizes = new Map<string, number>();
@@ -140,7 +140,7 @@ describe('Wal', () => {
     expect(contents.entries).toEqual(batches.flat());
   });
 
-  it('preallocates the next segment', async () => {
+  test('preallocates the next segment', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 1, 1, SEGMENT / 2), undefined);
@@ -153,7 +153,7 @@ describe('Wal', () => {
     expect(await disk.list(DIRECTORY)).toContain('0000000000000001.tmp');
   });
 
-  it('every batch is durable when it resolves, even with only a commit index; an empty one is not written', async () => {
+  test('every batch is durable when it resolves, even with only a commit index; an empty one is not written', async () => {
     const disk = await machine();
     const synced: number[] = [];
     const clock = new VirtualClock();
@@ -175,7 +175,7 @@ describe('Wal', () => {
     expect(contents).toMatchObject({ hardState: state(1, 5, 2n), entries: [entry(1)] });
   });
 
-  it('accepts one write at a time, with consecutive indexes', async () => {
+  test('accepts one write at a time, with consecutive indexes', async () => {
     const wal = await createLog(await machine());
     const first = wal.append([entry(1)], undefined);
     expect(() => wal.append([entry(2)], undefined)).toThrow(AssertionError);
@@ -185,13 +185,13 @@ describe('Wal', () => {
     await wal.append([entry(2)], undefined);
   });
 
-  it('does not create a log over an existing one', async () => {
+  test('does not create a log over an existing one', async () => {
     const disk = await machine();
     await (await createLog(disk)).close();
     await expect(createLog(disk)).rejects.toMatchObject({ code: 'data_dir' });
   });
 
-  it('rejects a directory without a log, and a newer format', async () => {
+  test('rejects a directory without a log, and a newer format', async () => {
     const disk = await machine();
     await disk.makeDirectory(DIRECTORY);
     await expect(openLog(disk)).rejects.toMatchObject({ code: 'data_dir' });
@@ -215,7 +215,7 @@ describe('Wal.saveSnapshot', () => {
     confState: { voters: [1n, 2n], learners: [] },
   });
 
-  it('the log continues after an installed snapshot, and drops its earlier entries', async () => {
+  test('the log continues after an installed snapshot, and drops its earlier entries', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 5), state(1, 2));
@@ -230,7 +230,7 @@ describe('Wal.saveSnapshot', () => {
     }
   });
 
-  it('a snapshot that conflicts with the log discards the entries after it', async () => {
+  test('a snapshot that conflicts with the log discards the entries after it', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 9, 1), undefined);
@@ -244,7 +244,7 @@ describe('Wal.saveSnapshot', () => {
     expect((await openLog(disk, 5)).contents.entries).toEqual(entries(6, 6, 2));
   });
 
-  it('a snapshot that matches the log keeps the entries after it', async () => {
+  test('a snapshot that matches the log keeps the entries after it', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     await wal.append(entries(1, 9, 1), undefined);
@@ -256,7 +256,7 @@ describe('Wal.saveSnapshot', () => {
 });
 
 describe('Wal.release', () => {
-  it('never deletes a segment with an entry above the index, nor the last one', async () => {
+  test('never deletes a segment with an entry above the index, nor the last one', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     for (let index = 1; index <= 200; index++) await wal.append([entry(index)], undefined);
@@ -276,7 +276,7 @@ describe('Wal.release', () => {
     await expect(openLog(disk, last - 2)).rejects.toMatchObject({ code: 'wal_corrupt' });
   });
 
-  it('runs while entries are appended', async () => {
+  test('runs while entries are appended', async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     const releases: Promise<void>[] = [];
@@ -292,7 +292,7 @@ describe('Wal.release', () => {
 });
 
 describe('a Wal of random batches', () => {
-  it('matches a model of the log', async () => {
+  test('matches a model of the log', async () => {
     const step = fc.oneof(
       fc.record({
         kind: fc.constant('append' as const),

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { keysInUse } from '../../../../../src/cli/confetctl/keys/in-use.js';
 import type { Client } from '../../../../../src/client/index.js';
 import type { HostWithResources } from '../../../../../src/fleet/index.js';
@@ -8,7 +8,7 @@ const OTHER = {
   resources: { files: [{ dest: '/out', subtrees: [''] }], hooks: [] },
 } as unknown as HostWithResources;
 
-it.each([
+test.each([
   ['another host', () => Promise.reject(new Error('not a confetd'))],
   ['a file with a problem', async () => ({ timedOut: false, problems: [{}], unreadKeys: [] })],
   ['a slow file', async () => ({ timedOut: true, problems: [], unreadKeys: [] })],

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, realpath, rm, stat, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { MessageChannel } from 'node:worker_threads';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
@@ -94,7 +94,7 @@ async function declare(name: string, template: string, more = ''): Promise<void>
 const out = (name: string): Promise<string> => readFile(join(directory, `${name}.out`), 'utf8');
 
 describe('a renderer behind a message port', () => {
-  it('renders the member’s keys and their changes, checks and reloads, and reports the result', async () => {
+  test('renders the member’s keys and their changes, checks and reloads, and reports the result', async () => {
     await declare(
       'a',
       'v={{getv "/app/v"}}\n',
@@ -134,7 +134,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await expect(connection.call('status')).rejects.toThrow('the renderer has stopped');
   });
 
-  it('a wait on a lagging follower returns only after its revision is applied and rendered', async () => {
+  test('a wait on a lagging follower returns only after its revision is applied and rendered', async () => {
     await declare('a', '{{getv "/app/v"}}');
     store.put({ '/app/v': '1' });
     const connection = connect();
@@ -158,7 +158,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('loads a changed configuration on reload, reports its errors, and keeps the last valid version', async () => {
+  test('loads a changed configuration on reload, reports its errors, and keeps the last valid version', async () => {
     const setHooks = vi.spyOn(HookSet.prototype, 'setHooks');
     onTestFinished(() => setHooks.mockRestore());
     await declare('a', '{{getv "/app/v"}}');
@@ -189,7 +189,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     return next;
   }
 
-  it('continues with the last valid conf.d, templates and partials after a restart that finds errors in them', async () => {
+  test('continues with the last valid conf.d, templates and partials after a restart that finds errors in them', async () => {
     await declare('a', '{{> part}} {{getv "/app/v"}}');
     await declare('b', 'b {{getv "/app/v"}}');
     await writeFile(join(directory, 'templates/part.hbs'), 'part');
@@ -224,7 +224,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('keeps the last valid conf.d and templates while conf.d is empty, also across a restart', async () => {
+  test('keeps the last valid conf.d and templates while conf.d is empty, also across a restart', async () => {
     await declare('a', '{{getv "/app/v"}}');
     let connection = connect();
     await connection.call('start', settings());
@@ -245,7 +245,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('continues with the last valid template of a for_each too, whose items are known only later', async () => {
+  test('continues with the last valid template of a for_each too, whose items are known only later', async () => {
     await writeFile(
       join(directory, 'conf.d/a.toml'),
       '[template]\nsrc = "a.hbs"\ndest = "{{name}}.out"\nfor_each = "/app/*"\n',
@@ -267,7 +267,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('a wait for a key fails if a broken resource may read it, and warns otherwise', async () => {
+  test('a wait for a key fails if a broken resource may read it, and warns otherwise', async () => {
     await declare('a', '{{getv "/app/v"}}');
     store.put({ '/app/v': '1' });
     const connection = connect();
@@ -298,7 +298,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('saves the active configuration so that only its owner can read it', async () => {
+  test('saves the active configuration so that only its owner can read it', async () => {
     await declare('a', '{{getv "/app/v"}}');
     const connection = connect();
     await connection.call('start', settings());
@@ -307,7 +307,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     expect(mode & 0o777).toBe(0o600);
   });
 
-  it('notices changed templates by itself', async () => {
+  test('notices changed templates by itself', async () => {
     await declare('a', '{{getv "/app/v"}}');
     store.put({ '/app/v': '1' });
     const connection = connect();
@@ -326,7 +326,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('rejects a failed call with its code, and all pending calls when the connection closes', async () => {
+  test('rejects a failed call with its code, and all pending calls when the connection closes', async () => {
     const connection = connect();
     await connection.call('start', settings());
     await expect(connection.call('accept', '/nowhere')).rejects.toMatchObject({ code: 'not_found' });
@@ -337,7 +337,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await expect(waiting).rejects.toThrow('the renderer has stopped: its thread exited');
   });
 
-  it('renders from files as well, with the same settings', async () => {
+  test('renders from files as well, with the same settings', async () => {
     await declare('a', '{{getv "/app/v"}}');
     await writeFile(join(directory, 'keys.yaml'), 'app:\n  v: from a file\n');
     const connection = connect();

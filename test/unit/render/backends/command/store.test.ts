@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { openSource, type SourceDeps } from '../../../../../src/render/backends/registry.js';
 import type { SourceTiming } from '../../../../../src/render/backends/source.js';
 import { eventually, removeScratch, scratch, waitForFile } from '../../../../support/daemon.js';
@@ -27,7 +27,7 @@ async function load(command: string, signal = new AbortController().signal) {
   return pairs.map(({ key, value }) => `${key}=${value}`);
 }
 
-it.each([
+test.each([
   `echo '{"a": {"b": 1}, "c": 2}'`,
   `printf 'a:\\n  b: 1\\n'; echo 'a warning' >&2`,
   `echo '[{"key": "/a/b", "value": "1"}]'`,
@@ -35,7 +35,7 @@ it.each([
   expect(await load(command)).toEqual(['/a/b=1']);
 });
 
-it.each([
+test.each([
   [`echo 'a: 1'; echo 'no credentials' >&2; exit 3`, /^command \(echo\): exit 3: no credentials$/],
   ['no-such-program --token hunter2', /^command \(no-such-program\): exit 127: .*not found$/],
   ['TOKEN=hunter2 false', /^command \(sh\): exit 1$/],
@@ -51,7 +51,7 @@ it.each([
   expect(error).not.toContain('hunter2');
 });
 
-it('kills a command that hangs, with its children', async () => {
+test('kills a command that hangs, with its children', async () => {
   const pidFile = join(scratch(), 'pid');
   const abort = new AbortController();
   const loading = load(`sleep 60 & echo $! > ${pidFile}; wait`, abort.signal);
@@ -68,7 +68,7 @@ it('kills a command that hangs, with its children', async () => {
   await eventually(() => expect(state()).toMatch(/^gone$|\) Z /));
 });
 
-it('runs again at each interval, and keeps the keys while it fails', async () => {
+test('runs again at each interval, and keeps the keys while it fails', async () => {
   const path = join(scratch(), 'keys.json');
   writeFileSync(path, '{"a": 1}');
   const recorder = new Recorder();
@@ -81,7 +81,7 @@ it('runs again at each interval, and keeps the keys while it fails', async () =>
   await recorder.until(() => recorder.state.get('/a') === '3');
 });
 
-it("a daemon logs a command's complaint once, and keeps it out of the error that others see", async () => {
+test("a daemon logs a command's complaint once, and keeps it out of the error that others see", async () => {
   const logged: string[] = [];
   const log = { ...deps.log, warn: (_fields: object, message: string) => void logged.push(message) };
   const source = await open('echo bad token hunter2 >&2; exit 3', {}, { log });

@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { bytesOf } from '../../../../../src/lib/text/byte-text.js';
 import { readDirectory } from '../../../../../src/render/backends/directory/read.js';
 import { openSource } from '../../../../../src/render/backends/registry.js';
@@ -51,7 +51,7 @@ function project(volume: string, version: number, files: Readonly<Record<string,
   rmSync(join(volume, `..${version - 1}`), { recursive: true, force: true });
 }
 
-it('each file is a key with exactly its bytes; hidden files, backups and pipes are none', async () => {
+test('each file is a key with exactly its bytes; hidden files, backups and pipes are none', async () => {
   const directory = directoryWith({ 'db/password': 'x\n', empty: '', '.hidden': '', 'a~': '' });
   execFileSync('mkfifo', [join(directory, 'pipe')]);
   expect(await load(directory)).toEqual({ '/db/password': 'x\n', '/empty': '' });
@@ -59,7 +59,7 @@ it('each file is a key with exactly its bytes; hidden files, backups and pipes a
   expect(bytesOf((await load(directory))['/der'] ?? '')).toEqual(Buffer.of(0xff, 0, 1));
 });
 
-it('changes are noticed, also in a new subdirectory', async () => {
+test('changes are noticed, also in a new subdirectory', async () => {
   const directory = directoryWith({ a: '1' });
   const recorder = await follow(directory);
   writeFiles(directory, { 'b/c': '2' });
@@ -69,7 +69,7 @@ it('changes are noticed, also in a new subdirectory', async () => {
   expect([recorder.snapshots.length, recorder.disconnections]).toEqual([1, []]);
 });
 
-it('a file that is removed after it was listed is no error', async () => {
+test('a file that is removed after it was listed is no error', async () => {
   const directory = directoryWith({ 'a.tmp': '1' });
   const isWanted = (key: string): boolean => {
     rmSync(join(directory, key));
@@ -78,7 +78,7 @@ it('a file that is removed after it was listed is no error', async () => {
   expect((await readDirectory(directory, { isWanted, onDirectory() {}, signal })).size).toBe(0);
 });
 
-it('the keys of a directory that was replaced count as lost, not as deleted', async () => {
+test('the keys of a directory that was replaced count as lost, not as deleted', async () => {
   const parent = directoryWith({ 'keys/a': '1' });
   const recorder = await follow(join(parent, 'keys'));
   renameSync(join(parent, 'keys'), join(parent, 'old'));
@@ -88,7 +88,7 @@ it('the keys of a directory that was replaced count as lost, not as deleted', as
 });
 
 describe('a mounted Secret', () => {
-  it('is followed through ..data, with one revision for each switch', async () => {
+  test('is followed through ..data, with one revision for each switch', async () => {
     const directory = scratch();
     const volume = join(directory, 'tls');
     project(volume, 1, { crt: '1', key: '1', '.dockerconfigjson': '{}' });
@@ -101,7 +101,7 @@ describe('a mounted Secret', () => {
     expect(Object.fromEntries(recorder.state)).toEqual({ '/tls/crt': '2', '/tls/key': '2' });
   });
 
-  it('is read again if it is switched between two files', async () => {
+  test('is read again if it is switched between two files', async () => {
     const volume = scratch();
     project(volume, 1, { crt: '1', key: '1' });
     let files = 0;
@@ -115,18 +115,18 @@ describe('a mounted Secret', () => {
 });
 
 describe('is an error', () => {
-  it('a missing directory', async () => {
+  test('a missing directory', async () => {
     await expect(load(join(scratch(), 'none'))).rejects.toThrow(/^directory \(.*none\): .*create it/);
   });
 
-  it('a file that is too large, unless no template needs it', async () => {
+  test('a file that is too large, unless no template needs it', async () => {
     const directory = directoryWith({ 'a/b': '1', large: '' });
     truncateSync(join(directory, 'large'), 100 << 20);
     await expect(load(directory)).rejects.toThrow('large: larger than 16 MiB');
     expect(await load(directory, ['/a/b'])).toEqual({ '/a/b': '1' });
   });
 
-  it('a loop of links, or a link to nothing', async () => {
+  test('a loop of links, or a link to nothing', async () => {
     const directory = scratch();
     symlinkSync('.', join(directory, 'loop'));
     await expect(load(directory, ['/loop'])).rejects.toThrow('nested deeper than 32 directories');
@@ -136,7 +136,7 @@ describe('is an error', () => {
 });
 
 describe.runIf(process.geteuid?.() === 0)('another account', () => {
-  it('gets no file of root by a link in its own directory', async () => {
+  test('gets no file of root by a link in its own directory', async () => {
     const directory = directoryWith({ secret: 'root only', 'theirs/a': '1' });
     const theirs = join(directory, 'theirs');
     chmodSync(directory, 0o755);
@@ -147,7 +147,7 @@ describe.runIf(process.geteuid?.() === 0)('another account', () => {
     await expect(load(theirs)).rejects.toThrow("isn't followed");
   });
 
-  it('sets no key in a directory that everybody can write to', async () => {
+  test('sets no key in a directory that everybody can write to', async () => {
     const directory = directoryWith({ a: '1' });
     chmodSync(directory, 0o1777);
     chownSync(join(directory, 'a'), NOBODY, NOBODY);

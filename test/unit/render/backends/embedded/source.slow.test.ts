@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Clock } from '../../../../../src/lib/io/clock.js';
 import type { FeedMessage, FeedRequest } from '../../../../../src/render/backends/embedded/feed.js';
 import { FeedServer } from '../../../../../src/render/backends/embedded/feed-server.js';
@@ -99,7 +99,7 @@ class Channel {
 }
 
 describe('the embedded source', () => {
-  it('reports the newest revision of the cluster once a leader responds', async () => {
+  test('reports the newest revision of the cluster once a leader responds', async () => {
     const channel = new Channel();
     channel.store.put({ '/a': '1' });
     channel.store.leaderKnown = false;
@@ -114,7 +114,7 @@ describe('the embedded source', () => {
     expect(newest()).toEqual([{ type: 'newest', id: 1, revision: 2 }]);
   });
 
-  it('delivers the keys of a subtree that lack the leading slash', async () => {
+  test('delivers the keys of a subtree that lack the leading slash', async () => {
     const channel = new Channel();
     channel.store.put({ 'user.rpc/1': 'a', 'user.rpcs/1': 'x' });
     channel.subscribe('/user.rpc');
@@ -127,7 +127,7 @@ describe('the embedded source', () => {
     ]);
   });
 
-  it('delivers a snapshot at one revision in pages, and then every change, decoded as UTF-8', async () => {
+  test('delivers a snapshot at one revision in pages, and then every change, decoded as UTF-8', async () => {
     const channel = new Channel();
     const many = Object.fromEntries(Array.from({ length: 2500 }, (_, at) => [`/s/${at}`, `v${at}`]));
     channel.store.put(many);
@@ -155,7 +155,7 @@ describe('the embedded source', () => {
     expect(channel.mirror.revision).toBe(4);
   });
 
-  it('loads an earlier revision, unless it is compacted', async () => {
+  test('loads an earlier revision, unless it is compacted', async () => {
     const channel = new Channel();
     channel.store.put({ '/s/a': '1' });
     channel.store.put({ '/s/a': '2' });
@@ -165,7 +165,7 @@ describe('the embedded source', () => {
     await expect(load(1)).rejects.toThrow('embedded: compacted');
   });
 
-  it('delivers revisions outside its subtrees with only one message in flight', async () => {
+  test('delivers revisions outside its subtrees with only one message in flight', async () => {
     const channel = new Channel();
     channel.subscribe('/s');
     await runEventLoop();
@@ -183,7 +183,7 @@ describe('the embedded source', () => {
     expect(channel.batches).toHaveLength(2);
   });
 
-  it('merges changes beyond 64 unacknowledged batches, keeping whole revisions in order', async () => {
+  test('merges changes beyond 64 unacknowledged batches, keeping whole revisions in order', async () => {
     const channel = new Channel();
     channel.subscribe('/s');
     await runEventLoop();
@@ -202,7 +202,7 @@ describe('the embedded source', () => {
     expect(channel.mirror.revision).toBe(500);
   });
 
-  it('buffers at most 8 MiB for a worker that doesn’t acknowledge, and loses nothing', async () => {
+  test('buffers at most 8 MiB for a worker that doesn’t acknowledge, and loses nothing', async () => {
     const channel = new Channel();
     channel.subscribe('/s');
     await runEventLoop();
@@ -220,7 +220,7 @@ describe('the embedded source', () => {
     expect(channel.mirror.revision).toBe(40);
   });
 
-  it('starts over if history is compacted before it is delivered', async () => {
+  test('starts over if history is compacted before it is delivered', async () => {
     const channel = new Channel();
     channel.subscribe('/s');
     await runEventLoop();
@@ -239,7 +239,7 @@ describe('the embedded source', () => {
     expect(channel.mirror.revision).toBe(20);
   });
 
-  it('starts over if the member installs a snapshot, which includes the undelivered revisions', async () => {
+  test('starts over if the member installs a snapshot, which includes the undelivered revisions', async () => {
     const channel = new Channel();
     channel.subscribe('/s');
     await runEventLoop();
@@ -262,7 +262,7 @@ describe('the embedded source', () => {
     expect([channel.mirror.revision, channel.connectionEvents]).toEqual([13, ['connected']]);
   });
 
-  it('restarts a snapshot that was compacted while it was read', async () => {
+  test('restarts a snapshot that was compacted while it was read', async () => {
     const channel = new Channel();
     channel.store.put(Object.fromEntries(Array.from({ length: 3000 }, (_, at) => [`/s/${at}`, 'v'])));
     let once = true;
@@ -278,7 +278,7 @@ describe('the embedded source', () => {
     expect(channel.connectionEvents).toEqual(['connected']);
   });
 
-  it('reports a failure once, and recovers', async () => {
+  test('reports a failure once, and recovers', async () => {
     const channel = new Channel();
     channel.store.broken = 'no leader';
     channel.subscribe('/s');
@@ -290,7 +290,7 @@ describe('the embedded source', () => {
     expect(channel.connectionEvents.slice(1)).toEqual(['connected']);
   });
 
-  it('delivers nothing before a new member has caught up, and reports why', async () => {
+  test('delivers nothing before a new member has caught up, and reports why', async () => {
     const channel = new Channel();
     channel.store.put({ '/s/a': 'stale' });
     channel.store.unready = 'etcdserver: request timed out';
@@ -305,7 +305,7 @@ describe('the embedded source', () => {
     expect(channel.snapshots).toMatchObject([{ revision: 2, pairs: [{ value: 'new' }] }]);
   });
 
-  it('without a leader, delivers the local state at once, and reports the outage, its start and its end', async () => {
+  test('without a leader, delivers the local state at once, and reports the outage, its start and its end', async () => {
     const channel = new Channel();
     channel.store.put({ '/s/a': '1' });
     channel.store.leaderKnown = false;
@@ -336,7 +336,7 @@ describe('the embedded source', () => {
     expect([channel.actual('/s'), channel.connectionEvents.length]).toEqual([[['/s/a', '2']], 3]);
   });
 
-  it('reports when a change was committed', async () => {
+  test('reports when a change was committed', async () => {
     const channel = new Channel();
     channel.subscribe('/s');
     await runEventLoop();
@@ -345,7 +345,7 @@ describe('the embedded source', () => {
     expect(channel.batches[0]?.committedAtMs).toBe(101);
   });
 
-  it('delivers nothing after the subscription is closed, on either side', async () => {
+  test('delivers nothing after the subscription is closed, on either side', async () => {
     const channel = new Channel();
     const subscription = channel.subscribe('/s');
     await runEventLoop();
@@ -357,7 +357,7 @@ describe('the embedded source', () => {
     expect([channel.messages.length, channel.batches]).toEqual([before, []]);
   });
 
-  it('loads one snapshot, or fails with the last reason when the signal aborts', async () => {
+  test('loads one snapshot, or fails with the last reason when the signal aborts', async () => {
     const channel = new Channel();
     channel.store.put({ '/s/a': '1' });
     expect(await channel.source.load(['/s'], new AbortController().signal)).toMatchObject({
@@ -374,7 +374,7 @@ describe('the embedded source', () => {
 });
 
 describe('a snapshot of many subtrees', () => {
-  it('is read in several iterations of the event loop', async () => {
+  test('is read in several iterations of the event loop', async () => {
     const channel = new Channel();
     channel.store.put({ '/app/7/key': 'value' });
     channel.subscribe(...Array.from({ length: 200 }, (_, index) => `/app/${index}`));

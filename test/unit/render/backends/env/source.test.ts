@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { EnvSource } from '../../../../../src/render/backends/env/source.js';
 import type { Snapshot, Source } from '../../../../../src/render/backends/source.js';
 
@@ -16,7 +16,7 @@ const load = async (...subtrees: string[]) =>
   Object.fromEntries((await source.load(subtrees, signal)).pairs.map(({ key, value }) => [key, value]));
 
 describe('the env backend', () => {
-  it('reads A_B as /a/b', async () => {
+  test('reads A_B as /a/b', async () => {
     expect(await load('')).toEqual({
       '/services/web/a': '10.0.0.1:80',
       '/services': 'x',
@@ -27,12 +27,12 @@ describe('the env backend', () => {
     });
   });
 
-  it('loads only the keys of the requested subtrees', async () => {
+  test('loads only the keys of the requested subtrees', async () => {
     expect(await load('/services')).toEqual({ '/services': 'x', '/services/web/a': '10.0.0.1:80' });
     expect(await load('/services/w//', '/none')).toEqual({ '/services/web/a': '10.0.0.1:80' });
   });
 
-  it('delivers one sorted snapshot to a subscriber, and nothing after it has unsubscribed', async () => {
+  test('delivers one sorted snapshot to a subscriber, and nothing after it has unsubscribed', async () => {
     const snapshots: Snapshot[] = [];
     const places: string[] = [];
     const listener = {
@@ -52,7 +52,7 @@ describe('the env backend', () => {
     expect(snapshots[0]).toMatchObject({ origin: 'env', revision: 1 });
   });
 
-  it('reads the environment of the process by default', async () => {
+  test('reads the environment of the process by default', async () => {
     process.env.CONFETD_TEST_OF_ENV = 'here';
     const own: Source = new EnvSource();
     const { pairs } = await own.load(['/confetd/test'], signal);

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { KeyRange } from '../../../../../src/lib/bytes.js';
 import { mergeRanges } from '../../../../../src/render/backends/etcdv3/spans.js';
 import { keyRanges } from '../../../../../src/render/backends/subtree.js';
@@ -13,7 +13,7 @@ const keysIn = (ranges: readonly KeyRange[], keys: readonly string[]): readonly 
   );
 
 describe('merged ranges', () => {
-  it('end only before a key that is in none of the ranges', () => {
+  test('end only before a key that is in none of the ranges', () => {
     const ranges = sortedRanges(['/a', '/b', '/d', '/e']);
     expect(mergeRanges(ranges, ['/a', '/b/1', '/c', '/d/1'])).toEqual([
       { key: '/a', end: '/b0' },
@@ -21,7 +21,7 @@ describe('merged ranges', () => {
     ]);
   });
 
-  it('contain the same keys', () => {
+  test('contain the same keys', () => {
     const path = fc
       .array(fc.constantFrom('/a', '/a-b', '/a0', '/b'), { minLength: 1, maxLength: 3 })
       .map((segments) => segments.join(''));

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { FileSource, type WatchPaths } from '../../../../../src/render/backends/file/source.js';
 import { formatNumber } from '../../../../../src/render/backends/flatten.js';
 import type { ChangeBatch, Snapshot, SourceListener } from '../../../../../src/render/backends/source.js';
@@ -33,14 +33,14 @@ const failure = (files: Record<string, string | Buffer>) =>
   );
 
 describe('keys of files', () => {
-  it('have the items of an earlier list in the backend, but not for --mock', async () => {
+  test('have the items of an earlier list in the backend, but not for --mock', async () => {
     const files = { 'a.yaml': 'l: [a, b]', 'b.json': '{"l": ["c"]}' };
     expect(await loadKeys(files)).toEqual({ '/l/0': 'c', '/l/1': 'b' });
     const mock = new FileSource(Object.keys(files).map(at), never, '*', true);
     expect((await mock.load([''], signal)).pairs).toMatchObject([{ key: '/l/0', value: 'c' }]);
   });
 
-  it('are the paths of nested maps, as confd reads its golden data', async () => {
+  test('are the paths of nested maps, as confd reads its golden data', async () => {
     const path = fileURLToPath(new URL('../../../../support/fixtures/source/data.yaml', import.meta.url));
     const { pairs, origin, revision } = await new FileSource([path], never).load([''], signal);
     expect([origin, revision]).toEqual([`file:${path}`, 1]);
@@ -60,7 +60,7 @@ describe('keys of files', () => {
     expect(keys).toHaveLength(21);
   });
 
-  it('are the same from YAML and from JSON: lists by index, numbers without exponents, and no nulls', async () => {
+  test('are the same from YAML and from JSON: lists by index, numbers without exponents, and no nulls', async () => {
     const expected = {
       '/list/0': 'a',
       '/list/1/x': '1',
@@ -86,7 +86,7 @@ describe('keys of files', () => {
     });
   });
 
-  it('have the values that confd reads', async () => {
+  test('have the values that confd reads', async () => {
     const scalars = readFileSync(
       new URL('../../../../support/fixtures/source/confd-scalars.json', import.meta.url),
       'utf8',
@@ -108,7 +108,7 @@ describe('keys of files', () => {
     });
   });
 
-  it('have names as they are written', async () => {
+  test('have names as they are written', async () => {
     const yaml = 'yes: no\nport: 22:22\nday: 2001-12-14\nbase: &b {x: 1}\nuse: {<<: *b, y: 2}\n0777: 1\n';
     expect(await loadKeys({ 'a.yml': yaml })).toEqual({
       '/yes': 'false',
@@ -121,7 +121,7 @@ describe('keys of files', () => {
     });
   });
 
-  it('come from several files and directories, of which the last one wins', async () => {
+  test('come from several files and directories, of which the last one wins', async () => {
     await mkdir(at('d/deep'), { recursive: true });
     await writeFile(at('d/deep/1.yml'), 'a: deep\nc: 3');
     await writeFile(at('d/own.conf'), 'd: 4');
@@ -137,7 +137,7 @@ describe('keys of files', () => {
     expect((await source.load(['/b', '/c'], signal)).pairs.map(({ key }) => key)).toEqual(['/b', '/c']);
   });
 
-  it('print numbers as Go does', () => {
+  test('print numbers as Go does', () => {
     const texts = [
       0,
       -0,
@@ -165,7 +165,7 @@ describe('keys of files', () => {
 });
 
 describe('a broken file', () => {
-  it('is reported with line and column', async () => {
+  test('is reported with line and column', async () => {
     expect(await failure({ 'a.yaml': 'a: 1\nb: [1, 2\nc: 3\n' })).toMatch(/^source \/a\.yaml:[23]:\d+: \S/);
     const json = (text: string) => failure({ 'a.json': text });
     expect(await json('{\n  "a": 1,\n  "b": }\n')).toMatch(
@@ -187,7 +187,7 @@ describe('a broken file', () => {
     expect(await failure({ 'a.yaml': bomb })).toMatch(/^source \/a\.yaml/);
   });
 
-  it('in a directory is reported with the hint to use --filter', async () => {
+  test('in a directory is reported with the hint to use --filter', async () => {
     await mkdir(at('d'));
     await writeFile(at('d/README'), 'Keys\n');
     await expect(new FileSource([at('d')], never).load([''], signal)).rejects.toThrow(
@@ -195,20 +195,20 @@ describe('a broken file', () => {
     );
   });
 
-  it('that is a .env file is reported with the way to load it', async () => {
+  test('that is a .env file is reported with the way to load it', async () => {
     expect(await failure({ 'app.env': 'APP_PORT=80\n' })).toContain(
       'export its variables, and use --backend env',
     );
   });
 
-  it('that is missing is reported', async () => {
+  test('that is missing is reported', async () => {
     const source = new FileSource([at('none.yaml')], never);
     await expect(source.load([''], signal)).rejects.toThrow(
       `${at('none.yaml')}: no such file: correct the path, or create it`,
     );
   });
 
-  it('may be empty', async () => {
+  test('may be empty', async () => {
     expect(await loadKeys({ 'a.yaml': '# nothing\n', 'b.json': 'null' })).toEqual({});
   });
 });
@@ -263,7 +263,7 @@ class EventLog implements SourceListener {
 }
 
 describe('a subscription to files', () => {
-  it('gets a snapshot and then one revision for each change, restricted to its subtrees', async () => {
+  test('gets a snapshot and then one revision for each change, restricted to its subtrees', async () => {
     const { watch, change, closed } = manualWatch();
     await writeFile(at('a.yaml'), 'a: 1\nb: 2\n');
     const source = new FileSource([at('a.yaml')], watch);
@@ -304,7 +304,7 @@ describe('a subscription to files', () => {
     await source.close();
   });
 
-  it('keeps the last valid state of a broken file, and reports the error once and then the recovery', async () => {
+  test('keeps the last valid state of a broken file, and reports the error once and then the recovery', async () => {
     const { watch, change } = manualWatch();
     await writeFile(at('a.yaml'), 'a: 1\n');
     const source = new FileSource([at('a.yaml')], watch);
@@ -326,7 +326,7 @@ describe('a subscription to files', () => {
     await source.close();
   });
 
-  it('to a missing file gets its snapshot once the file exists', async () => {
+  test('to a missing file gets its snapshot once the file exists', async () => {
     const { watch, change } = manualWatch();
     const source = new FileSource([at('a.yaml')], watch);
     const log = new EventLog();
@@ -343,7 +343,7 @@ describe('a subscription to files', () => {
 });
 
 describe('--filter', () => {
-  it('selects files by name in a directory and its subdirectories', async () => {
+  test('selects files by name in a directory and its subdirectories', async () => {
     await mkdir(at('sub'));
     await writeFile(at('app-1.yaml'), 'a: 1');
     await writeFile(at('sub/app-2.yaml'), 'b: 2');
@@ -352,7 +352,7 @@ describe('--filter', () => {
     expect(pairs.map(({ key }) => key)).toEqual(['/a', '/b']);
   });
 
-  it.each(['[a', 'a\\', '[]', '**/*.yaml'])('%s is rejected', (pattern) => {
+  test.each(['[a', 'a\\', '[]', '**/*.yaml'])('%s is rejected', (pattern) => {
     expect(() => new FileSource(['keys.yaml'], never, pattern)).toThrow(
       `--filter ${JSON.stringify(pattern)}`,
     );

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { EnvSource } from '../../../../../src/render/backends/env/source.js';
 import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
 import { LayerStack, withStoreChanges } from '../../../../../src/render/backends/layered/stack.js';
@@ -52,7 +52,7 @@ function threeLayers() {
 }
 
 describe('a load', () => {
-  it('has the value of the highest layer, at the position of the store', async () => {
+  test('has the value of the highest layer, at the position of the store', async () => {
     const store = sourceOf({ '/a': 'store', '/b': 'store' }, 5);
     const layers = [local({ '/a': 'default', '/c': 'default' }), store, new EnvSource({ B: 'env', X: '' })];
     expect(await new LayeredSource(layers, store).load(['/a', '/b', '/c'], signal)).toMatchObject({
@@ -66,7 +66,7 @@ describe('a load', () => {
     });
   });
 
-  it('lets a variable override a key with an underscore or a hyphen, but only from above', async () => {
+  test('lets a variable override a key with an underscore or a hyphen, but only from above', async () => {
     const defaults = local({ '/my_app/max_conns': '10', '/my_app/log-level': 'info' });
     const env = new EnvSource({ MY_APP_MAX_CONNS: '50', MY_APP_LOG_LEVEL: 'debug' });
     const values = async (...layers: readonly Source[]) =>
@@ -75,7 +75,7 @@ describe('a load', () => {
     expect(await values(env, defaults)).toEqual(['info', '10']);
   });
 
-  it('shows proposed keys as if they were in the store', async () => {
+  test('shows proposed keys as if they were in the store', async () => {
     const store = sourceOf({ '/a': 'store' });
     const source = new LayeredSource([local({ '/a': 'default' }), store, local({ '/b': 'override' })], store);
     const proposed = withStoreChanges(await source.load([''], signal), [
@@ -85,7 +85,7 @@ describe('a load', () => {
     expect(proposed.pairs.map(({ value }) => value)).toEqual(['default', 'override']);
   });
 
-  it('shows a proposed change of a key that is stored without a leading slash', async () => {
+  test('shows a proposed change of a key that is stored without a leading slash', async () => {
     const store = sourceOf({ a: 'old', b: 'old' });
     const snapshot = await new LayeredSource([local({}), store], store).load([''], signal);
     const { pairs } = withKeys(snapshot, [
@@ -95,7 +95,7 @@ describe('a load', () => {
     expect(pairs).toMatchObject([{ key: '/a', value: 'new' }]);
   });
 
-  it('names the layer that has failed, and stops the others', async () => {
+  test('names the layer that has failed, and stops the others', async () => {
     const hanging = Object.assign(local({}), {
       load: (_subtrees?: unknown, stop?: AbortSignal) =>
         new Promise<never>((_, reject) =>
@@ -111,7 +111,7 @@ describe('a load', () => {
 });
 
 describe('a variable that overrides a key', () => {
-  it.each([
+  test.each([
     ['/app/max_conns', 'APP_MAX_CONNS'],
     ['/app/logLevel', 'APP_LOG_LEVEL'],
     ['/app/logLevel', 'APP_LOGLEVEL'],
@@ -124,7 +124,7 @@ describe('a variable that overrides a key', () => {
     ]);
   });
 
-  it.each(['/a/b', '/a_b'])('leaves %s alone if it is empty', (key) => {
+  test.each(['/a/b', '/a_b'])('leaves %s alone if it is empty', (key) => {
     const [store, env] = [sourceOf({}, 5), Object.assign(local({ '/a/b': '' }), { origin: 'env' })];
     const events = follow([store, env], store);
     connect(env, store);
@@ -134,7 +134,7 @@ describe('a variable that overrides a key', () => {
     expect(events()).toEqual([`7: ${key}=second@7`]);
   });
 
-  it('is a key of its own only while the other key is missing', () => {
+  test('is a key of its own only while the other key is missing', () => {
     const [store, env] = [sourceOf({}, 5), Object.assign(local({ '/a/b': 'env' }), { origin: 'env' })];
     const events = follow([store, env], store);
     connect(env, store);
@@ -146,7 +146,7 @@ describe('a variable that overrides a key', () => {
 });
 
 describe('a subscription', () => {
-  it('delivers nothing until every layer has', () => {
+  test('delivers nothing until every layer has', () => {
     const [first, second] = [local({ '/a': '1' }), local({ '/b': '2' })];
     const events = follow([first, second]);
     connect(first);
@@ -159,7 +159,7 @@ describe('a subscription', () => {
     expect(events()).toEqual(['3: -/b@0']);
   });
 
-  it('has every revision of the store, also one that a higher layer overrides', () => {
+  test('has every revision of the store, also one that a higher layer overrides', () => {
     const { store, events } = threeLayers();
     store.put({ '/c': 'hidden' });
     store.put({ '/a': null, '/c': null, '/d': 'new' });
@@ -167,14 +167,14 @@ describe('a subscription', () => {
     expect(events()).toEqual(['6: ', '7: /a=default@7 /d=new@7', '8: -/d@8']);
   });
 
-  it('has the changes of other layers at the revision of the store', () => {
+  test('has the changes of other layers at the revision of the store', () => {
     const { defaults, overrides, events } = threeLayers();
     defaults.put({ '/a': 'hidden', '/b': 'new' });
     overrides.put({ '/c': null });
     expect(events()).toEqual(['5: /b=new@0', '5: /c=store@0']);
   });
 
-  it('never has the value of a key that one with a leading slash hides', () => {
+  test('never has the value of a key that one with a leading slash hides', () => {
     const changes = [6, 7].map(
       (modRevision): KeyUpdate => ({ type: 'put', pair: { key: 'a', value: 'other', modRevision } }),
     );
@@ -183,7 +183,7 @@ describe('a subscription', () => {
     expect(stack.apply(1, { revision: 7, changes, committedAtMs: undefined }).changes).toEqual([]);
   });
 
-  it('passes on leases', () => {
+  test('passes on leases', () => {
     const [defaults, store] = [local({}), sourceOf({})];
     const changes: KeyUpdate[] = [];
     const listener = { snapshot() {}, connected() {}, disconnected() {} };
@@ -197,7 +197,7 @@ describe('a subscription', () => {
     expect(changes).toMatchObject([{ pair: { lease: { id: '/a' } } }]);
   });
 
-  it('repeats the newest revision of the store after the snapshot of another layer', () => {
+  test('repeats the newest revision of the store after the snapshot of another layer', () => {
     const { defaults, store, events } = threeLayers();
     store.confirm();
     defaults.keys.clear();
@@ -205,7 +205,7 @@ describe('a subscription', () => {
     expect(events()).toEqual(['newest 5', 'snapshot 5: /a=store /c=override', 'newest 5']);
   });
 
-  it('holds back the changes of other layers while the store is down', () => {
+  test('holds back the changes of other layers while the store is down', () => {
     const { defaults, store, events } = threeLayers();
     store.lose('no leader');
     defaults.put({ '/b': 'new' });
@@ -214,7 +214,7 @@ describe('a subscription', () => {
     expect(events()).toEqual(['connected', 'snapshot 5: /a=store /b=new /c=override']);
   });
 
-  it('holds back the store while another layer is down, and resumes it where it was', () => {
+  test('holds back the store while another layer is down, and resumes it where it was', () => {
     const { store, overrides, events } = threeLayers();
     overrides.lose('sealed');
     store.put({ '/a': 'new' });
@@ -232,7 +232,7 @@ describe('a subscription', () => {
   });
 });
 
-it('a hook gets the changes of all layers once, and keeps the position of the store', () => {
+test('a hook gets the changes of all layers once, and keeps the position of the store', () => {
   const [defaults, store] = [local({ '/a': '1', '/b': '1', '/s': 'default' }), sourceOf({ '/s': '1' }, 5)];
   const events: string[] = [];
   const feed = new HookFeed({ keys: { subtrees: [''] }, start: undefined, canResume: true });

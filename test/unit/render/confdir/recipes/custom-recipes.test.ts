@@ -1,6 +1,6 @@
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   type LoadOptions,
   parseSavedCopies,
@@ -36,7 +36,7 @@ const messages = ({ problems }: Configuration) =>
   problems.map(({ file, line, message }) => `${file.slice(root.length + 1)}:${line}: ${message}`);
 
 describe('a recipe in CONFDIR/services', () => {
-  it('extends the recipe of the package, or adds one', async () => {
+  test('extends the recipe of the package, or adds one', async () => {
     await recipe('nginx', 'reload_cmd = "service nginx reload"');
     await recipe('billing', 'reload_signal = "SIGUSR1"', 'proof = { sockets = true }', PROGRAMS);
     await write('a.toml', template('service = "nginx"'));
@@ -47,7 +47,7 @@ describe('a recipe in CONFDIR/services', () => {
     expect(now.resources[0]?.service).toMatchObject({ proof: { type: 'workers' }, unit: 'nginx.service' });
   });
 
-  it.each(['billing', 'zones'])('can be the example %s of docs/reference/recipes.md', async (name) => {
+  test.each(['billing', 'zones'])('can be the example %s of docs/reference/recipes.md', async (name) => {
     await recipe(name, new Page('reference/recipes.md').block(`services/${name}.toml`));
     await write('a.toml', template(`service = "${name}"`));
     const now = await read();
@@ -55,7 +55,7 @@ describe('a recipe in CONFDIR/services', () => {
     expect(reloads(now)).toEqual([expect.anything()]);
   });
 
-  it.each([
+  test.each([
     ['nothing', '', false],
     ['a PID file', 'pid_file = "/run/billing.pid"', false],
     ['a PID file and a unit', 'pid_file = "/run/billing.pid"\nunit = "billing.service"', false],
@@ -69,7 +69,7 @@ describe('a recipe in CONFDIR/services', () => {
     },
   );
 
-  it('stays in use in its last valid version, also for new resources and after a restart', async () => {
+  test('stays in use in its last valid version, also for new resources and after a restart', async () => {
     await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }', PROGRAMS);
     await write('a.toml', template('service = "billing"'));
     const first = await read();
@@ -87,7 +87,7 @@ describe('a recipe in CONFDIR/services', () => {
     expect([messages(last), reloads(last)]).toEqual([[], [{ command: 'two' }, { command: 'two' }]]);
   });
 
-  it('without a valid version keeps the resources as they were, and says why', async () => {
+  test('without a valid version keeps the resources as they were, and says why', async () => {
     await write('a.toml', template('service = "nginx"'));
     const first = await read();
     await recipe('nginx', 'reload_signal = 1');
@@ -99,7 +99,7 @@ describe('a recipe in CONFDIR/services', () => {
     expect(reloads(now)).toEqual([{ signal: 'SIGHUP' }]);
   });
 
-  it('is remembered while a previous version of a resource needs it, even if its file is removed', async () => {
+  test('is remembered while a previous version of a resource needs it, even if its file is removed', async () => {
     await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }', PROGRAMS);
     await write('a.toml', template('service = "billing"'));
     const first = await read();

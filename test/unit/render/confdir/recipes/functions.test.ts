@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { commandText, commandTitle, substituteDest } from '../../../../../src/lib/subprocess/index.js';
 import { fillRecipe } from '../../../../../src/render/confdir/recipes/fill.js';
 import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
@@ -18,7 +18,7 @@ ${functions}`),
   );
 
 describe('the functions of a recipe', () => {
-  it('can use settings and each other, and are defined only for commands that call one', () => {
+  test('can use settings and each other, and are defined only for commands that call one', () => {
     const { recipe } = read(
       `twice = 'greet "$1"; greet "$1"'\ngreet = 'echo "$1" {{name_file}} # a comment'`,
     );
@@ -31,7 +31,7 @@ describe('the functions of a recipe', () => {
     expect(versionCmd).toBe('app --version');
   });
 
-  it.each([
+  test.each([
     ['"two words" = "true"', /can't be the name of a function/],
     ['twice = "cat {{dest}}"', /pass the file as an argument/],
     ['twice = "cat {{previous}}"', /pass the file as an argument/],

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { findVersionsOnDisk } from '../../../../../src/render/confdir/recipes/installed-versions.js';
 import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
 import { Recipes, shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
@@ -11,7 +11,7 @@ import { root, useDirectory } from '../temporary-confdir.js';
 useDirectory();
 
 describe('findVersionsOnDisk', () => {
-  it.each([
+  test.each([
     ['pg/*/bin', ['pg/9.6/bin', 'pg/17/bin', 'pg/15/bin', 'pg/18/lib', 'pg/old/bin'], ['17', '15', '9.6']],
     ['php*-fpm', ['php8.4-fpm', 'php8.10-fpm', 'php-fpm', 'php8.4-cgi'], ['8.10', '8.4']],
     ['missing/*', [], []],
@@ -22,7 +22,7 @@ describe('findVersionsOnDisk', () => {
 });
 
 describe('a setting with find', () => {
-  it.each([
+  test.each([
     [['17'], '"postgresql"', '/srv/key.pem', '17'],
     [[], '"postgresql"', '/srv/key.pem', '15'],
     [['17', '16'], '"postgresql"', '/srv/key.pem', '17'],
@@ -36,7 +36,7 @@ describe('a setting with find', () => {
     expect(declaration && fillService(declaration).spec.unit).toBe(`postgresql@${version}-main.service`);
   });
 
-  it('keeps the default that a custom recipe gives it', () => {
+  test('keeps the default that a custom recipe gives it', () => {
     const base = shippedRecipes.read('postgresql');
     if ('error' in base) throw new Error(base.error);
     const { recipe } = readRecipe(Buffer.from('settings.version = "14"'), 'a.toml', 'postgresql', base);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
 
 /** Lines from real logs. Text that others control, such as a name that a client has sent, must not match. */
@@ -92,7 +92,7 @@ const LINES: Readonly<Record<string, { loaded: string[]; refused?: string[]; oth
 describe('a proof by the log', () => {
   const names = shippedRecipes.names.filter((name) => logProof(name) !== undefined);
 
-  it.each(names)('of %s counts only what the service says about its files', (name) => {
+  test.each(names)('of %s counts only what the service says about its files', (name) => {
     const proof = logProof(name);
     const lines = LINES[name];
     const matching = (pattern: string | undefined) =>

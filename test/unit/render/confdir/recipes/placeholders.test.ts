@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   fillCommand,
   fillPattern,
@@ -12,13 +12,13 @@ const values = new Map([
 ]);
 
 describe('the settings in a command', () => {
-  it('are one word each, or inserted as written; src and dest are filled in later', () => {
+  test('are one word each, or inserted as written; src and dest are filled in later', () => {
     expect(fillCommand('web {{{options}}} -t {{ config }} {{src}} x={{.config}} {{ .dest }}', values)).toBe(
       `web -p '/srv/x y' -q -t '/srv/my site/$a.conf' {{src|quoted}} x='/srv/my site/$a.conf' {{dest|quoted}}`,
     );
   });
 
-  it('leave no space behind if they are empty', () => {
+  test('leave no space behind if they are empty', () => {
     expect(
       fillCommand(
         'web {{{options}}} -t {{port}}',
@@ -30,7 +30,7 @@ describe('the settings in a command', () => {
     ).toBe("web -t ''");
   });
 
-  it('need no quotes in a list of words', () => {
+  test('need no quotes in a list of words', () => {
     expect(fillCommand(['web', '-c={{config}}', '{{port}}', '{{dest}}'], values)).toEqual([
       'web',
       '-c=/srv/my site/$a.conf',
@@ -41,7 +41,7 @@ describe('the settings in a command', () => {
 });
 
 describe('the settings in other texts', () => {
-  it('are inserted as they are, and match only themselves in a regular expression', () => {
+  test('are inserted as they are, and match only themselves in a regular expression', () => {
     expect(fillText('http://a:{{port}}{{config}}', values)).toBe('http://a:80/srv/my site/$a.conf');
     const pattern = new RegExp(fillPattern('^{{config}}{{{port}}}?$', values));
     expect(['/srv/my site/$a.conf8', '/srv/my site/$aXconf8'].map((text) => pattern.test(text))).toEqual([

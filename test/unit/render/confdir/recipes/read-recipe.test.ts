@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
 import type { Recipe } from '../../../../../src/render/confdir/recipes/types.js';
 import {
@@ -24,7 +24,7 @@ function valid(lines: readonly string[], base?: Recipe): Recipe {
 const EXIT = 'proof = { exit = true }';
 
 describe('a recipe', () => {
-  it('needs only a proof', () => {
+  test('needs only a proof', () => {
     expect(valid([EXIT])).toEqual({
       name: 'web',
       checkUser: 'unit',
@@ -53,7 +53,7 @@ describe('a recipe', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['{ workers = "^web: worker$", timeout = "3s" }', { type: 'workers', title: '^web: worker$' }],
     ['{ sockets = true }', { type: 'sockets' }],
     ['{ log = "ready", refused = "error" }', { type: 'log', loaded: 'ready', refused: 'error' }],
@@ -74,7 +74,7 @@ describe('a recipe', () => {
     expect(valid([`proof = ${proof}`]).proof).toEqual(expected);
   });
 
-  it('reloads by a signal, a command, a restart or not at all, and has settings with a default, an explanation or neither', () => {
+  test('reloads by a signal, a command, a restart or not at all, and has settings with a default, an explanation or neither', () => {
     const recipe = valid([
       'reload_signal = "hup"',
       'check_cmd = "web -t {{src}} {{{options}}}"',
@@ -99,7 +99,7 @@ describe('a recipe', () => {
     expect(valid(['restart = true', EXIT]).reload).toBe('restart');
   });
 
-  it('extends another one: only the keys that it sets are different', () => {
+  test('extends another one: only the keys that it sets are different', () => {
     const base = valid([
       'title = "Web"',
       'check_cmd = "web -t {{src}} -p {{port}}"',
@@ -135,7 +135,7 @@ describe('a recipe', () => {
 });
 
 describe('an error in a recipe', () => {
-  it.each([
+  test.each([
     [['title = "a"'], /^0:0 proof is missing: write proof = \{ exit = true \}/],
     [['', 'proof = {}'], /^2:9 proof needs exactly one of exit, workers/],
     [['proof = { exit = true, sockets = true }'], /^1:9 proof needs exactly one of exit, workers/],

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { load } from '../../../../../src/render/confdir/load.js';
 import { EXPECTED_TEXT, RELOAD_CMD_PER_FILE, UNKNOWN_RECIPE } from '../../../../support/messages.js';
 import { loadResource, problems, root, template, useDirectory, write } from '../temporary-confdir.js';
@@ -14,7 +14,7 @@ async function resource(...lines: readonly string[]) {
 }
 
 describe('service', () => {
-  it('gets the commands, the reload and the proof from its recipe', async () => {
+  test('gets the commands, the reload and the proof from its recipe', async () => {
     const found = await resource(...MAIN, 'service = "nginx"', 'reload_cmd_timeout = "9s"');
     expect(found).toMatchObject({
       checkCmd: 'nginx -t -c {{src|quoted}} "$@"',
@@ -38,7 +38,7 @@ describe('service', () => {
     });
   });
 
-  it('verifies the whole configuration after the swap of a file that is only a part of it', async () => {
+  test('verifies the whole configuration after the swap of a file that is only a part of it', async () => {
     const found = await resource(...MAIN.slice(0, 2), 'dest = "/etc/nginx/a.conf"', 'service = "nginx"');
     expect(found).toMatchObject({
       checkCmd: undefined,
@@ -46,7 +46,7 @@ describe('service', () => {
     });
   });
 
-  it('is a separate instance if the main file is elsewhere, with its other files next to it', async () => {
+  test('is a separate instance if the main file is elsewhere, with its other files next to it', async () => {
     const found = await resource(...MAIN.slice(0, 2), 'dest = "x/nginx.conf"', 'service = "nginx"');
     expect(found).toMatchObject({
       checkCmd: 'nginx -t -c {{src|quoted}} "$@"',
@@ -71,7 +71,7 @@ describe('service', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['below the default directory', 'dest = "/etc/nginx/sites/nginx.conf"', 'service = "nginx"'],
     [
       'with a config of its own',
@@ -87,7 +87,7 @@ describe('service', () => {
     });
   });
 
-  it('has settings: relative paths are resolved like dest, and another instance has another id', async () => {
+  test('has settings: relative paths are resolved like dest, and another instance has another id', async () => {
     const found = await resource(
       ...['[template]', 'src = "a"', 'dest = "out/nginx.conf"'],
       'service = { name = "nginx", config = "./out/nginx.conf", pid_file = "\x24{PORT}.pid", log_file = "", options = "-q" }',
@@ -101,7 +101,7 @@ describe('service', () => {
     });
   });
 
-  it('checks a file before the swap if the service needs no main file for that', async () => {
+  test('checks a file before the swap if the service needs no main file for that', async () => {
     const found = await resource(
       ...MAIN.slice(0, 2),
       'dest = "/etc/hosts.d/web"',
@@ -113,7 +113,7 @@ describe('service', () => {
     });
   });
 
-  it('has settings whose defaults contain others', async () => {
+  test('has settings whose defaults contain others', async () => {
     const found = await resource(...MAIN, 'service = { name = "php-fpm", version = "8.4" }');
     expect(found.service).toMatchObject({
       id: 'php-fpm config=/etc/php/8.4/fpm/php-fpm.conf',
@@ -122,7 +122,7 @@ describe('service', () => {
     });
   });
 
-  it('has its commands overridden by those of the resource', async () => {
+  test('has its commands overridden by those of the resource', async () => {
     const own = ['check_cmd = "c {{src}}"', 'verify_cmd = "v"', 'reload_cmd = "r"'];
     const found = await resource(...MAIN, 'service = "nginx"', ...own);
     expect(found).toMatchObject({
@@ -134,7 +134,7 @@ describe('service', () => {
     expect(found.service).toMatchObject({ reload: { command: 'r' }, proof: { type: 'workers' } });
   });
 
-  it('is any systemd unit', async () => {
+  test('is any systemd unit', async () => {
     const found = await resource(...MAIN, 'service = "my app.service"');
     expect(found.service).toMatchObject({
       name: 'my app.service',
@@ -147,7 +147,7 @@ describe('service', () => {
     expect(named.service).toMatchObject({ name: 'systemd', id: 'systemd unit=a.service', unit: 'a.service' });
   });
 
-  it('has a probe', async () => {
+  test('has a probe', async () => {
     const probe =
       'probe = { http = "http://127.0.0.1:\x24{PORT}/", host = "a", tcp = "[::1]:80", command = ["a"], timeout = 2 }';
     const found = await resource(...MAIN, 'service = "nginx"', probe);
@@ -160,7 +160,7 @@ describe('service', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['nginx', 'http://shop.test/'],
     ['nginx', 'http://10.0.0.1.shop.test/'],
     ['nginx', 'http://localhost.shop.test/'],
@@ -169,7 +169,7 @@ describe('service', () => {
     expect(await problems(template(`service = "${name}"\nprobe = { http = "${http}" }`))).toEqual([]);
   });
 
-  it('reloads once for a group, whose files can only be checked together', async () => {
+  test('reloads once for a group, whose files can only be checked together', async () => {
     const group = (...files: readonly string[]) => [
       '[[group]]',
       'service = "nginx"',
@@ -191,7 +191,7 @@ describe('service', () => {
 });
 
 describe('a problem with a service', () => {
-  it.each([
+  test.each([
     ['service = "ngnix"', `4:11 error ${UNKNOWN_RECIPE} "ngnix": did you mean "nginx"?`],
     ['service = "../nginx"', new RegExp(String.raw`^4:11 error ${UNKNOWN_RECIPE} "\.\./nginx": `)],
     [

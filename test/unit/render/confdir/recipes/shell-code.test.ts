@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { shippedScripts } from '../../../../support/recipe-scripts.js';
 
 /** The start of an argument, up to an expansion or an escape in it. */
@@ -48,11 +48,11 @@ const RULES = [
 ];
 
 describe.each(RULES)('shell code doesn’t interpret data: $advice', ({ pattern, bad, good }) => {
-  it('the rule tells bad code from good code', () => {
+  test('the rule tells bad code from good code', () => {
     expect([...bad, ...good].filter((text) => pattern.test(text))).toEqual(bad);
   });
 
-  it('recipes, starters and samples follow it', () => {
+  test('recipes, starters and samples follow it', () => {
     const found = shippedScripts().flatMap(({ name, text }) =>
       [...(pattern.exec(text) ?? [])].map((match) => `${name}: ${match}`),
     );

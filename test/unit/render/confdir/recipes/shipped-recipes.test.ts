@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
 
 /** Settings that every recipe may have, explained in docs/reference/services.md once for all. */
 const COMMON = ['config', 'pid_file', 'log_file', 'unit', 'options'];
 
 describe('the recipes of the package', () => {
-  it.each(shippedRecipes.names)('%s is valid, and its own settings are explained', (name) => {
+  test.each(shippedRecipes.names)('%s is valid, and its own settings are explained', (name) => {
     const recipe = shippedRecipes.read(name);
     if ('error' in recipe) throw new Error(recipe.error);
     const unexplained = [...recipe.settings]
@@ -15,7 +15,7 @@ describe('the recipes of the package', () => {
     expect(recipe.title).not.toBe('');
   });
 
-  it.each(['haproxy', 'nginx'])('%s, whose proof sees new workers, delays no change', (name) => {
+  test.each(['haproxy', 'nginx'])('%s, whose proof sees new workers, delays no change', (name) => {
     expect(shippedRecipes.read(name)).toMatchObject({ healthyForMs: 0 });
   });
 });

@@ -1,5 +1,5 @@
 import { parse as smolParse } from 'smol-toml';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parseToml } from '../../../../../src/render/confdir/toml/parse.js';
 import { type KeyPath, Positions } from '../../../../../src/render/confdir/toml/positions.js';
 
@@ -39,7 +39,7 @@ describe('Positions', () => {
     return position === undefined ? undefined : [position.line, position.column];
   };
 
-  it('finds keys past comments, strings and multi-line values', () => {
+  test('finds keys past comments, strings and multi-line values', () => {
     expect(key('top')).toEqual([2, 1]);
     expect(key('template')).toEqual([4, 1]);
     expect(key('template', 'src')).toEqual([5, 3]);
@@ -52,7 +52,7 @@ describe('Positions', () => {
     expect(key('template', 'quoted key')).toEqual([13, 1]);
   });
 
-  it('finds keys of inline tables, dotted keys and lists of tables', () => {
+  test('finds keys of inline tables, dotted keys and lists of tables', () => {
     expect(key('template', 'wait', 'min')).toEqual([14, 10]);
     expect(value('template', 'wait', 'max')).toEqual([14, 30]);
     expect(key('template', 'deep')).toEqual([15, 1]);
@@ -64,19 +64,19 @@ describe('Positions', () => {
     expect(key('hook', 1, 'sub', 'y')).toEqual([21, 1]);
   });
 
-  it('counts lines across CRLF and columns from 1', () => {
+  test('counts lines across CRLF and columns from 1', () => {
     const crlf = new Positions('a = 1\r\nb = """x\r\ny"""\r\nc = 2\r\n');
     expect(crlf.key(['c'])).toEqual({ line: 4, column: 1 });
   });
 
-  it('reads escaped and literal quoted keys as the parser names them', () => {
+  test('reads escaped and literal quoted keys as the parser names them', () => {
     const source = '"a\\u0062\\n\\"" = 1\n\'c\\d\' = 2\n"" = 3\n';
     const found = new Positions(source);
     for (const name of Object.keys(parseToml(source).table ?? {}))
       expect(found.key([name]), name).toBeDefined();
   });
 
-  it('has a position for every key of a valid document', () => {
+  test('has a position for every key of a valid document', () => {
     const documents = [
       text,
       'a = """"quoted""""\nb = 1',
@@ -100,7 +100,7 @@ describe('Positions', () => {
     }
   });
 
-  it.each([
+  test.each([
     ['a float without a fraction', 'x = [1., 2]'],
     ['a day that the month lacks', 'x = 1979-02-30'],
     ['a dotted key that extends a table with a header', 'b.x = 1'],
@@ -113,14 +113,14 @@ describe('Positions', () => {
     expect(lenient.raw(['a', 'after'])).toBe('0o7');
   });
 
-  it('finds a value that only @iarna/toml accepts, and gives up if there are many', () => {
+  test('finds a value that only @iarna/toml accepts, and gives up if there are many', () => {
     const lenient = new Positions('x = 1979-02-30');
     expect([lenient.value(['x']), lenient.raw(['x'])]).toEqual([{ line: 1, column: 5 }, '1979-02-30']);
     const many = lines(...Array.from({ length: 20 }, (_, index) => `x${index} = 1979-02-30`));
     expect(new Positions(many).key(['x0'])).toBeUndefined();
   });
 
-  it('doesn’t throw for long texts that aren’t TOML', () => {
+  test('doesn’t throw for long texts that aren’t TOML', () => {
     const size = 1 << 18;
     const long = [
       ' ',

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
 import type { Configuration, Resource } from '../../../../../src/render/confdir/types.js';
 import { errorsOf } from '../../../../../src/render/desired/definitions/config-errors.js';
@@ -12,7 +12,7 @@ const resource = (file: string, service: string | undefined, subtree: string) =>
 const problem = (file: string, service?: string) =>
   ({ severity: 'error', file, line: 1, column: 1, message: 'wrong', ...(service && { service }) }) as const;
 
-it('an error concerns the keys of its file, or of the services that use the recipe', () => {
+test('an error concerns the keys of its file, or of the services that use the recipe', () => {
   const configuration: Configuration = {
     resources: [resource('/c/a.toml', 'web', '/a'), resource('/c/b.toml', undefined, '/b')],
     hooks: [],

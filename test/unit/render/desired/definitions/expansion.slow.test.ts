@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { compileGlob } from '../../../../../src/lib/path-match.js';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import type { KeyUpdate } from '../../../../../src/render/backends/source.js';
@@ -86,7 +86,7 @@ function naiveFiles(
   return [...granted.map(lineOf), ...orphans].sort();
 }
 
-it('updates agree with a computation from all keys', async () => {
+test('updates agree with a computation from all keys', async () => {
   const name = fc.constantFrom('a', 'b', 'c', 'link', 'plain', 'reserved', 'not allowed');
   const key = fc.tuple(fc.constantFrom('', '/p', '/p/x', '/p/y'), name, fc.constantFrom('', '', '/port'));
   const batch = fc.array(
@@ -159,7 +159,7 @@ it('updates agree with a computation from all keys', async () => {
 describe('with more items than the maximum', () => {
   const sites = (count: number) => Array.from({ length: count }, (_, at) => [`/sites/${at}`, true] as const);
 
-  it('the known ones keep their files and can be pruned; new ones wait until there is room', async () => {
+  test('the known ones keep their files and can be pruned; new ones wait until there is room', async () => {
     const expander = new Expander([parent('web', '/sites/*')]);
     const apply = async (key: string, exists: boolean): Promise<void> => {
       expander.change([[key, exists]]);
@@ -186,7 +186,7 @@ describe('with more items than the maximum', () => {
     expect(expander.files.has('/out/x')).toBe(true);
   });
 
-  it('a new for_each makes no file', async () => {
+  test('a new for_each makes no file', async () => {
     const expander = new Expander([parent('web', '/sites/*')]);
     expander.change(sites(MAX_ITEMS + 1));
     await expander.update();

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { commonEnds } from '../../../../../src/render/desired/file/common-ends.js';
 
-it('agrees with a comparison of single bytes, also at the ends of blocks', () => {
+test('agrees with a comparison of single bytes, also at the ends of blocks', () => {
   const run = fc.constantFrom(0, 1, 1023, 1024, 1025, 2048, 3000).map((length) => 'a'.repeat(length));
   const middle = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 3 });
   fc.assert(

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { countLines } from '../../../../../src/render/desired/file/count-lines.js';
 
 const count = (before: string | undefined, after: string | undefined) =>
@@ -8,7 +8,7 @@ const count = (before: string | undefined, after: string | undefined) =>
     after === undefined ? undefined : Buffer.from(after),
   );
 
-it('counts lines that only one text has, as often as it has them', () => {
+test('counts lines that only one text has, as often as it has them', () => {
   expect(count('a\nb\nb\n', 'b\na\nc\n')).toEqual({ added: 1, removed: 1 });
   expect(count(undefined, 'a\nb')).toEqual({ added: 2, removed: 0 });
   expect(count('a\n', undefined)).toEqual({ added: 0, removed: 1 });
@@ -16,7 +16,7 @@ it('counts lines that only one text has, as often as it has them', () => {
   expect(count('a'.repeat(3 * 1024 * 1024), '')).toBeUndefined();
 });
 
-it('agrees with a count of all lines', () => {
+test('agrees with a count of all lines', () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '\n'), maxLength: 6 });
   const linesOf = (whole: string): string[] => (whole === '' ? [] : whole.replace(/\n$/, '').split('\n'));
   fc.assert(

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { KeyIndex, type Selector } from '../../../../../src/render/desired/keys/key-index.js';
 
-it('finds what a comparison with every selector finds', () => {
+test('finds what a comparison with every selector finds', () => {
   const text = fc.string({ unit: fc.constantFrom('/', 'a', 'b'), maxLength: 4 });
   const texts = fc.array(text, { maxLength: 3 });
   const edit = fc.tuple(fc.nat(4), fc.option(fc.record({ keys: texts, prefixes: texts }), { freq: 3 }));

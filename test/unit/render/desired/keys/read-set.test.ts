@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { Mirror } from '../../../../../src/render/backends/index.js';
 import { isInReadSet, readSetOf } from '../../../../../src/render/desired/keys/read-set.js';
 import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
 
-it.each([
+test.each([
   ['/app[1]', 3],
   ['/app', 5_000],
 ])('a read set below %s stays small with %i lookups, and has all of them', (prefix, count) => {

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
 import type { Selector } from '../../../../../src/render/desired/keys/key-index.js';
@@ -19,7 +19,7 @@ const pathOf = (parts: readonly string[], minLength: number) =>
 const selectedBy = ({ keys, prefixes }: Selector): string[] =>
   NAMES.filter((name) => keys.includes(name) || prefixes.some((prefix) => name.startsWith(prefix)));
 
-it('selects every key that affects a render, and without lookups exactly the visible ones', () => {
+test('selects every key that affects a render, and without lookups exactly the visible ones', () => {
   const subtree = fc.oneof(
     pathOf(PARTS, 0),
     pathOf(PARTS, 1).map((path) => `${path}//`),
@@ -52,14 +52,14 @@ it('selects every key that affects a render, and without lookups exactly the vis
   );
 });
 
-it('narrows a wide search to the visible keys', () => {
+test('narrows a wide search to the visible keys', () => {
   const visible = { prefix: '', subtrees: ['/a/b'] };
   const view = new MirrorView(new Mirror(), visible);
   view.glob('/*/*/a');
   expect(selectedBy(selectorOf(visible, view.dependencies))).toEqual(['/a/b', ...below(['/a/b'])]);
 });
 
-it('falls back to the subtrees after very many lookups', () => {
+test('falls back to the subtrees after very many lookups', () => {
   const visible = { prefix: '', subtrees: ['/a'] };
   const view = new MirrorView(new Mirror(), visible);
   for (let at = 0; at < 1_000; at++) view.get(`/a/${at}`);

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Snapshot, SourceListener } from '../../../../../src/render/backends/index.js';
 import { observedSource, SourceGuard } from '../../../../../src/render/desired/index.js';
 import { StateDirectory } from '../../../../../src/render/disk/index.js';
@@ -41,7 +41,7 @@ function setUp() {
   return { guard, subscribe, snapshots };
 }
 
-it('a snapshot that another subscription has overtaken blocks nothing', () => {
+test('a snapshot that another subscription has overtaken blocks nothing', () => {
   const { guard, subscribe } = setUp();
   const [fast, slow] = [subscribe(), subscribe()];
   fast.read(11);
@@ -51,7 +51,7 @@ it('a snapshot that another subscription has overtaken blocks nothing', () => {
   expect(guard.reason).toMatchObject({ kind: 'lostRevision' });
 });
 
-it('a subscription that meets a restore only after it was accepted does not block the host again', async () => {
+test('a subscription that meets a restore only after it was accepted does not block the host again', async () => {
   const { guard, subscribe } = setUp();
   const [fast, slow] = [subscribe(), subscribe()];
   fast.read(100);
@@ -64,7 +64,7 @@ it('a subscription that meets a restore only after it was accepted does not bloc
   expect(guard.reason).toBeUndefined();
 });
 
-it('a second restore blocks the host again, although no key has changed since the first', async () => {
+test('a second restore blocks the host again, although no key has changed since the first', async () => {
   const { guard, subscribe } = setUp();
   const files = subscribe();
   files.read(100);
@@ -74,7 +74,7 @@ it('a second restore blocks the host again, although no key has changed since th
   expect(guard.reason).toMatchObject({ kind: 'lostRevision' });
 });
 
-it('a snapshot that is repeated for another backend is no sign of a member that lags', () => {
+test('a snapshot that is repeated for another backend is no sign of a member that lags', () => {
   const { guard, subscribe } = setUp();
   const resumed = subscribe();
   resumed.read(10, { currentRevision: 10 });
@@ -83,7 +83,7 @@ it('a snapshot that is repeated for another backend is no sign of a member that 
   expect([guard.reason, guard.neededRevision]).toEqual([undefined, 0]);
 });
 
-it('hooks keep their positions in a later store that has the ID of an abandoned one', () => {
+test('hooks keep their positions in a later store that has the ID of an abandoned one', () => {
   const { subscribe, snapshots } = setUp();
   const hook = subscribe();
   hook.read(1);

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { findLikelyCauses } from '../../../../../src/render/reconcile/rules/likely-causes.js';
 
 const files = Object.entries({
@@ -7,7 +7,7 @@ const files = Object.entries({
   '/d/ab': 'certificate www.shop.pem; key /live/ab/key.pem;',
 }).map(([dest, text]) => ({ dest, desired: { content: Buffer.from(text) } }));
 
-it.each([
+test.each([
   ['nginx: [warn] deprecated in /d/a:1\nnginx: [emerg] duplicate location "/api" in /d/ab:2', ['/d/ab']],
   ['nginx: [emerg] cannot load certificate "/d/shop.pem"', ['/d/a']],
   ['nginx: [emerg] cannot load certificate key "/live/ab/key.pem"', ['/d/ab']],

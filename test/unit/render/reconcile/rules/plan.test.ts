@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { type PlanInput, plan } from '../../../../../src/render/reconcile/rules/plan.js';
 import { afterFailure, NO_RETRIES } from '../../../../../src/render/reconcile/rules/retries.js';
 import { at, change, NOW, VERIFY_FAILED, WRITE_FAILED } from './fixtures.js';
@@ -15,7 +15,7 @@ const due = { changesets: ['x'], dueAtMs: NOW };
 const corrected = change('x', { digest: '2' });
 const failed = { dest: 'f', changeset: 'f', type: 'failed', reason: WRITE_FAILED } as const;
 
-it.each<[string, Partial<PlanInput>, string]>([
+test.each<[string, Partial<PlanInput>, string]>([
   ['a failure drops only its file', { files: [a, failed] }, 'a | f=failed | then new'],
   [
     'a failure blocks its [[group]], and no other file',
@@ -54,7 +54,7 @@ it.each<[string, Partial<PlanInput>, string]>([
   expect(`${changes.map(({ dest }) => dest).join()} | ${others} | then ${next}`).toBe(expected);
 });
 
-it.each<[string, Partial<PlanInput>]>([
+test.each<[string, Partial<PlanInput>]>([
   ['no longer differs', { files: [{ dest: 'x', changeset: 'x', type: 'unchanged' }] }],
   ['is due, but has left the group', { due }],
 ])('a failed change is forgotten if it %s', (_what, input) => {

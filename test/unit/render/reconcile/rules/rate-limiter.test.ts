@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   countReload,
   detectLoop,
@@ -9,7 +9,7 @@ import {
 import { change, NOW, SETTINGS } from './fixtures.js';
 
 describe('reloadDelay', () => {
-  it.each<[string, number | undefined, number | undefined, number, number]>([
+  test.each<[string, number | undefined, number | undefined, number, number]>([
     ['without a pressure, one second', undefined, undefined, 100, 900],
     ['below a pressure of 1, nothing', undefined, 0.99, 0, 0],
     ['at a pressure of 1, one second', undefined, 1, 100, 900],
@@ -25,7 +25,7 @@ describe('reloadDelay', () => {
     expect((delay?.untilMs ?? NOW) - NOW).toBe(expected);
   });
 
-  it.each([
+  test.each([
     ['a drain goes first', { level: 2 }, true, 1_000, undefined],
     ['but at most once a second', { level: 2 }, true, 999, 'memory'],
     ['and not when the memory is nearly full', { level: 3 }, true, 9_000, 'memory'],
@@ -43,14 +43,14 @@ describe('reloadDelay', () => {
     expect(delay?.reason).toEqual(limit && { code: 'RateLimited', limit });
   });
 
-  it('min_reload_interval does not lift the limit of processes', () => {
+  test('min_reload_interval does not lift the limit of processes', () => {
     const pressure = { level: 2, resource: 'processes', isFull: true } as const;
     const delay = reloadDelay([change('a')], { ...SETTINGS, minIntervalMs: 0 }, pressure, NO_LOOP, NOW);
     expect(delay?.reason).toMatchObject({ limit: 'noRoom' });
   });
 });
 
-it('a loop is delayed from its fifth reload on, reported at its sixth, and ended by another change', () => {
+test('a loop is delayed from its fifth reload on, reported at its sixth, and ended by another change', () => {
   let loop = endReload(countReload(NO_LOOP, [], 0), 10);
   const seen: unknown[] = [];
   for (let reload = 0; reload < 7; reload++) {

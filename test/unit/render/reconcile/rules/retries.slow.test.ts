@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Failure } from '../../../../../src/render/model/index.js';
 import {
   afterFailure,
@@ -77,22 +77,22 @@ describe.each([
   ['the service', REJECTION],
   ['a reload command', COMMAND],
 ])('when %s finds the fault', (_who, failure) => {
-  it('a pair that arrives separately is applied at once', () => {
+  test('a pair that arrives separately is applied at once', () => {
     const search = new Search(isValid, failure).change('crt').change('key');
     expect(search.tried).toEqual(['crt', 'key', 'crt+key']);
     expect(search.retries).toBe(NO_RETRIES);
   });
 
-  it('a new change is tried without those that have failed', () => {
+  test('a new change is tried without those that have failed', () => {
     expect(new Search(isValid, failure).change('bad').change('a').tried.slice(0, 2)).toEqual(['bad', 'a']);
   });
 
-  it('a pair is found after a broken file', () => {
+  test('a pair is found after a broken file', () => {
     const search = new Search(isValid, failure).change('bad').change('crt').change('key');
     expect([...search.run(HOUR).applied].sort()).toEqual(['crt', 'key']);
   });
 
-  it('all files of a batch are applied but the broken ones', () => {
+  test('all files of a batch are applied but the broken ones', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 200 }),
@@ -110,13 +110,13 @@ describe.each([
   });
 });
 
-it('content that fails the verification returns only after something else has changed', () => {
+test('content that fails the verification returns only after something else has changed', () => {
   const search = new Search(isValid).change('bad').run(HOUR);
   expect(search.tried).toEqual(['bad']);
   expect(search.change('a').run(HOUR).tried).toEqual(['bad', 'a', 'bad']);
 });
 
-it.each([
+test.each([
   ['a verify command', CONTENT],
   ['the service', REJECTION],
 ])('no retry is scheduled for content that %s has rejected', (_who, failure) => {
@@ -125,7 +125,7 @@ it.each([
   expect(retryAtMs(search.change('bad2').run(HOUR).retries)).toBe(Number.POSITIVE_INFINITY);
 });
 
-it.each([
+test.each([
   ['a verification that fails with the previous files too', UNKNOWN],
   ['a reload command', COMMAND],
 ])('%s is repeated after 1 to 60 s', (_what, failure) => {
@@ -134,7 +134,7 @@ it.each([
   ]);
 });
 
-it.each([
+test.each([
   ['a verification', CONTENT, VERIFY_FAILED],
   ['a reload', REJECTION, REJECTED],
 ])('%s that lacks something on the host is repeated', (_what, { cause }, reason) => {
@@ -143,13 +143,13 @@ it.each([
   expect(new Search(isValid, failure).change('bad').run(200_000).seconds).toEqual(seconds);
 });
 
-it('a slow attempt is followed by a rest of ten times its duration', () => {
+test('a slow attempt is followed by a rest of ten times its duration', () => {
   const search = new Search(isValid, UNKNOWN);
   search.durationMs = 8_000;
   expect(search.change('bad').run(200_000).seconds).toEqual([0, 80, 160]);
 });
 
-it('the first pair of a host is applied at once, although the verification fails without it too', () => {
+test('the first pair of a host is applied at once, although the verification fails without it too', () => {
   const search = new Search(isValid, UNKNOWN).change('key').change('crt');
   expect([search.tried, search.seconds]).toEqual([
     ['key', 'crt', 'key+crt'],
@@ -157,14 +157,14 @@ it('the first pair of a host is applied at once, although the verification fails
   ]);
 });
 
-it.each([2, 5, 1_000])('%i files that fail during an outage back off as one does', (files) => {
+test.each([2, 5, 1_000])('%i files that fail during an outage back off as one does', (files) => {
   const search = new Search(isValid);
   search.isDown = true;
   search.change(...Array.from({ length: files }, (_, index) => `ok${index}`)).run(200_000);
   expect(search.seconds).toEqual([0, 1, 3, 7, 15, 31, 63, 123, 183]);
 });
 
-it("a failed check of a staged file doesn't end the backoff of an outage", () => {
+test("a failed check of a staged file doesn't end the backoff of an outage", () => {
   const attempt = (dest: string, batch?: RetryBatch) => ({
     changes: [change(dest)],
     batch,
@@ -175,7 +175,7 @@ it("a failed check of a staged file doesn't end the backoff of an outage", () =>
   expect(afterFailure(during, retried, { reason: CHECK_FAILED, cause: 'command' }, at()).failures).toBe(6);
 });
 
-it.each([
+test.each([
   ['a verify command', CONTENT],
   ['the service', REJECTION],
 ])('files that %s fails together back off, although neither has a clear result alone', (_who, together) => {
@@ -187,7 +187,7 @@ it.each([
   expect(search.change('main', 'site').run(HOUR).tried.length).toBeLessThan(120);
 });
 
-it('the good files are applied within one backoff and one bisection after an outage', () => {
+test('the good files are applied within one backoff and one bisection after an outage', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 2, max: 500 }),
@@ -208,7 +208,7 @@ it('the good files are applied within one backoff and one bisection after an out
   );
 });
 
-it('a rejection is repeated only after another change, and a backoff', () => {
+test('a rejection is repeated only after another change, and a backoff', () => {
   const search = new Search(isValid, REJECTION).change('bad').run(HOUR);
   expect(search.tried).toEqual(['bad']);
   search.change('a').change('b').run(HOUR);
@@ -216,14 +216,14 @@ it('a rejection is repeated only after another change, and a backoff', () => {
   expect(search.seconds.slice(-1)).toEqual([3_720]);
 });
 
-it('the search among rejected files ends, even if all are broken', () => {
+test('the search among rejected files ends, even if all are broken', () => {
   const names = Array.from({ length: 1_000 }, (_, index) => `bad${index}`);
   expect(new Search(isValid, REJECTION).change(...names).run(1_000 * HOUR).tried.length).toBeLessThanOrEqual(
     65,
   );
 });
 
-it('a failed change keeps the reason that it has got alone', () => {
+test('a failed change keeps the reason that it has got alone', () => {
   const first = afterFailure(
     NO_RETRIES,
     { changes: [change('a')], batch: undefined, durationMs: 0 },
@@ -248,7 +248,7 @@ it('a failed change keeps the reason that it has got alone', () => {
   ]);
 });
 
-it('a changeset that fails alone gets its own reason in place of that of its batch', () => {
+test('a changeset that fails alone gets its own reason in place of that of its batch', () => {
   const attempt = {
     changes: [change('a'), change('b')],
     batch: undefined,

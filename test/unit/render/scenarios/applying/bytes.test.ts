@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { byteText } from '../../../../../src/lib/text/byte-text.js';
 import type { OutputFormat } from '../../../../../src/render/confdir/types.js';
@@ -53,7 +53,7 @@ async function fileOf(
 }
 
 describe('a value that isn’t UTF-8', () => {
-  it.each([
+  test.each([
     ['tmpl', '{{getv "/bin"}}'],
     ['hbs', '{{{getv "/bin"}}}'],
     ['tmpl', '{{base64Decode (base64Encode (getv "/bin"))}}'],
@@ -67,7 +67,7 @@ describe('a value that isn’t UTF-8', () => {
     expect(await fileOf(extension, text)).toEqual(BYTES);
   });
 
-  it('counts, cuts and hashes as bytes', async () => {
+  test('counts, cuts and hashes as bytes', async () => {
     const sum = createHash('sha256').update(BYTES).digest('hex');
     expect(String(await fileOf('tmpl', '{{len (getv "/bin")}} {{sha256sum (getv "/bin")}}'))).toBe(
       `256 ${sum}`,
@@ -78,7 +78,7 @@ describe('a value that isn’t UTF-8', () => {
     expect(String(await fileOf('tmpl', '{{eq (getv "/fffd") (getv "/latin1")}}'))).toBe('false');
   });
 
-  it.each(['tmpl', 'hbs'] as const)(
+  test.each(['tmpl', 'hbs'] as const)(
     'a character whose parts meet in the text is whole (.%s)',
     async (extension) => {
       expect(String(await fileOf(extension, '{{getv "/cut/1"}}{{getv "/cut/2"}}'))).toBe('hé!');
@@ -88,7 +88,7 @@ describe('a value that isn’t UTF-8', () => {
     },
   );
 
-  it('is JSON as Go has it: U+FFFD in a string', async () => {
+  test('is JSON as Go has it: U+FFFD in a string', async () => {
     expect(String(await fileOf('tmpl', '{{toJson (getv "/latin1")}}'))).toBe('"caf\\ufffd"');
     expect(String(await fileOf('tmpl', '{{index (jsonArray (printf "[%q]" "x")) 0}}'))).toBe('x');
     expect(String(await fileOf('tmpl', '{{(json (printf "{\\"a\\":\\"%s\\"}" (getv "/latin1"))).a}}'))).toBe(
@@ -96,7 +96,7 @@ describe('a value that isn’t UTF-8', () => {
     );
   });
 
-  it('has no place in a file that is to be JSON: the position is reported, and the file stays', async () => {
+  test('has no place in a file that is to be JSON: the position is reported, and the file stays', async () => {
     expect(await fileOf('tmpl', '{"a":\n "{{getv "/latin1"}}"}', { outputFormat: 'json' })).toBe(
       't.tmpl: line 2, column 6 of the text for /out/t is not json (output_format): not UTF-8',
     );
@@ -104,7 +104,7 @@ describe('a value that isn’t UTF-8', () => {
 });
 
 describe('a key that isn’t UTF-8', () => {
-  it.each([
+  test.each([
     ['tmpl', '{{range gets "/odd/*"}}{{base .Key}}={{.Value}}{{end}}'],
     ['hbs', '{{#gets "/odd/*"}}{{base key}}={{value}}{{/gets}}'],
     ['tmpl', '{{range ls "/odd"}}{{.}}={{getv (printf "/odd/%s" .)}}{{end}}'],
@@ -116,7 +116,7 @@ describe('a key that isn’t UTF-8', () => {
 describe('a template that isn’t UTF-8', () => {
   const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 
-  it.each([
+  test.each([
     ['tmpl', BYTES],
     ['hbs', BYTES.subarray(1)],
   ] as const)('has its text copied byte for byte (.%s)', async (extension, text) => {
@@ -124,7 +124,7 @@ describe('a template that isn’t UTF-8', () => {
   });
 
   // The results for .tmpl are those of Go's text/template.
-  it.each([
+  test.each([
     ['tmpl', 'caf\xe9 {{/* \xe9 */}}\xa0 {{- 1}}', 'caf\xe9 \xa01'],
     ['tmpl', '{{`caf\xe9`}} {{eq (getv "/latin1") `caf\xe9`}}', 'caf\xe9 true'],
     ['tmpl', '{{"caf\xe9"}}', 'caf\xef\xbf\xbd'],
@@ -138,7 +138,7 @@ describe('a template that isn’t UTF-8', () => {
     expect(await fileOf(extension, latin1(text))).toEqual(latin1(expected));
   });
 
-  it.each([
+  test.each([
     ['\xe9\xe9{{index 1 1}}', 't.tmpl:1:4: executing'],
     ['{{\xe9}}', "unrecognized character in action: U+FFFD '\ufffd'"],
     ['{{end `\xe9\xe9\xe9\xe9`}}', 'unexpected "`\\xe9\\xe9\\xe9\\xe9`" in end'],
@@ -148,7 +148,7 @@ describe('a template that isn’t UTF-8', () => {
 });
 
 describe('a file that a template reads', () => {
-  it('comes as bytes', async () => {
+  test('comes as bytes', async () => {
     writeFileSync(join(directory, 'data'), BYTES);
     expect(await fileOf('tmpl', `{{file "${directory}/data"}}`)).toEqual(BYTES);
   });

@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { started } from '../support/service-pair.js';
@@ -22,7 +22,7 @@ async function withRecipe(more: Partial<Resource>) {
   return { rig, checkContext };
 }
 
-it.each([{ checkCmd: 'examine' }, { verifyCmd: 'examine' }])(
+test.each([{ checkCmd: 'examine' }, { verifyCmd: 'examine' }])(
   'cleans up after %j only if the change is refused',
   async (command) => {
     const { rig, checkContext } = await withRecipe(command);
@@ -40,7 +40,7 @@ it.each([{ checkCmd: 'examine' }, { verifyCmd: 'examine' }])(
   },
 );
 
-it.each([{ checkCmd: 'examine' }, { verifyCmd: 'examine' }])(
+test.each([{ checkCmd: 'examine' }, { verifyCmd: 'examine' }])(
   'keeps the file if %j has no context',
   async (command) => {
     const { rig, checkContext } = await withRecipe(command);
@@ -51,7 +51,7 @@ it.each([{ checkCmd: 'examine' }, { verifyCmd: 'examine' }])(
   },
 );
 
-it("runs a resource's own command without the context of the service", async () => {
+test("runs a resource's own command without the context of the service", async () => {
   const { rig, checkContext } = await withRecipe({ checkCmd: 'own', ownCommands: ['own'] });
   await rig.put({ '/a': '2' });
   expect([rig.commands, checkContext.mock.calls]).toEqual([['own'], []]);

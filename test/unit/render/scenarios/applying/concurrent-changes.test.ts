@@ -1,6 +1,6 @@
 // Orders of events and failures that the simulation (test/sim/renderer/) has found.
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -27,7 +27,7 @@ function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
 }
 
 describe('a for_each', () => {
-  it('adds an item in the same reload as another file of the transaction', async () => {
+  test('adds an item in the same reload as another file of the transaction', async () => {
     const rig = new Rig({ source: sourceOf({ '/main': '1', '/sites/a': '1' }) });
     await rig
       .template('main', '$/main')
@@ -44,7 +44,7 @@ describe('a for_each', () => {
     expect(rig.commands.slice(before)).toEqual(['reload']);
   });
 
-  it('still removes the files of an earlier process if the state directory was unreadable at first', async () => {
+  test('still removes the files of an earlier process if the state directory was unreadable at first', async () => {
     const first = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1' }) });
     await first.template('site', '#NAME').start(sites());
     const rig = new Rig({ files: first.files.reboot('all'), source: sourceOf({ '/sites/a': '1' }, 2) });
@@ -60,7 +60,7 @@ describe('a for_each', () => {
   });
 });
 
-it('a retry of one file takes the debounced changes of its [[group]] along', async () => {
+test('a retry of one file takes the debounced changes of its [[group]] along', async () => {
   const grouped = { groupName: 'g', reloadCmd: 'reload', wait: { minMs: 100, maxMs: 400 } };
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key').template('b', '$/key');
   await rig.start(resource('a', grouped), resource('b', grouped));
@@ -70,7 +70,7 @@ it('a retry of one file takes the debounced changes of its [[group]] along', asy
   expect([rig.out('a'), rig.out('b')]).toEqual(['2', '2']);
 });
 
-it('a file is pending while a resync repairs it', async () => {
+test('a file is pending while a resync repairs it', async () => {
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
   await rig.start(resource('a'));
   const { opened, open } = gate();
@@ -86,7 +86,7 @@ it('a file is pending while a resync repairs it', async () => {
   expect(rig.out('a')).toBe('1');
 });
 
-it('a resume that could not be saved is saved when it is repeated', async () => {
+test('a resume that could not be saved is saved when it is repeated', async () => {
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
   await rig.start(resource('a'));
   await rig.renderer.controls.pause('/out/a', 0);
@@ -99,7 +99,7 @@ it('a resume that could not be saved is saved when it is repeated', async () => 
   expect(next.status('a').lastError).toBe('');
 });
 
-it('a file of a [[group]] recovers by itself after its record could not be saved', async () => {
+test('a file of a [[group]] recovers by itself after its record could not be saved', async () => {
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
   await rig.start(resource('a', { groupName: 'g', reloadCmd: 'reload' }));
   const before = rig.commands.length;
@@ -115,7 +115,7 @@ it('a file of a [[group]] recovers by itself after its record could not be saved
   expect(rig.status('a').state).toBe('up_to_date');
 });
 
-it('a wait warns of a stopped service even if the revision needs no write', async () => {
+test('a wait warns of a stopped service even if the revision needs no write', async () => {
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
   rig.service.status = 'is stopped';
   await rig.start(resource('a', { service: SPEC }));
@@ -124,7 +124,7 @@ it('a wait warns of a stopped service even if the revision needs no write', asyn
   expect(warnings).toEqual([expect.stringContaining('it was stopped')]);
 });
 
-it('a wait warns of a stopped service even if the file is being removed with its item by then', async () => {
+test('a wait warns of a stopped service even if the file is being removed with its item by then', async () => {
   const rig = new Rig({ source: sourceOf({ '/shared': '1', '/sites/a': '1', '/sites/b': '1' }) });
   rig.service.status = 'is stopped';
   await rig
@@ -145,7 +145,7 @@ it('a wait warns of a stopped service even if the file is being removed with its
   open();
 });
 
-it('a wait ignores the failed removal of an item that has never read its key', async () => {
+test('a wait ignores the failed removal of an item that has never read its key', async () => {
   const rig = new Rig({ source: sourceOf({ '/main': '1', '/sites/a': '1', '/sites/b': '1' }) });
   await rig.template('main', '$/main').template('site', '#NAME').start(resource('main'), sites());
   rig.files.fail = (step, path) =>
@@ -155,7 +155,7 @@ it('a wait ignores the failed removal of an item that has never read its key', a
   expect((await rig.wait(deleted, 1)).problems).toMatchObject([{ dest: '/out/a.conf' }]);
 });
 
-it("a group that finishes its journal doesn't reload for an item that has moved to another group", async () => {
+test("a group that finishes its journal doesn't reload for an item that has moved to another group", async () => {
   const keys = { '/shared': '1', '/sites/a': '1' };
   const main = resource('main', { reloadCmd: 'reload' });
   const first = new Rig({ source: sourceOf(keys) }).template('main', '$/shared').template('site', '$/shared');
@@ -185,7 +185,7 @@ it("a group that finishes its journal doesn't reload for an item that has moved 
   expect(rig.service.running).toMatchObject({ 'a.conf': '1' });
 });
 
-it('a wait reports the failure of a file that has only just begun to read its key', async () => {
+test('a wait reports the failure of a file that has only just begun to read its key', async () => {
   const rig = new Rig({ source: sourceOf({ '/second': '1' }) }).template('a', '$/first $/second');
   rig.onRun = () => 1;
   await rig.start(resource('a', { checkCmd: 'check' }));
@@ -195,7 +195,7 @@ it('a wait reports the failure of a file that has only just begun to read its ke
 });
 
 describe('what is said about a file', () => {
-  it('is not that a change has arrived, if the file is paused and its next render would read the key', async () => {
+  test('is not that a change has arrived, if the file is paused and its next render would read the key', async () => {
     const rig = await new Rig({ source: sourceOf({ '/b': '1' }) })
       .template('x', '$/a $/b')
       .start(resource('x'));
@@ -206,7 +206,7 @@ describe('what is said about a file', () => {
     expect(problems.map(({ dest }) => dest)).toEqual(['/out/x']);
   });
 
-  it('is not that it is up to date, while the reconcile that has found an edit is still running', async () => {
+  test('is not that it is up to date, while the reconcile that has found an edit is still running', async () => {
     const shared = { reloadCmd: 'reload', onDrift: 'report' } as const;
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
       .template('x', '$/a')
@@ -223,7 +223,7 @@ describe('what is said about a file', () => {
   });
 });
 
-it('an edited file is not up to date while it is being paused', async () => {
+test('an edited file is not up to date while it is being paused', async () => {
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
   await rig.start(resource('a'));
   const { opened, open } = gate();
@@ -256,7 +256,7 @@ describe('a mount that has just begun to hang', () => {
     await checked;
   }
 
-  it('has no file that is up to date, until it responds', async () => {
+  test('has no file that is up to date, until it responds', async () => {
     const rig = await started();
     const revision = await rig.put({ '/a': '2' });
     const { reloads } = rig.service;
@@ -272,7 +272,7 @@ describe('a mount that has just begun to hang', () => {
     expect(rig.service.reloads).toBe(reloads);
   });
 
-  it('hides no edit that somebody has loaded and undone meanwhile', async () => {
+  test('hides no edit that somebody has loaded and undone meanwhile', async () => {
     const rig = await started();
     const respond = hang(rig, '/out/x');
     rig.files.put('/out/x', 'by hand');
@@ -289,7 +289,7 @@ describe('a mount that has just begun to hang', () => {
   });
 });
 
-it('a wait fails for a key that only the new definition of a stalled file reads', async () => {
+test('a wait fails for a key that only the new definition of a stalled file reads', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) }).template('x', '$/a');
   await rig.start(resource('x', { subtrees: ['/a'], reloadCmd: 'reload' }));
   rig.files.fail = (_step, path) => (path.endsWith('.json.tmp') ? systemError('ENOSPC', path) : undefined);
@@ -300,7 +300,7 @@ it('a wait fails for a key that only the new definition of a stalled file reads'
   expect(errors).toEqual([expect.stringContaining('ENOSPC')]);
 });
 
-it('a wait fails for a change that a stopped service has skipped, and has failed to start with later', async () => {
+test('a wait fails for a change that a stopped service has skipped, and has failed to start with later', async () => {
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
   await rig.start(resource('a', { service: SPEC }));
   rig.service.status = 'is stopped';
@@ -311,7 +311,7 @@ it('a wait fails for a change that a stopped service has skipped, and has failed
   expect((await rig.wait(revision, 1)).errors).toEqual([expect.stringContaining('/out/a')]);
 });
 
-it('a record whose save has failed after the rename is not taken for an old copy', async () => {
+test('a record whose save has failed after the rename is not taken for an old copy', async () => {
   const source = sourceOf({ '/key': '1' });
   const first = await new Rig({ source }).template('a', '$/key').start(resource('a'));
   await first.renderer.shutdown();
@@ -333,7 +333,7 @@ it('a record whose save has failed after the rename is not taken for an old copy
   expect(rig.out('a')).toBe('3');
 });
 
-it('the file of an item that has come back is not removed while the items are being updated', async () => {
+test('the file of an item that has come back is not removed while the items are being updated', async () => {
   const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1' }) }).template('site', '#ITEM');
   await rig.start(sites({ reloadCmd: undefined }));
   rig.files.fail = (step, path) =>
@@ -356,7 +356,7 @@ it('the file of an item that has come back is not removed while the items are be
   expect(rig.statuses().map(({ state }) => state)).toEqual(['up_to_date', 'up_to_date']);
 });
 
-it('the record of a file that was only reloaded is saved again if that has failed', async () => {
+test('the record of a file that was only reloaded is saved again if that has failed', async () => {
   const declared = ['a', 'b'].map((name) => resource(name, { reloadCmd: 'reload' }));
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
     .template('a', '$/a')
@@ -378,7 +378,7 @@ it('the record of a file that was only reloaded is saved again if that has faile
   expect(again.commands).toEqual([]);
 });
 
-it('a wait includes a new item that a load of conf.d finds before the update of the items', async () => {
+test('a wait includes a new item that a load of conf.d finds before the update of the items', async () => {
   const rig = new Rig({ source: sourceOf({ '/sites/a': '1' }) }).template('site', '#ITEM');
   const declared = sites({ checkCmd: 'check' });
   await rig.start(declared);
@@ -391,7 +391,7 @@ it('a wait includes a new item that a load of conf.d finds before the update of 
   expect((await rig.wait(revision, 1)).errors).toEqual([expect.stringContaining('/out/b.conf')]);
 });
 
-it('a wait ignores an item that was deleted before its revision, even if its group was busy then', async () => {
+test('a wait ignores an item that was deleted before its revision, even if its group was busy then', async () => {
   const rig = new Rig({ source: sourceOf({ '/main': '1', '/sites/a': '1', '/sites/b': '1' }) });
   const declared = [
     resource('main', { groupName: 'g', reloadCmd: 'reload', checkCmd: 'check' }),
@@ -415,7 +415,7 @@ it('a wait ignores an item that was deleted before its revision, even if its gro
   expect((await waited).problems).toMatchObject([{ dest: '/out/b.conf' }]);
 });
 
-it('a wait ignores the failure of another item that is deleted later, while its group is busy', async () => {
+test('a wait ignores the failure of another item that is deleted later, while its group is busy', async () => {
   const rig = new Rig({ source: sourceOf({ '/sites/a/host': '1', '/sites/b/host': '1' }) });
   await rig.template('site', '~host').start(sites({ checkCmd: 'check' }));
   rig.onRun = () => 1;
@@ -433,7 +433,7 @@ it('a wait ignores the failure of another item that is deleted later, while its 
   open();
 });
 
-it('a service is reloaded if a failed verification replaces an edit that it has loaded', async () => {
+test('a service is reloaded if a failed verification replaces an edit that it has loaded', async () => {
   const declared = ['a', 'b'].map((name) => resource(name, { service: SPEC, verifyCmd: 'verify' }));
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
     .template('a', '$/a')
@@ -449,7 +449,7 @@ it('a service is reloaded if a failed verification replaces an edit that it has 
   expect(rig.service.running).toEqual({ a: '1', b: '2' });
 });
 
-it('a service is not reloaded if a swap fails and leaves an edit in place', async () => {
+test('a service is not reloaded if a swap fails and leaves an edit in place', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
   await rig.start(resource('a', { service: SPEC }));
   rig.files.put('/out/a', 'by hand');
@@ -461,7 +461,7 @@ it('a service is not reloaded if a swap fails and leaves an edit in place', asyn
   expect(rig.service.running).toEqual({ a: '1' });
 });
 
-it("a wait fails if a later revision ends the file's first render before it reads the key", async () => {
+test("a wait fails if a later revision ends the file's first render before it reads the key", async () => {
   const rig = new Rig({ source: sourceOf({ '/own': '1', '/shared': '1' }) }).template('a', '$/own $/shared');
   rig.onRun = () => 1;
   await rig.start(resource('a', { checkCmd: 'check', wait: { minMs: 100, maxMs: 400 } }));
@@ -471,7 +471,7 @@ it("a wait fails if a later revision ends the file's first render before it read
   expect((await waited).errors).toEqual([expect.stringContaining('/own')]);
 });
 
-it('a wait fails if a paused file misses the revision, although its item is deleted meanwhile', async () => {
+test('a wait fails if a paused file misses the revision, although its item is deleted meanwhile', async () => {
   const rig = new Rig({ source: sourceOf({ '/shared': '1', '/sites/a': '1' }) });
   await rig
     .template('site', '$/shared')
@@ -490,7 +490,7 @@ describe('the file of a deleted item', () => {
       .template('site', '#ITEM')
       .start(declared);
 
-  it('holds up no hook if it is left in place because of an edit', async () => {
+  test('holds up no hook if it is left in place because of an edit', async () => {
     const rig = await withSites(sites());
     rig.files.put('/out/a.conf', 'by hand');
     const to = await rig.put({ '/sites/a': null });
@@ -498,7 +498,7 @@ describe('the file of a deleted item', () => {
     expect([rig.out('a.conf'), verdict.is]).toEqual(['by hand', 'applied']);
   });
 
-  it("isn't restored after a power loss, when the item returns with a value that fails the check", async () => {
+  test("isn't restored after a power loss, when the item returns with a value that fails the check", async () => {
     const declared = sites({ checkCmd: 'check', verifyCmd: 'verify' });
     const rig = await withSites(declared);
     // The copy of the file exists during the commands, and the kernel may write its name to the disk at any time.
@@ -513,7 +513,7 @@ describe('the file of a deleted item', () => {
     expect(files.paths('/out')).toEqual(['/out/b.conf']);
   });
 
-  it('gets no check_cmd if it is retried after its removal', async () => {
+  test('gets no check_cmd if it is retried after its removal', async () => {
     const rig = await withSites(sites({ service: SPEC, reloadCmd: undefined, checkCmd: 'check' }));
     // The file stays managed for as long as the service ignores its removal.
     rig.service.status = 'needs a restart';

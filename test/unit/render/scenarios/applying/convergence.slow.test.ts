@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource } from '../support/rig.js';
 
@@ -42,7 +42,7 @@ const step = fc.oneof(
   },
 );
 
-it('whatever happens in between: once nothing fails any more, every file is the newest and its service has seen it', async () => {
+test('whatever happens in between: once nothing fails any more, every file is the newest and its service has seen it', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
       const rig = new Rig({ intervalMs: 30_000 })

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { both, started } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -15,19 +15,19 @@ async function deferring(checks: 'beside' | 'never', resource: Partial<Resource>
 }
 
 describe("a recipe's check that the service defers", () => {
-  it.each([MAIN, FRAGMENT])("isn't run for a runtime update", async (resource) => {
+  test.each([MAIN, FRAGMENT])("isn't run for a runtime update", async (resource) => {
     const rig = await deferring('never', resource);
     await rig.put({ '/a': '2' });
     expect([rig.commands, rig.status('x').state]).toEqual([[], 'up_to_date']);
   });
 
-  it('is run once for all files', async () => {
+  test('is run once for all files', async () => {
     const rig = await deferring('beside', FRAGMENT);
     await rig.put({ '/a': '2', '/b': '2' });
     expect([rig.commands, both(rig)]).toEqual([['parse'], ['2', '2']]);
   });
 
-  it.each([MAIN, FRAGMENT])('has the files restored if it fails, without a reload', async (resource) => {
+  test.each([MAIN, FRAGMENT])('has the files restored if it fails, without a reload', async (resource) => {
     const rig = await deferring('beside', resource);
     rig.onRun = () => (rig.out('x') === '2' ? 1 : 0);
     const { reloads } = rig.service;
@@ -36,7 +36,7 @@ describe("a recipe's check that the service defers", () => {
     expect(rig.status('x')).toMatchObject({ state: 'failed', lastError: expect.stringContaining('verify') });
   });
 
-  it('gives later reloads more time only if it has passed', async () => {
+  test('gives later reloads more time only if it has passed', async () => {
     const rig = await deferring('beside', FRAGMENT);
     await rig.put({ '/a': '2' });
     expect(rig.service.changes.at(-1)?.checkMs).toBe(1);
@@ -48,7 +48,7 @@ describe("a recipe's check that the service defers", () => {
     expect(rig.service.changes.at(-1)?.checkMs).toBe(0);
   });
 
-  it('has the files restored if confetd stops before it has run', async () => {
+  test('has the files restored if confetd stops before it has run', async () => {
     const rig = await deferring('never', FRAGMENT);
     let stopped: Promise<void> | undefined;
     rig.service.during = () => {
@@ -60,7 +60,7 @@ describe("a recipe's check that the service defers", () => {
     expect(rig.out('x')).toBe('1');
   });
 
-  it("doesn't include the commands of a resource, even one with the same text", async () => {
+  test("doesn't include the commands of a resource, even one with the same text", async () => {
     const rig = await deferring('never', { ...FRAGMENT, checkCmd: 'lint', ownCommands: ['lint', 'parse'] });
     await rig.put({ '/a': '2' });
     expect(rig.commands).toEqual(['lint', 'parse']);

@@ -1,9 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 describe('destinations', () => {
-  it.each([
+  test.each([
     ['ENOSPC', 'write'],
     ['EDQUOT', 'create'],
     ['EIO', 'sync'],
@@ -24,7 +24,7 @@ describe('destinations', () => {
     expect(rig.commands).toEqual(['reload']);
   });
 
-  it.each([
+  test.each([
     ['EACCES', 'run confetd as a user who may write to dest or its directory, or change dest'],
     [
       'EROFS',
@@ -38,7 +38,7 @@ describe('destinations', () => {
     expect(rig.status('x').lastError).toContain(advice);
   });
 
-  it.each(['EACCES', 'EROFS'])(
+  test.each(['EACCES', 'EROFS'])(
     'overwrites a file whose directory fails with %s, and rolls it back',
     async (code) => {
       const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template(
@@ -56,7 +56,7 @@ describe('destinations', () => {
     },
   );
 
-  it('does not swap what it could not record', async () => {
+  test('does not swap what it could not record', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'old');
     rig.files.fail = (_step, path) => (path.startsWith('/state') ? systemError('ENOSPC', path) : undefined);
@@ -65,14 +65,14 @@ describe('destinations', () => {
     expect(rig.commands).toEqual([]);
   });
 
-  it('names the directory that a link points into if that is the one that is missing', async () => {
+  test('names the directory that a link points into if that is the one that is missing', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.links.set('/out/x', '/gone/x');
     await rig.start(resource('x'));
     expect(rig.status('x').lastError).toContain("the directory /gone of dest /out/x doesn't exist");
   });
 
-  it('names a missing directory and what makes it, and takes it up when it is there', async () => {
+  test('names a missing directory and what makes it, and takes it up when it is there', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(
       resource('x', { dest: '/gone/x' }),
@@ -87,7 +87,7 @@ describe('destinations', () => {
     expect(rig.files.text('/gone/x')).toBe('1');
   });
 
-  it.each(['EBUSY', 'EXDEV'])('writes through a bind mount (%s)', async (code) => {
+  test.each(['EBUSY', 'EXDEV'])('writes through a bind mount (%s)', async (code) => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'old', 0o600);
     rig.files.fail = (step, path) =>
@@ -98,7 +98,7 @@ describe('destinations', () => {
     expect(rig.files.paths('/out')).toEqual(['/out/x']);
   });
 
-  it('stages beside the file that a link leads to, and leaves the link', async () => {
+  test('stages beside the file that a link leads to, and leaves the link', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.makeDirectoryNow('/real');
     rig.files.links.set('/out/x', '/real/x');
@@ -107,7 +107,7 @@ describe('destinations', () => {
     expect(rig.files.paths('/out')).toEqual([]);
   });
 
-  it('keeps the mode of a file unless told another one, and takes a new mode for a change', async () => {
+  test('keeps the mode of a file unless told another one, and takes a new mode for a change', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'old', 0o640);
     await rig.start(resource('x', { onDrift: 'report' }));
@@ -118,7 +118,7 @@ describe('destinations', () => {
     expect(rig.log).toContain('/out/x has mode 0640 should be 0600');
   });
 
-  it('leaves what another running process has staged: a one-shot beside a daemon is to get its file in place', async () => {
+  test('leaves what another running process has staged: a one-shot beside a daemon is to get its file in place', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.running.add(0x2a).add(rig.files.process);
     rig.files.put('/out/.x.0000002a89abcdef', 'half');
@@ -128,7 +128,7 @@ describe('destinations', () => {
     expect(rig.files.paths('/out')).toEqual(['/out/.x.0000002a89abcdef', '/out/x']);
   });
 
-  it('removes stale stages at start, and nothing that looks only alike', async () => {
+  test('removes stale stages at start, and nothing that looks only alike', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/.x.0123456789abcdef', 'half');
     rig.files.put('/out/.x.bak', 'mine');
@@ -137,7 +137,7 @@ describe('destinations', () => {
     expect(rig.files.paths('/out')).toEqual(['/out/.x.bak', '/out/.xy.0123456789abcdef', '/out/x']);
   });
 
-  it('stage_dir keeps every other name out of a directory that a service reads whole', async () => {
+  test('stage_dir keeps every other name out of a directory that a service reads whole', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.makeDirectoryNow('/stage');
     rig.files.put('/out/x', 'old');
@@ -159,7 +159,7 @@ describe('destinations', () => {
     expect(rig.files.paths('/stage')).toEqual([]);
   });
 
-  it('refuses a stage_dir from which nothing can be renamed, before anything changes', async () => {
+  test('refuses a stage_dir from which nothing can be renamed, before anything changes', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     rig.files.makeDirectoryNow('/run/stage');
     rig.files.mounts.add('/run/stage');
@@ -176,7 +176,7 @@ describe('destinations', () => {
     expect([rig.commands, rig.files.paths('/out')]).toEqual([[], []]);
   });
 
-  it('removes what a crash has left in a stage_dir, of this destination only', async () => {
+  test('removes what a crash has left in a stage_dir, of this destination only', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.makeDirectoryNow('/stage');
     await rig.start(resource('x', { stageDir: '/stage', checkCmd: 'check {{.src}}' }));
@@ -188,7 +188,7 @@ describe('destinations', () => {
     expect(rig.files.paths('/stage')).toEqual(['/stage/.x-00000000.0123456789abcdef']);
   });
 
-  it('in_place overwrites the file that is there, also to roll it back, and makes one that is missing', async () => {
+  test('in_place overwrites the file that is there, also to roll it back, and makes one that is missing', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     rig.files.put('/out/x', 'old');
     const inode = rig.files.inode('/out/x');
@@ -201,7 +201,7 @@ describe('destinations', () => {
     expect(rig.files.paths('/out')).toEqual(['/out/x', '/out/y']);
   });
 
-  it('keeps a file’s ACL, also one that was set later', async () => {
+  test('keeps a file’s ACL, also one that was set later', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     rig.files.put('/out/x', 'old');
     rig.files.setAcl('/out/x', 'user:nginx:r');

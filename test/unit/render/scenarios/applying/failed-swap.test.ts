@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -30,14 +30,14 @@ describe.each<[string, Partial<Resource>, string, RegExp]>([
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
   }
 
-  it('runs neither verify_cmd nor reload_cmd, and is applied when the disk works again', async () => {
+  test('runs neither verify_cmd nor reload_cmd, and is applied when the disk works again', async () => {
     const rig = await failed({ verifyCmd: 'verify', reloadCmd: 'reload' });
     expect(rig.commands).toEqual(['verify', 'reload']);
     await repair(rig);
     expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'reload']);
   });
 
-  it('reloads no service, and is applied when the disk works again', async () => {
+  test('reloads no service, and is applied when the disk works again', async () => {
     const rig = await failed({ service: SPEC });
     expect(rig.service.applied).toEqual(['change x=1']);
     await repair(rig);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { MemoryFiles, type Survivors, systemError } from '../support/memory-files.js';
 import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
@@ -16,7 +16,7 @@ function rigOf(keys: Readonly<Record<string, string>> = { '/a': '1', '/b': '1' }
 const both = (rig: Rig): (string | undefined)[] => [rig.out('x'), rig.out('y')];
 
 describe('a group', () => {
-  it('swaps all, verifies once, reloads once', async () => {
+  test('swaps all, verifies once, reloads once', async () => {
     const rig = await rigOf().start(...pair());
     expect(both(rig)).toEqual(['1', '1']);
     expect(rig.commands).toEqual(['verify', 'reload']);
@@ -25,7 +25,7 @@ describe('a group', () => {
       expect(options.env).toMatchObject({ CONFETD_DEST: '/out/x\n/out/y' });
   });
 
-  it('swaps none where one member can’t be rendered, and all once it can', async () => {
+  test('swaps none where one member can’t be rendered, and all once it can', async () => {
     const rig = await rigOf().start(...pair());
     await rig.put({ '/a': null, '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
@@ -46,7 +46,7 @@ describe('a group', () => {
     expect(rig.status('y')).toMatchObject({ state: 'up_to_date', lastError: '' });
   });
 
-  it('swaps none where one member’s check fails', async () => {
+  test('swaps none where one member’s check fails', async () => {
     const rig = rigOf();
     rig.onRun = (command) => (command === 'check' ? 1 : 0);
     await rig.start(...pair({}, { checkCmd: 'check' }));
@@ -55,7 +55,7 @@ describe('a group', () => {
     expect(rig.commands).toEqual(['check']);
   });
 
-  it('puts the first file back where the second can’t be swapped', async () => {
+  test('puts the first file back where the second can’t be swapped', async () => {
     const rig = await rigOf().start(...pair());
     let broken = true;
     rig.files.fail = (step, path) =>
@@ -70,7 +70,7 @@ describe('a group', () => {
     expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'reload']);
   });
 
-  it('puts all back where verify fails, also those whose retry comes later', async () => {
+  test('puts all back where verify fails, also those whose retry comes later', async () => {
     const rig = await rigOf().start(...pair());
     rig.onRun = (command) => (command === 'verify' ? 1 : 0);
     await rig.put({ '/a': '2', '/b': '2' });
@@ -88,7 +88,7 @@ describe('a group', () => {
     ]);
   });
 
-  it('waits as one', async () => {
+  test('waits as one', async () => {
     const rig = await rigOf().start(...pair({ wait: { minMs: 100, maxMs: 1000 } }));
     const before = rig.commands.length;
     rig.source.put({ '/a': '2' });
@@ -103,7 +103,7 @@ describe('a group', () => {
 });
 
 describe('a group that waits', () => {
-  it('drops no change that comes while its reload runs', async () => {
+  test('drops no change that comes while its reload runs', async () => {
     const rig = await rigOf().start(...pair({ wait: { minMs: 100, maxMs: 1000 } }));
     let finish = (): void => {};
     rig.onRun = (command) =>
@@ -127,7 +127,7 @@ describe('a group that waits', () => {
 });
 
 describe('a file that conf.d moves to another reload command', () => {
-  it('never makes that command run twice at a time, even if the file becomes due just then', async () => {
+  test('never makes that command run twice at a time, even if the file becomes due just then', async () => {
     const rig = await rigOf().start(
       resource('x', { reloadCmd: 'reload 1' }),
       resource('y', { reloadCmd: 'reload 2' }),
@@ -174,7 +174,7 @@ const SURVIVORS: readonly [string, Survivors][] = [
 ];
 
 describe.each(SURVIVORS)('a group when %s', (_name, survivors) => {
-  it.each([
+  test.each([
     ['is good', 'new'],
     ['is refused by verify', 'bad'],
   ])(

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -11,7 +11,7 @@ function withFile(): Rig {
 }
 
 describe('the first takeover of an existing file', () => {
-  it('keeps a copy that later changes and backups leave alone, and says once where it is', async () => {
+  test('keeps a copy that later changes and backups leave alone, and says once where it is', async () => {
     const rig = await withFile().start(resource('x', { backup: 1 }));
     await rig.put({ '/a': '2' });
     expect([rig.out('x'), rig.files.text(COPY)]).toEqual(['2', 'by hand']);
@@ -19,7 +19,7 @@ describe('the first takeover of an existing file', () => {
     expect(rig.events.filter((event) => JSON.stringify(event).includes(COPY))).toHaveLength(1);
   });
 
-  it('does not replace the copy if the record of the file is lost', async () => {
+  test('does not replace the copy if the record of the file is lost', async () => {
     const rig = await withFile().start(resource('x'));
     await rig.renderer.shutdown();
     for (const path of rig.files.paths('/state')) if (path !== COPY) await rig.files.remove(path);
@@ -29,7 +29,7 @@ describe('the first takeover of an existing file', () => {
     expect([again.out('x'), again.files.text(COPY)]).toEqual(['2', 'by hand']);
   });
 
-  it('waits until the copy can be written', async () => {
+  test('waits until the copy can be written', async () => {
     const rig = withFile();
     rig.files.fail = (step, path) =>
       step === 'create' && path.startsWith(COPY) ? systemError('ENOSPC', path) : undefined;
@@ -40,7 +40,7 @@ describe('the first takeover of an existing file', () => {
     expect([rig.out('x'), rig.files.text(COPY)]).toEqual(['1', 'by hand']);
   });
 
-  it('keeps no copy of a file that confetd has created', async () => {
+  test('keeps no copy of a file that confetd has created', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.put({ '/a': '2' });
     expect(rig.files.text(COPY)).toBeUndefined();

@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 describe('what is rendered when', () => {
-  it('renders at the snapshot, and again when a key that was read changes', async () => {
+  test('renders at the snapshot, and again when a key that was read changes', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
       .template('x', 'a $/a')
       .start(resource('x'));
@@ -12,7 +12,7 @@ describe('what is rendered when', () => {
     expect(rig.log).toContain('Target config /out/x has been updated');
   });
 
-  it('of 200 templates renders the one that read the changed key, exactly once', async () => {
+  test('of 200 templates renders the one that read the changed key, exactly once', async () => {
     const rig = new Rig();
     const all = Array.from({ length: 200 }, (_, at) => {
       rig.source.keys.set(`/k/${at}`, 'v');
@@ -29,7 +29,7 @@ describe('what is rendered when', () => {
     expect(rig.out('t117')).toBe('w');
   });
 
-  it('uses no timer between a change and a swap', async () => {
+  test('uses no timer between a change and a swap', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     const putAtMs = rig.clock.monotonicMs();
     rig.source.put({ '/a': '2' });
@@ -39,7 +39,7 @@ describe('what is rendered when', () => {
     expect(rig.clock.timers).toBe(1);
   });
 
-  it('lets neither @revision nor the time change a file whose keys did not', async () => {
+  test('lets neither @revision nor the time change a file whose keys did not', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a @rev @now');
     await rig.start(resource('x'));
     const text = rig.out('x');
@@ -58,7 +58,7 @@ describe('what is rendered when', () => {
     expect(again.out('x')).toBe(`2 3 ${again.clock.wallMs()}`);
   });
 
-  it('leaves the file where a key is missing, says where, and renders when the key comes', async () => {
+  test('leaves the file where a key is missing, says where, and renders when the key comes', async () => {
     const rig = new Rig({ source: sourceOf({}) }).template('x', 'a $/a');
     rig.files.put('/out/x', 'by hand');
     await rig.start(resource('x'));
@@ -72,7 +72,7 @@ describe('what is rendered when', () => {
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
   });
 
-  it('looks names up with the same keys, and renders what changed meanwhile afterwards', async () => {
+  test('looks names up with the same keys, and renders what changed meanwhile afterwards', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) }).template('x', '$/a !host $/b');
     let answer = (): void => {};
     rig.resolve = () =>
@@ -92,7 +92,7 @@ describe('what is rendered when', () => {
     expect(rig.out('x')).toBe('2 ["10.0.0.1"] 2');
   });
 
-  it('waits for quiet, no longer than the deadline, and drops nothing', async () => {
+  test('waits for quiet, no longer than the deadline, and drops nothing', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '0' }) }).template('x', '$/a');
     await rig.start(resource('x', { wait: { minMs: 100, maxMs: 250 } }));
     expect(rig.out('x')).toBe('0');
@@ -114,7 +114,7 @@ describe('what is rendered when', () => {
 });
 
 describe('what a supervised command waits for', () => {
-  it('is notified once, when every file is there', async () => {
+  test('is notified once, when every file is there', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/b');
     const told = (): unknown[] => rig.events.filter(({ type }) => type === 'complete');
     await rig.start(resource('x', { reloadCmd: 'reload' }), resource('y'));
@@ -125,7 +125,7 @@ describe('what a supervised command waits for', () => {
     expect(told()).toEqual([{ type: 'complete', revision: 2 }]);
   });
 
-  it('is notified at once where nothing is to be rendered', async () => {
+  test('is notified at once where nothing is to be rendered', async () => {
     const rig = new Rig();
     await rig.renderer.start();
     await rig.configure();

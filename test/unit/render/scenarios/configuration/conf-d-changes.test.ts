@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 describe('configurations', () => {
-  it('keeps the last version of a template that was truncated, but accepts one that was always empty', async () => {
+  test('keeps the last version of a template that was truncated, but accepts one that was always empty', async () => {
     const source = sourceOf({ '/a': '1' });
     const rig = await new Rig({ source })
       .template('x', '$/a')
@@ -21,7 +21,7 @@ describe('configurations', () => {
     expect(rig.out('x')).toBe('new 2');
   });
 
-  it('keeps the last good version of a template in use, and says what is wrong with the new one', async () => {
+  test('keeps the last good version of a template in use, and says what is wrong with the new one', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     rig.template('x', 'BROKEN');
     await rig.configure(resource('x'));
@@ -35,7 +35,7 @@ describe('configurations', () => {
     expect(rig.renderer.status().configErrorCount).toBe(0);
   });
 
-  it('still knows of a due reload after conf.d was empty, even without a state directory', async () => {
+  test('still knows of a due reload after conf.d was empty, even without a state directory', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template('x', '$/a');
     const x = resource('x', { reloadCmd: 'reload' });
     rig.onRun = () => 1;
@@ -48,7 +48,7 @@ describe('configurations', () => {
     expect(rig.commands).toEqual(['reload', 'reload']);
   });
 
-  it("doesn't let a hook overtake the files that return to an empty conf.d", async () => {
+  test("doesn't let a hook overtake the files that return to an empty conf.d", async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.renderer.setConfiguration({ resources: [], hooks: [], problems: [], isEmpty: true });
     const revision = await rig.put({ '/a': '2' });
@@ -59,7 +59,7 @@ describe('configurations', () => {
     expect([(await verdict()).is, rig.out('x')]).toEqual(['applied', '2']);
   });
 
-  it('compiles and renders only what changed', async () => {
+  test('compiles and renders only what changed', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x'), resource('y'));
     const before = rig.engine.compiled;
@@ -71,7 +71,7 @@ describe('configurations', () => {
     expect(rig.out('y')).toBe('y 1');
   });
 
-  it('does not call a file up to date while its new template or resource is being checked', async () => {
+  test('does not call a file up to date while its new template or resource is being checked', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.start(resource('x', { checkCmd: 'check' }));
     let end = (_exitCode: number): void => {};
@@ -92,7 +92,7 @@ describe('configurations', () => {
     expect(rig.status('x').state).toBe('failed');
   });
 
-  it('leaves the file of a removed resource and says so; a renamed one keeps its state', async () => {
+  test('leaves the file of a removed resource and says so; a renamed one keeps its state', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x'), resource('y', { reloadCmd: 'reload' }));
     await rig.configure(
@@ -108,7 +108,7 @@ describe('configurations', () => {
     expect(rig.out('y')).toBe('2');
   });
 
-  it('follows new subtrees, and goes on with the old ones until they are there', async () => {
+  test('follows new subtrees, and goes on with the old ones until they are there', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
       .template('x', '$/a')
       .template('y', '$/b');
@@ -124,7 +124,7 @@ describe('configurations', () => {
     expect(rig.out('y')).toBe('2');
   });
 
-  it('refuses a destination whose state is of a newer version, and reloads where a state is damaged', async () => {
+  test('refuses a destination whose state is of a newer version, and reloads where a state is damaged', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x'), resource('y', { reloadCmd: 'reload' }));
     const files = rig.files.reboot('all');

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -25,7 +25,7 @@ async function rigOf(keys: Readonly<Record<string, string>>, declared = sites())
 const files = (rig: Rig): string[] => rig.files.paths('/out').map((path) => path.slice('/out/'.length));
 
 describe('for_each', () => {
-  it('makes a file an item, each rendered for its own, and one reload for all', async () => {
+  test('makes a file an item, each rendered for its own, and one reload for all', async () => {
     const rig = await rigOf({ '/sites/a/x': '1', '/sites/b': '1', '/port': '80' });
     expect(files(rig)).toEqual(['a.conf', 'b.conf']);
     expect(rig.out('a.conf')).toBe('/sites/a 80');
@@ -34,7 +34,7 @@ describe('for_each', () => {
     expect(rig.events.filter(({ type }) => type === 'ready')).toMatchObject([{ written: 2 }]);
   });
 
-  it('names the key that has created an item as the cause of its failure', async () => {
+  test('names the key that has created an item as the cause of its failure', async () => {
     const rig = await rigOf({ '/sites/old/x': '1' });
     const revision = await rig.put({ '/sites/a/x': '1', '/sites/ab': '1' });
     const causes = new Map(rig.renderer.status().resources.map(({ dest, cause }) => [dest, cause]));
@@ -44,7 +44,7 @@ describe('for_each', () => {
     expect(causes.get('/out/ab.conf')).toMatchObject({ revision, keys: [{ key: '/sites/ab' }] });
   });
 
-  it('follows items as they come and go, and reloads after a removal', async () => {
+  test('follows items as they come and go, and reloads after a removal', async () => {
     const rig = await rigOf({ '/sites/a/x': '1', '/port': '80' });
     const revision = await rig.put({ '/sites/c/x': '1', '/sites/c/y': '1' });
     expect(files(rig)).toEqual(['a.conf', 'c.conf']);
@@ -62,7 +62,7 @@ describe('for_each', () => {
     expect(files(rig)).toEqual(['a.conf', 'c.conf']);
   });
 
-  it.each([
+  test.each([
     ['a reload command', {}, true],
     ['no reload command', { reloadCmd: undefined }, true],
     ['a group', { groupName: 'web' }, true],
@@ -76,7 +76,7 @@ describe('for_each', () => {
     expect(files(rig)).toEqual(prune ? ['b.conf'] : ['a.conf', 'b.conf']);
   });
 
-  it('reloads for files that another host has made or removed, but not for those that a first start finds', async () => {
+  test('reloads for files that another host has made or removed, but not for those that a first start finds', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/port': '80' }) });
     rig.template('web', '#ITEM $/port').files.put('/out/a.conf', '/sites/a 80');
     await rig.start(sites());
@@ -90,7 +90,7 @@ describe('for_each', () => {
     expect(rig.statuses()).toHaveLength(1);
   });
 
-  it('removes after a restart what an earlier process made, and only that', async () => {
+  test('removes after a restart what an earlier process made, and only that', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' });
     rig.files.put('/out/mine.conf', 'by hand');
     await rig.renderer.shutdown();
@@ -101,7 +101,7 @@ describe('for_each', () => {
     expect(again.commands).toEqual(['reload']);
   });
 
-  it('keeps the file of a deleted item whose record is unreadable, and says so', async () => {
+  test('keeps the file of a deleted item whose record is unreadable, and says so', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' });
     await rig.renderer.shutdown();
     rig.source.put({ '/sites/b': null });
@@ -115,7 +115,7 @@ describe('for_each', () => {
     expect(again.log).toContainEqual(expect.stringContaining(`can't read ${record}: EIO`));
   });
 
-  it('keeps the file of a dest that is a link, which would otherwise lead nowhere', async () => {
+  test('keeps the file of a dest that is a link, which would otherwise lead nowhere', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' }) });
     rig.template('web', '#ITEM $/port').files.put('/out/available', 'theirs');
     rig.files.links.set('/out/a.conf', '/out/available');
@@ -125,7 +125,7 @@ describe('for_each', () => {
     expect(rig.log.join()).toContain('/out/a.conf is no longer wanted, but stays: it is a symbolic link');
   });
 
-  it('removes a file that it has taken over, but neither its original nor a file that was edited since', async () => {
+  test('removes a file that it has taken over, but neither its original nor a file that was edited since', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' }) });
     rig.template('web', '#ITEM $/port').files.put('/out/a.conf', 'theirs');
     await rig.start(sites());
@@ -140,7 +140,7 @@ describe('for_each', () => {
     expect(rig.statuses()).toEqual([]);
   });
 
-  it('also knows a file as its own that a crash has interrupted', async () => {
+  test('also knows a file as its own that a crash has interrupted', async () => {
     for (let step = 0; ; step++) {
       const rig = new Rig({ source: sourceOf({ '/port': '80', '/sites/a': '1' }) }).template('web', '#ITEM');
       rig.files.crashAt = step;
@@ -157,7 +157,7 @@ describe('for_each', () => {
     }
   });
 
-  it('reloads the rollback of a new item after a restart, even if the item is gone by then', async () => {
+  test('reloads the rollback of a new item after a restart, even if the item is gone by then', async () => {
     const declared = sites({ rollbackOnReloadFailure: true });
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' }, declared);
     rig.onRun = () => 1;
@@ -171,7 +171,7 @@ describe('for_each', () => {
     expect(again.statuses()).toHaveLength(1);
   });
 
-  it.each([
+  test.each([
     ['removed', { '/sites/a': null }, false],
     ['rolled back', { '/sites/b': '1' }, true],
   ])(
@@ -190,7 +190,7 @@ describe('for_each', () => {
     },
   );
 
-  it('at any step of a removal: the file goes in the end, and the service has seen it gone', async () => {
+  test('at any step of a removal: the file goes in the end, and the service has seen it gone', async () => {
     for (let step = 0; ; step++) {
       const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
       const reloads: string[][] = [];
@@ -217,7 +217,7 @@ describe('for_each', () => {
     }
   });
 
-  it('brings a removed file back where verify or the reload fails', async () => {
+  test('brings a removed file back where verify or the reload fails', async () => {
     for (const more of [{ verifyCmd: 'fails' }, { reloadCmd: 'fails', rollbackOnReloadFailure: true }]) {
       const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/port': '80' }) }).template(
         'web',
@@ -233,7 +233,7 @@ describe('for_each', () => {
     }
   });
 
-  it('forgets a removed file when its reload succeeds at last', async () => {
+  test('forgets a removed file when its reload succeeds at last', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' });
     rig.onRun = () => 1;
     await rig.put({ '/sites/b': null });
@@ -242,7 +242,7 @@ describe('for_each', () => {
     expect(rig.statuses()).toHaveLength(1);
   });
 
-  it('removes the last file without min_entries, but only if it sees the deletion', async () => {
+  test('removes the last file without min_entries, but only if it sees the deletion', async () => {
     const keys = { '/sites/a': '1', '/port': '80' };
     const declared = sites({ minEntries: 1 }, { mayBeEmptied: true });
     const rig = await rigOf(keys, declared);
@@ -259,7 +259,7 @@ describe('for_each', () => {
     expect(rig.renderer.status().configErrors).toEqual([expect.stringContaining('min_entries')]);
   });
 
-  it('removes nothing below min_entries items, with prune = false, or of a source that is behind', async () => {
+  test('removes nothing below min_entries items, with prune = false, or of a source that is behind', async () => {
     const keys = { '/sites/a': '1', '/sites/b': '1', '/port': '80' };
     for (const declared of [sites({ minEntries: 2 }), sites({}, { prune: false })]) {
       const rig = await rigOf(keys, declared);
@@ -286,7 +286,7 @@ describe('for_each', () => {
     const renamed = sites({ name: 'renamed' });
     const keys = { '/sites/a': '1', '/sites/b': '1', '/port': '80' };
 
-    it('removes the file of an item that is deleted afterwards', async () => {
+    test('removes the file of an item that is deleted afterwards', async () => {
       const rig = await rigOf(keys);
       await rig.configure(renamed);
       await rig.put({ '/sites/b': null });
@@ -300,18 +300,18 @@ describe('for_each', () => {
       return new Rig({ source: rig.source, files: rig.files.reboot('all') }).start(...declared);
     }
 
-    it('removes the file of an item that was deleted while confetd was stopped', async () => {
+    test('removes the file of an item that was deleted while confetd was stopped', async () => {
       const rig = await restartWithoutItem(renamed);
       expect(files(rig)).toEqual(['a.conf']);
       expect(rig.commands).toEqual(['reload']);
     });
 
-    it('does so even if another resource has got its old name', async () => {
+    test('does so even if another resource has got its old name', async () => {
       const other = sites({ dest: '/out/{{name}}.other' }, { glob: '/apps/*', root: '/apps', prune: false });
       expect(files(await restartWithoutItem(other, renamed))).toEqual(['a.conf']);
     });
 
-    it.each([
+    test.each([
       ['dest', sites({ name: 'other', dest: '/out/{{name}}.other' })],
       ['prefix', sites({ name: 'other', prefix: '/other' }, { root: '/other/sites' })],
       ['glob', sites({ name: 'other' }, { glob: '/apps/*', root: '/apps' })],
@@ -320,14 +320,14 @@ describe('for_each', () => {
     });
   });
 
-  it('leaves the files of a resource that is no longer declared', async () => {
+  test('leaves the files of a resource that is no longer declared', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
     await rig.configure();
     await rig.renderer.idle();
     expect(files(rig)).toEqual(['a.conf']);
   });
 
-  it('leaves a file that a resource of its own has taken over, also when that goes', async () => {
+  test('leaves a file that a resource of its own has taken over, also when that goes', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' });
     await rig.put({ '/sites/a': null });
     rig.template('plain', 'plain');
@@ -342,7 +342,7 @@ describe('for_each', () => {
     expect(files(rig)).toEqual(['b.conf', 'c.conf']);
   });
 
-  it('gives no file to two items, and none in a directory that is not for them; the others go on', async () => {
+  test('gives no file to two items, and none in a directory that is not for them; the others go on', async () => {
     const rig = new Rig({
       source: sourceOf({
         '/apps/x/sites/a': '1',
@@ -364,7 +364,7 @@ describe('for_each', () => {
     expect(files(rig)).toEqual(['plain']);
   });
 
-  it('says what is wrong with its glob, and leaves its files', async () => {
+  test('says what is wrong with its glob, and leaves its files', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
     await rig.configure(sites({}, { glob: '/sites/[' }));
     await rig.renderer.idle();
@@ -376,7 +376,7 @@ describe('for_each', () => {
 describe('a key whose name is not allowed', () => {
   const warnings = (rig: Rig): readonly string[] => rig.renderer.status().warnings;
 
-  it.each([
+  test.each([
     ...Array.from(' \t\n!"#$%&\'()*;<>?[\\]^`{|}~é\x1b\x9b', (character) => `a${character}b`),
     '*',
     '-rf',
@@ -391,7 +391,7 @@ describe('a key whose name is not allowed', () => {
     ]);
   });
 
-  it('is none of these', async () => {
+  test('is none of these', async () => {
     const names = ['.a', '10.0.0.1:80', '_a-b', 'a@b+c=d,e', 'x'.repeat(223)];
     const rig = await rigOf({
       ...Object.fromEntries(names.map((name) => [`/sites/${name}`, '1'])),
@@ -400,14 +400,14 @@ describe('a key whose name is not allowed', () => {
     expect(files(rig)).toEqual(names.map((name) => `${name}.conf`));
   });
 
-  it('isn’t a token of ACME that begins with a dash, if no command gets the file', async () => {
+  test('isn’t a token of ACME that begins with a dash, if no command gets the file', async () => {
     const keys = { '/sites/-A_b-9': '1', '/sites/--to=x': '1', '/port': '80' };
     expect(files(await rigOf(keys, sites({ reloadCmd: undefined })))).toEqual(['-A_b-9.conf']);
     for (const more of [{ checkCmd: 'check' }, { verifyCmd: 'verify' }, { service: SPEC }])
       expect(files(await rigOf(keys, sites({ reloadCmd: undefined, ...more })))).toEqual([]);
   });
 
-  it('may be in any level with a wildcard; the other levels are the operator’s', async () => {
+  test('may be in any level with a wildcard; the other levels are the operator’s', async () => {
     const declared = sites(
       { dest: '/out/{{item}}', createDestDirs: true },
       { glob: '/my apps/*/*', root: '/my apps' },
@@ -417,7 +417,7 @@ describe('a key whose name is not allowed', () => {
     expect(warnings(rig)).toEqual([expect.stringContaining('"/my apps/a;b/x": rename it')]);
   });
 
-  it('is reported once, to whoever waits for it, and until it is deleted', async () => {
+  test('is reported once, to whoever waits for it, and until it is deleted', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
     const revision = await rig.put({ '/sites/a b/x': '1' });
     expect(await rig.wait(revision, 1_000, { keys: ['/sites/a b/x'] })).toMatchObject({
@@ -431,13 +431,13 @@ describe('a key whose name is not allowed', () => {
     expect(warnings(rig)).toEqual([]);
   });
 
-  it('doesn’t count as the item that lets the last file be pruned', async () => {
+  test('doesn’t count as the item that lets the last file be pruned', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' }, sites({ minEntries: 1 }));
     await rig.put({ '/sites/a': null, '/sites/a b': '1' });
     expect(files(rig)).toEqual(['a.conf']);
   });
 
-  it('keeps the file that it got under other settings', async () => {
+  test('keeps the file that it got under other settings', async () => {
     const name = 'x'.repeat(220);
     const rig = await rigOf({ [`/sites/${name}`]: '1', '/sites/a': '1', '/port': '80' });
     await rig.configure(sites({ dest: '/out/{{name}}.configuration' }));
@@ -445,7 +445,7 @@ describe('a key whose name is not allowed', () => {
     expect(files(rig)).toEqual(['a.configuration', `${name}.conf`]);
   });
 
-  it('blocks no item, and gets eleven warnings, if there are more of them than items may be', async () => {
+  test('blocks no item, and gets eleven warnings, if there are more of them than items may be', async () => {
     const bad = Array.from({ length: 20_000 }, (_, at) => [`/sites/-${at}`, '1']);
     const rig = await rigOf({ ...Object.fromEntries(bad), '/sites/a': '1', '/port': '80' });
     await rig.put({ '/sites/b': '1' });
@@ -455,7 +455,7 @@ describe('a key whose name is not allowed', () => {
   });
 });
 
-it('a verify_cmd that names its file by a variable runs for each file', async () => {
+test('a verify_cmd that names its file by a variable runs for each file', async () => {
   const rig = await rigOf(
     { '/sites/a': '1', '/sites/b': '1', '/port': '80' },
     sites({ verifyCmd: 'test -s "$CONFETD_DEST"' }),

@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 const rigWith = (template: string) => new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', template);
 
-it('a template that reads the time is named with the function, once in the log and always in the status', async () => {
+test('a template that reads the time is named with the function, once in the log and always in the status', async () => {
   const rig = await rigWith('$/a @now').start(resource('x'));
   await rig.put({ '/a': '2' });
   const { warning } = rig.status('x');
@@ -14,7 +14,7 @@ it('a template that reads the time is named with the function, once in the log a
   expect(rig.status('x').warning).toBe('');
 });
 
-it('a lookup may change once, but one that keeps changing is named until it stops', async () => {
+test('a lookup may change once, but one that keeps changing is named until it stops', async () => {
   const rig = rigWith('$/a !db');
   let address = 1;
   rig.resolve = () => Promise.resolve([`10.0.0.${address}`]);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 async function started(): Promise<Rig> {
@@ -14,7 +14,7 @@ async function edit(rig: Rig, text: string): Promise<void> {
 }
 
 describe('a change of a template that no watcher has reported', () => {
-  it('is used when a key of the file changes, without writing the old version first', async () => {
+  test('is used when a key of the file changes, without writing the old version first', async () => {
     const rig = await started();
     await edit(rig, 'new $/a');
     const revision = await rig.put({ '/a': '2' });
@@ -22,14 +22,14 @@ describe('a change of a template that no watcher has reported', () => {
     expect((await rig.wait(revision, 1)).files).toHaveLength(1);
   });
 
-  it('is used at the next resync', async () => {
+  test('is used at the next resync', async () => {
     const rig = await started();
     await edit(rig, 'new $/a');
     await rig.renderer.resync();
     expect(rig.out('x')).toBe('new 1');
   });
 
-  it('is reported if it has an error, and is compiled only once', async () => {
+  test('is reported if it has an error, and is compiled only once', async () => {
     const rig = await started();
     await edit(rig, 'BROKEN');
     await rig.put({ '/a': '2' });
@@ -44,7 +44,7 @@ describe('a change of a template that no watcher has reported', () => {
     expect(rig.renderer.status().configErrorCount).toBe(0);
   });
 
-  it('is not used while it is being written, but once it has been quiet', async () => {
+  test('is not used while it is being written, but once it has been quiet', async () => {
     const rig = await started();
     await rig.template('x', 'new $/a').put({ '/a': '2' });
     expect(rig.out('x')).toBe('old 2');
@@ -58,7 +58,7 @@ describe('a change of a template that no watcher has reported', () => {
     expect(rig.clock.timers).toBe(0);
   });
 
-  it('does not bring in another template that is being written', async () => {
+  test('does not bring in another template that is being written', async () => {
     const rig = await started();
     await edit(rig, 'new $/a');
     await rig.template('y', 'half $/b').put({ '/a': '2' });
@@ -67,7 +67,7 @@ describe('a change of a template that no watcher has reported', () => {
     expect([rig.out('x'), rig.out('y')]).toEqual(['new 2', 'half 1 whole']);
   });
 
-  it('is used although its time is far in the future', async () => {
+  test('is used although its time is far in the future', async () => {
     const rig = await started();
     rig.files.put('/c/templates/x.hbs', 'new $/a', 0o644, rig.clock.wallMs() + 3_600_000);
     await rig.put({ '/a': '2' });
@@ -82,14 +82,14 @@ describe('a change of a template that no watcher has reported', () => {
         .start(resource('x', { dest: '/out/{{name}}', forEach }));
     }
 
-    it('is used for all items when one is added', async () => {
+    test('is used for all items when one is added', async () => {
       const rig = await withItem(true);
       await edit(rig, 'new $/p');
       await rig.put({ '/s/b': '1' });
       expect([rig.out('a'), rig.out('b')]).toEqual(['new 1', 'new 1']);
     });
 
-    it('is used for no item if files are not watched', async () => {
+    test('is used for no item if files are not watched', async () => {
       const rig = await withItem(false);
       await edit(rig, 'new $/p');
       await rig.put({ '/s/b': '1' });
@@ -108,7 +108,7 @@ describe('a template that has run into its timeout', () => {
     return rig;
   }
 
-  it('is not run again by time, a resync or other keys', async () => {
+  test('is not run again by time, a resync or other keys', async () => {
     const rig = await timedOut();
     const before = rig.status('x');
     expect(before.state).toBe('failed');
@@ -120,7 +120,7 @@ describe('a template that has run into its timeout', () => {
     expect(rig.clock.timers).toBe(0);
   });
 
-  it.each<[string, (rig: Rig) => unknown]>([
+  test.each<[string, (rig: Rig) => unknown]>([
     ['a key that it reads changes', (rig) => rig.put({ '/a': '2' })],
     ['all keys are loaded again', (rig) => rig.source.sendSnapshot()],
     ['its resource changes', (rig) => rig.configure(resource('x', { renderTimeoutMs: 20_000 }))],
@@ -142,7 +142,7 @@ describe('a template that has run into its timeout', () => {
     expect(rig.status('x').renders).toBe(renders + 1);
   });
 
-  it('is replaced by its correction', async () => {
+  test('is replaced by its correction', async () => {
     const rig = await timedOut();
     await edit(rig, 'fixed $/a');
     await rig.renderer.resync();

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { MemoryFiles, type Survivors } from '../support/memory-files.js';
 import { ManualSource, Rig, resource } from '../support/rig.js';
@@ -47,7 +47,7 @@ async function prepared(more: Partial<Resource>, before: boolean) {
 
 describe.each(SURVIVORS)('when %s', (_name, survivors) => {
   describe.each(KINDS)('%s', (_kind, more, before) => {
-    it('at any step: the file is whole, and the reload comes once too often at most', async () => {
+    test('at any step: the file is whole, and the reload comes once too often at most', async () => {
       let last = 0;
       for (let step = 0; ; step++) {
         const { files, source, reloads } = await prepared(more, before);
@@ -84,7 +84,7 @@ describe.each(SURVIVORS)('when %s', (_name, survivors) => {
     });
   });
 
-  it('at any step of a swap that verify rejects: the previous file was restored in the end, and was never reloaded away', async () => {
+  test('at any step of a swap that verify rejects: the previous file was restored in the end, and was never reloaded away', async () => {
     const more = { verifyCmd: 'verify', reloadCmd: 'reload' };
     for (let step = 0; ; step++) {
       const { files, source, reloads } = await prepared(more, true);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { reasonText } from '../../../../support/reasons.js';
 import type { MemoryFiles } from '../support/memory-files.js';
@@ -29,7 +29,7 @@ async function live(
 }
 
 describe('a reload that the end of confetd interrupts', () => {
-  it.each([
+  test.each([
     ['', false, [1, 1, 0, 0, 0]],
     // The reload of the previous version gets two attempts of its own.
     [', after a rollback if the resource asks for that', true, [1, 1, 1, 1, 0]],
@@ -57,7 +57,7 @@ describe('a reload that the end of confetd interrupts', () => {
     },
   );
 
-  it('runs when conf.d has another command', async () => {
+  test('runs when conf.d has another command', async () => {
     const source = sourceOf({ '/a': '1' });
     let rig = await live(source, undefined);
     for (let start = 0; start < 2; start++) rig = await live(source, rig.files);
@@ -67,7 +67,7 @@ describe('a reload that the end of confetd interrupts', () => {
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
   });
 
-  it('is given up too where the command kills confetd at once', async () => {
+  test('is given up too where the command kills confetd at once', async () => {
     const source = sourceOf({ '/a': '1' });
     let files: MemoryFiles | undefined;
     const runs: number[] = [];
@@ -89,7 +89,7 @@ describe('a reload that the end of confetd interrupts', () => {
     expect(runs).toEqual([1, 1, 0, 0, 0]);
   });
 
-  it('that the stop of the whole unit has killed counts as interrupted, even if the signal arrives later', async () => {
+  test('that the stop of the whole unit has killed counts as interrupted, even if the signal arrives later', async () => {
     const source = sourceOf({ '/a': '1' });
     const runs: number[] = [];
     let files: MemoryFiles | undefined;
@@ -111,7 +111,7 @@ describe('a reload that the end of confetd interrupts', () => {
 describe('a file that another host has written', () => {
   const reloads = { reloadCmd: 'reload' };
 
-  it('is reloaded here too, although it is as wanted', async () => {
+  test('is reloaded here too, although it is as wanted', async () => {
     const source = sourceOf({ '/a': '1' });
     const rig = new Rig({ source }).template('x', '$/a');
     rig.files.put('/out/x', '1');

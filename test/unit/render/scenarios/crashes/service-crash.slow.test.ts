@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { NIGHTLY } from '../../../../support/nightly.js';
 import { MemoryFiles, type Survivors } from '../support/memory-files.js';
 import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
@@ -20,7 +20,7 @@ const both = (rig: Rig): string => `${rig.out('x')} ${rig.out('y')}`;
 
 // Each takes seconds.
 describe.each(NIGHTLY ? SURVIVORS : SURVIVORS.slice(0, 2))('a service when %s', (_name, survivors) => {
-  it.each([
+  test.each([
     ['that it takes', 'new', 'new', 'new'],
     ['that it refuses', 'bad', 'bad', 'old'],
     ['that it takes, but that was undone meanwhile', 'new', 'old', 'old'],
@@ -81,7 +81,7 @@ describe.each(NIGHTLY ? SURVIVORS : SURVIVORS.slice(0, 2))('a service when %s', 
   );
 });
 
-it('a restart that had begun when confetd was killed is completed by the next start', async () => {
+test('a restart that had begun when confetd was killed is completed by the next start', async () => {
   const files = new MemoryFiles(['/c/templates', '/out', '/state']);
   const source = sourceOf({ '/a': 'old' });
   const service = new SimulatedService();
@@ -106,7 +106,7 @@ it('a restart that had begun when confetd was killed is completed by the next st
   expect(service.running).toEqual({ x: 'newer', y: 'newer' });
 });
 
-it('a restart that has failed after the stop is completed by the next start', async () => {
+test('a restart that has failed after the stop is completed by the next start', async () => {
   const files = new MemoryFiles(['/c/templates', '/out', '/state']);
   const source = sourceOf({ '/a': 'old' });
   const service = new SimulatedService();

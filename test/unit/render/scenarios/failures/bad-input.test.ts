@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../../../src/main/adapters/render-deps.js';
@@ -41,12 +41,12 @@ async function outcome(name: string, setup: Parameters<typeof renderContext>[0] 
 }
 
 describe('a link in the templates directory', () => {
-  it.each(['t.tmpl', 't.hbs'])('may lead out of it, as in confd: %s', async (name) => {
+  test.each(['t.tmpl', 't.hbs'])('may lead out of it, as in confd: %s', async (name) => {
     symlinkSync(join(directory, 'secret'), join(directory, 'templates', name));
     expect(await outcome(name)).toBe(SECRET);
   });
 
-  it('may be what another template includes, in both languages', async () => {
+  test('may be what another template includes, in both languages', async () => {
     symlinkSync('../secret', join(directory, 'templates/s.tmpl'));
     symlinkSync('../../secret', join(directory, 'templates/sub/s.hbs'));
     put('t.tmpl', '{{include "s.tmpl"}}');
@@ -55,7 +55,7 @@ describe('a link in the templates directory', () => {
     expect(await outcome('t.hbs')).toBe(SECRET);
   });
 
-  it('to a file may be included by a computed name, one to a directory elsewhere is not read', async () => {
+  test('to a file may be included by a computed name, one to a directory elsewhere is not read', async () => {
     symlinkSync(join(directory, 'secret'), join(directory, 'templates/s.tmpl'));
     symlinkSync(directory, join(directory, 'templates/out'));
     put('t.tmpl', '\n{{include (getv "/n")}}');
@@ -68,7 +68,7 @@ describe('a link in the templates directory', () => {
     );
   });
 
-  it('may lead to another place in it, and the directory itself may be a link', async () => {
+  test('may lead to another place in it, and the directory itself may be a link', async () => {
     put('sub/real.tmpl', 'real');
     symlinkSync('sub/real.tmpl', join(directory, 'templates/t.tmpl'));
     symlinkSync('templates', join(directory, 'linked'));
@@ -78,7 +78,7 @@ describe('a link in the templates directory', () => {
 });
 
 describe('a template that is no file', () => {
-  it.each(['t.tmpl', 't.hbs'])('a pipe or a directory is refused at once: %s', async (name) => {
+  test.each(['t.tmpl', 't.hbs'])('a pipe or a directory is refused at once: %s', async (name) => {
     execFileSync('mkfifo', [join(directory, 'templates', name)]);
     expect(await outcome(name)).toMatch(new RegExp(`/templates/${name}.* can't be read: ${NOT_REGULAR}$`));
     rmSync(join(directory, 'templates', name));
@@ -89,7 +89,7 @@ describe('a template that is no file', () => {
 
 describe('a variable of 100 MB', () => {
   const env = { BIG: 'x'.repeat(100 << 20) };
-  it.each([
+  test.each([
     [
       't.tmpl',
       new RegExp(
@@ -110,7 +110,7 @@ describe('a file that a template reads', () => {
   const contents = (path: string) =>
     nodeResolver.resolve({ type: 'file', path }, new AbortController().signal);
 
-  it('is a regular one of 4 MiB at most', async () => {
+  test('is a regular one of 4 MiB at most', async () => {
     execFileSync('mkfifo', [join(directory, 'pipe')]);
     writeFileSync(join(directory, 'large'), Buffer.alloc((4 << 20) + 1));
     for (const path of [join(directory, 'pipe'), '/dev/zero', directory])
@@ -121,7 +121,7 @@ describe('a file that a template reads', () => {
 });
 
 describe('a partial or include that was edited while confetd was stopped', () => {
-  it.each([
+  test.each([
     ['tmpl', '{{include "part.tmpl"}}'],
     ['hbs', '{{> part}}'],
   ])('makes a new version of its template: %s', async (extension, text) => {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -40,7 +40,7 @@ async function pass(rig: Rig, seconds: number): Promise<void> {
 }
 
 describe('healthy sites that change together with broken ones', () => {
-  it.each([
+  test.each([
     ['a bad directive', atLine, {}],
     ['a missing certificate', noCertificate, {}],
     ['redacted output', atLine, { sensitive: true }],
@@ -51,7 +51,7 @@ describe('healthy sites that change together with broken ones', () => {
     expect([failures(), blamed(), rig.status('s11').state]).toEqual([2, ['s11'], 'failed']);
   });
 
-  it('take one more attempt for each broken site', async () => {
+  test('take one more attempt for each broken site', async () => {
     const broken = ['s1', 's7', 's12'];
     const { rig, failures, behind, blamed } = await changed(broken);
     expect([failures(), behind()]).toEqual([3, broken]);
@@ -59,7 +59,7 @@ describe('healthy sites that change together with broken ones', () => {
     expect(blamed()).toEqual(broken);
   });
 
-  it('are applied after a delay if only the reload finds the error', async () => {
+  test('are applied after a delay if only the reload finds the error', async () => {
     const { rig, behind, blamed } = await changed(['s3'], atLine, { verifyCmd: undefined, sensitive: true });
     expect(rig.status('s0').state).toBe('blocked');
     const waited = rig.wait(rig.source.revision, 60_000);
@@ -69,19 +69,19 @@ describe('healthy sites that change together with broken ones', () => {
     expect((await waited).errors).toHaveLength(1);
   });
 
-  it('are all applied even if the error names one of them', async () => {
+  test('are all applied even if the error names one of them', async () => {
     const { rig, behind } = await changed(['s3'], () => atLine('s4'));
     await pass(rig, 30);
     expect([behind(), rig.status('s3').state]).toEqual([['s3'], 'failed']);
   });
 });
 
-it('attempts without a delay are limited if all sites are broken', async () => {
+test('attempts without a delay are limited if all sites are broken', async () => {
   const { failures, blamed } = await changed(NAMES);
   expect([failures(), blamed()]).toEqual([9, NAMES]);
 });
 
-it('a one-shot applies the healthy sites, and fails for the broken one', async () => {
+test('a one-shot applies the healthy sites, and fails for the broken one', async () => {
   const { rig } = await changed(['s3']);
   await rig.renderer.shutdown();
   rig.source.put({ '/s0': '3', '/s9': '3' });

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { judgeChange } from '../../../../../src/render/status/verdict.js';
 import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
@@ -43,7 +43,7 @@ function setUp(
 }
 
 describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s file', (extension) => {
-  it('gets the last answer, with one warning, and is retried every few seconds until DNS answers', async () => {
+  test('gets the last answer, with one warning, and is retried every few seconds until DNS answers', async () => {
     const { rig, dns, asked, file } = setUp(extension);
     dns.set('app', ['10.0.0.1']);
     await rig.start(file('x'));
@@ -70,7 +70,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     expect(asked).toEqual(['app']);
   });
 
-  it('gets the answer that another file has had', async () => {
+  test('gets the answer that another file has had', async () => {
     const { rig, dns, file } = setUp(extension);
     dns.set('app', ['10.0.0.1']);
     await rig.start(file('x'));
@@ -80,7 +80,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     expect(rig.out('y')).toBe('1: 10.0.0.1');
   });
 
-  it('keeps and fails an existing file if there is no last answer, and its retries do not slow down', async () => {
+  test('keeps and fails an existing file if there is no last answer, and its retries do not slow down', async () => {
     const { rig, dns, file } = setUp(extension);
     rig.files.put('/out/x', 'old');
     await rig.start(file('x'));
@@ -95,7 +95,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     expect(rig.out('x')).toBe('1: 10.0.0.1');
   });
 
-  it('keeps an existing file that can’t be read for a moment', async () => {
+  test('keeps an existing file that can’t be read for a moment', async () => {
     for (const fail of eachReadFailing('/out/x')) {
       const { rig, file } = setUp(extension);
       rig.files.put('/out/x', 'old');
@@ -105,7 +105,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     }
   });
 
-  it('is not confused with a name that does not exist', async () => {
+  test('is not confused with a name that does not exist', async () => {
     const { rig, dns, file } = setUp(extension);
     dns.set('app', ['10.0.0.1']);
     await rig.start(file('x'));
@@ -114,7 +114,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     expect([rig.out('x'), rig.status('x').warning]).toEqual(['2:', '']);
   });
 
-  it('does not name the host if the file is sensitive', async () => {
+  test('does not name the host if the file is sensitive', async () => {
     const { rig, dns, file } = setUp(extension, undefined, { isWorldReadable: () => false });
     dns.set('app', ['10.0.0.1']);
     await rig.start(file('x'));
@@ -126,7 +126,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
 });
 
 describe('with neither a last answer nor a file', () => {
-  it('a Go template gets an empty list, for as long as the file is the one that it has created', async () => {
+  test('a Go template gets an empty list, for as long as the file is the one that it has created', async () => {
     const { rig, file } = setUp('tmpl');
     await rig.start(file('x'));
     await rig.advance(3_000);
@@ -141,7 +141,7 @@ describe('with neither a last answer nor a file', () => {
     expect([rig.out('x'), rig.status('x').state]).toEqual(['servers', 'failed']);
   });
 
-  it.each([
+  test.each([
     ['hbs', TEMPLATES.hbs, false],
     ['tmpl', TEMPLATES.tmpl, true],
     ['tmpl', '{{index (lookupIP "app") 0}}', false],
@@ -153,7 +153,7 @@ describe('with neither a last answer nor a file', () => {
   });
 });
 
-it('a lookup in a branch that the template does not take needs no answer', async () => {
+test('a lookup in a branch that the template does not take needs no answer', async () => {
   const { rig, dns, file } = setUp('tmpl', '{{with lookupIP "app"}}{{.}}{{else}}{{lookupIP "spare"}}{{end}}');
   dns.set('app', ['10.0.0.1']);
   rig.files.put('/out/x', 'old');
@@ -162,7 +162,7 @@ it('a lookup in a branch that the template does not take needs no answer', async
 });
 
 describe('a name that DNS answers', () => {
-  it('is looked up every 30 s, once for all files, which are rendered only if the answer differs', async () => {
+  test('is looked up every 30 s, once for all files, which are rendered only if the answer differs', async () => {
     const { rig, dns, asked, file } = setUp('tmpl');
     dns.set('app', ['10.0.0.1', '10.0.0.2']);
     await rig.start(file('x'), file('y'));
@@ -178,7 +178,7 @@ describe('a name that DNS answers', () => {
     expect(rig.status('x').warning).toBe('');
   });
 
-  it('is looked up once for several callers, whose wait for an older revision includes the result', async () => {
+  test('is looked up once for several callers, whose wait for an older revision includes the result', async () => {
     const { rig, dns, asked, file } = setUp('tmpl');
     dns.set('app', ['10.0.0.1']);
     await rig.start(file('x'));

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { WEB } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -49,7 +49,7 @@ describe.each([
   ['alone', {}],
   ['beside a broken site', { '/c': 'broken' }],
 ])('%s', (_where, others) => {
-  it.each([
+  test.each([
     [{ '/a': 'uses' }, { '/b': 'defines' }],
     [{ '/b': 'defines' }, { '/a': 'uses' }],
   ])('an upstream moves to another file by %j and then %j', async (first, second) => {
@@ -61,7 +61,7 @@ describe.each([
     expect(rig.service.running).toMatchObject({ a: 'uses', b: 'defines' });
   });
 
-  it("a file is applied within a minute after its duplicate, which confetd doesn't manage, is gone", async () => {
+  test("a file is applied within a minute after its duplicate, which confetd doesn't manage, is gone", async () => {
     const rig = await duplicated();
     await rig.put(others);
     await pass(rig, 600);
@@ -71,14 +71,14 @@ describe.each([
   });
 });
 
-it('a change of another file ends the wait for a host name', async () => {
+test('a change of another file ends the wait for a host name', async () => {
   const rig = await sites();
   await rig.put({ '/a': 'uses' });
   await rig.put({ '/b': 'defines' });
   expect(rig.service.running?.a).toBe('uses');
 });
 
-it('a file that the service has rejected delays no retry of one that has failed its check', async () => {
+test('a file that the service has rejected delays no retry of one that has failed its check', async () => {
   const rig = await duplicated();
   await rig.put({ '/c': 'bad' });
   for (let change = 2; change < 8; change++) {
@@ -90,7 +90,7 @@ it('a file that the service has rejected delays no retry of one that has failed 
   expect(rig.service.running?.a).toBe('defines');
 });
 
-it('a change of a file that the error names is noticed, wherever that is', async () => {
+test('a change of a file that the error names is noticed, wherever that is', async () => {
   const rig = await sites();
   rig.files.put('/state/key', 'wrong');
   rig.output = () => 'key values mismatch: "/state/key"';
@@ -101,7 +101,7 @@ it('a change of a file that the error names is noticed, wherever that is', async
 });
 
 describe('a wait', () => {
-  it.each([
+  test.each([
     ["a file that confetd doesn't manage", (rig: Rig) => rig.files.put('/out/old', '')],
     ['a file that is removed', (rig: Rig) => rig.files.remove('/out/old')],
   ])('looks at once for a change of %s, even just after a retry', async (_what, end) => {
@@ -111,7 +111,7 @@ describe('a wait', () => {
     expect([await failuresOfWait(rig), rig.service.running?.a]).toEqual([0, 'defines']);
   });
 
-  it('tries a file at once after the edit of another template, even just after a retry', async () => {
+  test('tries a file at once after the edit of another template, even just after a retry', async () => {
     const rig = await sites({ b: 'defines' });
     await rig.put({ '/a': 'defines' });
     await rig.put({ '/d': '2' });
@@ -119,7 +119,7 @@ describe('a wait', () => {
     expect([await failuresOfWait(rig), rig.service.running?.a]).toEqual([0, 'defines']);
   });
 
-  it('looks for a file that has failed because of its template, while no key has changed', async () => {
+  test('looks for a file that has failed because of its template, while no key has changed', async () => {
     const rig = await sites();
     rig.files.put('/out/old', 'defines');
     await rig.template('a', 'defines').configure(...NAMES.map((name) => resource(name, CHECKED)));
@@ -129,7 +129,7 @@ describe('a wait', () => {
     expect(rig.service.running?.a).toBe('defines');
   });
 
-  it('tries a file once for each change', async () => {
+  test('tries a file once for each change', async () => {
     const rig = await duplicated();
     rig.files.put('/out/new', '');
     rig.ran.length = 0;
@@ -148,13 +148,13 @@ describe.each([[['a']], [['a', 'b']], [['a', 'b', 'c']]])('the broken sites %j',
     return rig;
   }
 
-  it('cost no check while nothing changes but their own rollbacks', async () => {
+  test('cost no check while nothing changes but their own rollbacks', async () => {
     const rig = await withBroken();
     await pass(rig, 600);
     expect([await failuresOfWait(rig), rig.ran.length]).toEqual([broken.length, 0]);
   });
 
-  it('cost the changes of another site no reload, and a check a minute each', async () => {
+  test('cost the changes of another site no reload, and a check a minute each', async () => {
     const rig = await withBroken();
     const [minutes, changes, reloads] = [6, 36, rig.service.reloads];
     let activations = 0;
@@ -174,7 +174,7 @@ describe.each([[['a']], [['a', 'b']], [['a', 'b', 'c']]])('the broken sites %j',
   });
 });
 
-it('a wait brings forward the retry of a main file that has failed its check before the swap', async () => {
+test('a wait brings forward the retry of a main file that has failed its check before the swap', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
   rig.template('a', '$/a');
   await rig.start(resource('a', { ...WEB, checkCmd: 'check {{.src}}', combinedVerifyCmd: 'verify' }));

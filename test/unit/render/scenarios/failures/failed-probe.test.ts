@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../../src/render/once.js';
 import type { Rig } from '../support/rig.js';
@@ -37,7 +37,7 @@ async function retry(rig: Rig, dest: string | undefined): Promise<void> {
 const attempts = ({ service }: Rig): number => service.applied.filter((one) => one.includes('503')).length;
 
 describe('content that has failed its probe', () => {
-  it('stays out while other files change or fail', async () => {
+  test('stays out while other files change or fail', async () => {
     const rig = await failed();
     for (const value of ['2', 'bad', '3']) {
       await rig.put({ '/b': value });
@@ -46,7 +46,7 @@ describe('content that has failed its probe', () => {
     expect([attempts(rig), both(rig)]).toEqual([1, ['1', '3']]);
   });
 
-  it("stays out while files change that confetd doesn't manage, even beside one that is retried", async () => {
+  test("stays out while files change that confetd doesn't manage, even beside one that is retried", async () => {
     const rig = await failed({ verifyCmd: 'verify' });
     rig.onRun = () => (rig.out('y') === '2' && rig.out('other') === undefined ? 1 : 0);
     await rig.put({ '/b': '2' });
@@ -56,7 +56,7 @@ describe('content that has failed its probe', () => {
     expect([attempts(rig), both(rig), errors.length]).toEqual([1, ['1', '2'], 1]);
   });
 
-  it.each(['runs', 'is stopped'] as const)(
+  test.each(['runs', 'is stopped'] as const)(
     'stays out after a restart while the service %s',
     async (status) => {
       const before = await failed();
@@ -71,7 +71,7 @@ describe('content that has failed its probe', () => {
     },
   );
 
-  it('stays out in a one-shot run, which fails and says how to retry', async () => {
+  test('stays out in a one-shot run, which fails and says how to retry', async () => {
     const rig = await failed();
     await rig.renderer.shutdown();
     rig.source.put({ '/b': '2' });
@@ -82,7 +82,7 @@ describe('content that has failed its probe', () => {
     expect(rig.log.join()).toContain('run confetd once without --state-dir');
   });
 
-  it.each(['/out/x', undefined])('is tried once for each retry of %s', async (dest) => {
+  test.each(['/out/x', undefined])('is tried once for each retry of %s', async (dest) => {
     const before = await failed();
     await retry(before, dest);
     const rig = await restart(before);
@@ -92,14 +92,14 @@ describe('content that has failed its probe', () => {
     expect(rig.out('x')).toBe('503');
   });
 
-  it('still stays out after a retry during which the probe was failing anyway', async () => {
+  test('still stays out after a retry during which the probe was failing anyway', async () => {
     const rig = await failed();
     rig.service.passesProbe = () => false;
     await retry(rig, '/out/x');
     expect(attempts(await restart(rig))).toBe(2);
   });
 
-  it.each<[string, Partial<Resource>, number]>([
+  test.each<[string, Partial<Resource>, number]>([
     ['mode', { mode: 0o640 }, 2],
     ['probe', { service: { ...SPEC, probe: { http: 'a', tcp: '', command: '', timeoutMs: 1 } } }, 2],
     ['timeout of its check', { checkTimeoutMs: 123 }, 1],
@@ -107,14 +107,14 @@ describe('content that has failed its probe', () => {
     expect(attempts(await restart(await failed(), settings))).toBe(count);
   });
 
-  it("doesn't keep out a file that has only failed together with it", async () => {
+  test("doesn't keep out a file that has only failed together with it", async () => {
     const rig = await probed();
     await rig.put({ '/a': '503', '/b': '2' });
     for (let round = 0; round < 4; round++) await rig.advance(HOUR_MS);
     expect([attempts(await restart(rig)), both(rig)]).toEqual([2, ['1', '2']]);
   });
 
-  it("doesn't starve the correction of another file if it is evaluated in each reconcile", async () => {
+  test("doesn't starve the correction of another file if it is evaluated in each reconcile", async () => {
     const rig = await failed();
     await rig.put({ '/b': 'bad' });
     let rounds = 0;
@@ -128,7 +128,7 @@ describe('content that has failed its probe', () => {
     expect([attempts(rig), both(rig), rounds]).toEqual([1, ['1', '2'], 2]);
   });
 
-  it('stays out as a file group, until any of its files changes', async () => {
+  test('stays out as a file group, until any of its files changes', async () => {
     const before = await probed({ groupName: 'g' });
     await before.put({ '/a': '503', '/b': '2' });
     const rig = await restart(before, { groupName: 'g' });
@@ -137,7 +137,7 @@ describe('content that has failed its probe', () => {
     expect(both(rig)).toEqual(['1', '2']);
   });
 
-  it("is tried again if the probe hadn't passed before", async () => {
+  test("is tried again if the probe hadn't passed before", async () => {
     const rig = await probed();
     rig.service.running = undefined;
     await rig.put({ '/a': '503' });

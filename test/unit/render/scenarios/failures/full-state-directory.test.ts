@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { started } from '../support/service-pair.js';
@@ -8,7 +8,7 @@ function fillStateDirectory(rig: Rig): void {
     step === 'create' && path.startsWith('/state') ? systemError('ENOSPC', path) : undefined;
 }
 
-it('a file that was replaced although its record can’t be saved isn’t said to be the previous one', async () => {
+test('a file that was replaced although its record can’t be saved isn’t said to be the previous one', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
   rig.template('x', '$/a');
   await rig.start(resource('x'));
@@ -26,7 +26,7 @@ it('a file that was replaced although its record can’t be saved isn’t said t
   }
 });
 
-it('a file that isn’t replaced because its journal can’t be saved still serves', async () => {
+test('a file that isn’t replaced because its journal can’t be saved still serves', async () => {
   const rig = await started();
   fillStateDirectory(rig);
   const { problems } = await rig.renderer.wait(await rig.put({ '/a': '2' }), 1);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type Rig, resource } from '../support/rig.js';
 import { pair, started, WEB } from '../support/service-pair.js';
 
@@ -24,7 +24,7 @@ async function pass(rig: Rig, minutes: number): Promise<void> {
 }
 
 describe('a file that lacks something on the host', () => {
-  it.each([
+  test.each([
     ['a file', noFile('/out/a.crt'), (rig: Rig) => rig.files.put('/out/a.crt', '')],
     ['a directory', noFile('/logs/a.log'), (rig: Rig) => rig.files.makeDirectory('/logs')],
     [
@@ -52,7 +52,7 @@ describe('a file that lacks something on the host', () => {
     },
   );
 
-  it('is tried once an hour, for an operator, and with new content', async () => {
+  test('is tried once an hour, for an operator, and with new content', async () => {
     const { rig, seen } = await lacking(noFile('/out/a.crt'));
     await pass(rig, 65);
     expect(seen.failures).toBe(2);
@@ -63,27 +63,27 @@ describe('a file that lacks something on the host', () => {
     expect(rig.out('x')).toBe('2');
   });
 
-  it('follows a managed file that the service knows under another path', async () => {
+  test('follows a managed file that the service knows under another path', async () => {
     const { rig } = await lacking(noFile('/container/y'), (one) => one.out('y') === '2');
     await rig.put({ '/b': '2' });
     await pass(rig, 1);
     expect(rig.out('x')).toBe('new');
   });
 
-  it('is applied at once if it is written again, together with the missing file', async () => {
+  test('is applied at once if it is written again, together with the missing file', async () => {
     const { rig } = await lacking(noFile('/container/y'), (one) => one.out('y') === '2');
     await rig.put({ '/a': '1' });
     await rig.put({ '/a': 'new', '/b': '2' });
     expect([rig.out('x'), rig.out('y')]).toEqual(['new', '2']);
   });
 
-  it('stays out if the missing file has the same name in another directory', async () => {
+  test('stays out if the missing file has the same name in another directory', async () => {
     const { rig, seen } = await lacking(noFile('/certificates/x'));
     await pass(rig, 10);
     expect(seen.failures).toBe(1);
   });
 
-  it('is tried together with the missing file if that fails without it', async () => {
+  test('is tried together with the missing file if that fails without it', async () => {
     const { rig } = await lacking(noFile('/out/z'));
     rig.onRun = () => ((rig.out('x') === 'new') === (rig.out('z') !== undefined) ? 0 : 1);
     await rig.template('z', '$/b').configure(...pair(VERIFIED), resource('z', { ...WEB, ...VERIFIED }));

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { ANY, reasonPattern } from '../../../../support/reasons.js';
 import { systemError } from '../support/memory-files.js';
@@ -16,7 +16,7 @@ describe.each<[string, Partial<Resource>]>([
     return rig;
   }
 
-  it.each([
+  test.each([
     ['/a', '/b'],
     ['/b', '/a'],
   ])('are applied when %s and then %s change, and the second change succeeds', async (first, second) => {
@@ -28,7 +28,7 @@ describe.each<[string, Partial<Resource>]>([
     expect(rig.statuses().map(({ state }) => state)).toEqual(['up_to_date', 'up_to_date']);
   });
 
-  it('are applied if confetd restarts in between', async () => {
+  test('are applied if confetd restarts in between', async () => {
     const rig = await matching();
     await rig.put({ '/a': '2' });
     await rig.renderer.shutdown();
@@ -60,13 +60,13 @@ describe('the main file of a service', () => {
     return rig;
   }
 
-  it('is verified instead of checked if it changes with a file that it needs', async () => {
+  test('is verified instead of checked if it changes with a file that it needs', async () => {
     const rig = await withMain();
     await rig.put({ '/a': '2', '/b': '2' });
     expect([both(rig), rig.commands]).toEqual([['2', '2'], ['verify']]);
   });
 
-  it('is checked before the swap if it changes alone, and follows the file that it needs', async () => {
+  test('is checked before the swap if it changes alone, and follows the file that it needs', async () => {
     const rig = await withMain();
     await rig.put({ '/a': '2' });
     expect(rig.files.seen.get('/out/x')).toEqual(new Set(['1']));
@@ -77,7 +77,7 @@ describe('the main file of a service', () => {
 });
 
 describe('a broken file delays no other', () => {
-  it('if both are made from the same key', async () => {
+  test('if both are made from the same key', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(...pair());
     await rig.template('x', 'bad $/a').configure(...pair());
@@ -88,7 +88,7 @@ describe('a broken file delays no other', () => {
     }
   });
 
-  it('for long if both keep changing, and have never been tried apart', async () => {
+  test('for long if both keep changing, and have never been tried apart', async () => {
     const rig = await started({}, { verifyCmd: 'verify' });
     rig.onRun = () => (rig.out('x')?.startsWith('bad') === true ? 1 : 0);
     for (let step = 0; step < 30; step++) {
@@ -98,7 +98,7 @@ describe('a broken file delays no other', () => {
     expect(rig.service.running).toEqual({ x: '1', y: '29' });
   });
 
-  it('if it keeps changing while its check runs', async () => {
+  test('if it keeps changing while its check runs', async () => {
     const rig = await started({}, { checkCmd: 'check {{.dest}}' });
     await rig.put({ '/b': 'bad' });
     let checks = 0;
@@ -111,7 +111,7 @@ describe('a broken file delays no other', () => {
     expect([rig.out('y'), checks]).toEqual(['2', 2]);
   });
 
-  it('if its swap fails', async () => {
+  test('if its swap fails', async () => {
     const rig = await started();
     rig.files.fail = (step, path) =>
       step === 'rename' && path === '/out/x' ? systemError('EPERM', path) : undefined;
@@ -133,7 +133,7 @@ describe('a rollback that cannot be written', () => {
     return rig;
   }
 
-  it('blocks the other files of its group, says why, and releases them when it is done', async () => {
+  test('blocks the other files of its group, says why, and releases them when it is done', async () => {
     const rig = await stalled();
     const { errors } = await rig.wait(await rig.put({ '/b': '2' }), 1);
     const blocked = reasonPattern({
@@ -147,7 +147,7 @@ describe('a rollback that cannot be written', () => {
     expect(rig.service.running).toEqual({ x: '1', y: '2' });
   });
 
-  it('is replaced by another attempt when an operator accepts the file', async () => {
+  test('is replaced by another attempt when an operator accepts the file', async () => {
     const rig = await stalled();
     rig.service.refuses = () => false;
     await rig.renderer.controls.accept('/out/x');
@@ -156,7 +156,7 @@ describe('a rollback that cannot be written', () => {
   });
 });
 
-it('a stalled rollback that an operator overrules still loads no file that fails its verification', async () => {
+test('a stalled rollback that an operator overrules still loads no file that fails its verification', async () => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.onRun = () => {
     rig.files.fail = (step, path) =>

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -6,7 +6,7 @@ import { Rig, resource, sourceOf } from '../support/rig.js';
 const ROLLBACK = { reloadCmd: 'reload', rollbackOnReloadFailure: true };
 
 describe('rollback_on_reload_failure', () => {
-  it('puts the previous file back and reloads that, and goes on when the cause is gone', async () => {
+  test('puts the previous file back and reloads that, and goes on when the cause is gone', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     const reloaded: (string | undefined)[] = [];
     let works = false;
@@ -29,7 +29,7 @@ describe('rollback_on_reload_failure', () => {
     expect(rig.files.stateOfFiles()).toHaveLength(1);
   });
 
-  it('keeps the reload of the previous file due until it succeeds', async () => {
+  test('keeps the reload of the previous file due until it succeeds', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.start(resource('x', ROLLBACK));
     rig.onRun = () => 1;
@@ -46,14 +46,14 @@ describe('rollback_on_reload_failure', () => {
     expect(seen).toEqual(['2']);
   });
 
-  it('removes a first file again', async () => {
+  test('removes a first file again', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.onRun = () => (rig.out('x') === undefined ? 0 : 1);
     await rig.start(resource('x', ROLLBACK));
     expect(rig.files.paths('/out')).toEqual([]);
   });
 
-  it('leaves a file alone whose reload failed, unless it says so', async () => {
+  test('leaves a file alone whose reload failed, unless it says so', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x', ROLLBACK), resource('y', { reloadCmd: 'reload' }));
     rig.onRun = () => 1;
@@ -63,7 +63,7 @@ describe('rollback_on_reload_failure', () => {
 });
 
 describe('reload_splay', () => {
-  it('swaps and reloads at random within it, and another host at another time', async () => {
+  test('swaps and reloads at random within it, and another host at another time', async () => {
     const delays: number[] = [];
     for (const turns of [0, 1, 2]) {
       const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
@@ -85,7 +85,7 @@ describe('reload_splay', () => {
     expect(Math.max(...delays)).toBeLessThanOrEqual(10_010);
   });
 
-  it.each<[string, (rig: Rig) => Promise<unknown>]>([
+  test.each<[string, (rig: Rig) => Promise<unknown>]>([
     ['undone', (rig) => rig.put({ '/a': '1' })],
     ['paused', (rig) => rig.renderer.controls.pause('/out/x', 0)],
   ])('writes no change that is %s meanwhile', async (_what, intervene) => {
@@ -99,7 +99,7 @@ describe('reload_splay', () => {
     expect([rig.out('x'), rig.commands]).toEqual(['1', []]);
   });
 
-  it('delays a one-shot run too', async () => {
+  test('delays a one-shot run too', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     const settings = {
       templates: '/c/templates',
@@ -118,7 +118,7 @@ describe('reload_splay', () => {
     expect([(await run).ok, rig.commands]).toEqual([true, ['reload']]);
   });
 
-  it('delays no shutdown, and leaves the file to the next start', async () => {
+  test('delays no shutdown, and leaves the file to the next start', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.renderer.start();
     await rig.configure(resource('x', { reloadCmd: 'reload', reloadSplayMs: 3_600_000 }));
@@ -133,7 +133,7 @@ describe('backup', () => {
   const paths = [1, 2, 3].map((number) => `/state/backup/out/x.${number}`);
   const kept = (rig: Rig) => paths.map((path) => rig.files.text(path));
 
-  it('keeps so many previous versions in the state directory, with their mode, and none twice', async () => {
+  test('keeps so many previous versions in the state directory, with their mode, and none twice', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'original', 0o600);
     await rig.start(resource('x', { backup: 2 }));
@@ -147,7 +147,7 @@ describe('backup', () => {
     expect(rig.files.paths('/state/backup/out')).toEqual([...paths.slice(0, 2), '/state/backup/out/x.orig']);
   });
 
-  it('is not worn out by swaps that verify rolls back again and again', async () => {
+  test('is not worn out by swaps that verify rolls back again and again', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'good' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'original');
     await rig.start(resource('x', { backup: 3, verifyCmd: 'verify' }));
@@ -158,7 +158,7 @@ describe('backup', () => {
     expect(kept(rig)).toEqual(['good', 'original', undefined]);
   });
 
-  it('that can’t be made keeps the file', async () => {
+  test('that can’t be made keeps the file', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'original');
     rig.files.fail = (step, path) =>
@@ -169,7 +169,7 @@ describe('backup', () => {
     expect(rig.status('x').lastError).toMatch(/^can't back up \/out\/x to \/state\/backup: ENOSPC/);
   });
 
-  it('says once that there is nowhere to keep it without a state directory, and fails if that is strict', async () => {
+  test('says once that there is nowhere to keep it without a state directory, and fails if that is strict', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template('x', '$/a');
     rig.files.put('/out/x', 'original');
     await rig.start(resource('x', { backup: 2 }));

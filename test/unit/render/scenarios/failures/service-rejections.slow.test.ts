@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { UNKNOWN_DEST } from '../../../../support/messages.js';
 import { ANY, reasonPattern } from '../../../../support/reasons.js';
 import { systemError } from '../support/memory-files.js';
@@ -6,7 +6,7 @@ import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
 
 describe('contents that a service has rejected', () => {
-  it('are not tried again either if that can’t be saved', async () => {
+  test('are not tried again either if that can’t be saved', async () => {
     const rig = await started();
     rig.files.fail = (step, path) =>
       step === 'rename' && path.startsWith('/state') && rig.service.applied.at(-1)?.includes('bad') === true
@@ -19,7 +19,7 @@ describe('contents that a service has rejected', () => {
     expect(rig.out('x')).toBe('1');
   });
 
-  it('are not tried again by time or reconciles, and once by a restart', async () => {
+  test('are not tried again by time or reconciles, and once by a restart', async () => {
     const rig = await started({ intervalMs: 60_000 });
     await rig.put({ '/a': 'bad' });
     const tried = rig.service.applied.length;
@@ -34,7 +34,7 @@ describe('contents that a service has rejected', () => {
     expect(again.status('x')).toMatchObject({ state: 'failed', lastError: rig.status('x').lastError });
   });
 
-  it.each([
+  test.each([
     ['its key', (rig: Rig) => rig.put({ '/a': '3' }), '3'],
     ['its template', (rig: Rig) => rig.template('x', 'v2 $/a').configure(...pair()), 'v2 bad'],
     ['its resource', (rig: Rig) => rig.configure(...pair({ reloadTimeoutMs: 5 })), 'bad'],
@@ -48,7 +48,7 @@ describe('contents that a service has rejected', () => {
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
   });
 
-  it('are tried again when an operator says so, one file or all', async () => {
+  test('are tried again when an operator says so, one file or all', async () => {
     const rig = await started();
     await rig.put({ '/a': 'bad', '/b': 'bad too' });
     const tried = rig.service.applied.length;
@@ -69,7 +69,7 @@ describe('contents that a service has rejected', () => {
     expect(() => rig.renderer.controls.retry('/out/z')).toThrow(`${UNKNOWN_DEST} /out/z`);
   });
 
-  it('neither delay another file nor miss its change', async () => {
+  test('neither delay another file nor miss its change', async () => {
     const rig = await started();
     await rig.put({ '/a': 'bad, needs y=2' });
     rig.service.refuses = ({ x = '', y }) => x.includes('bad') && y !== '2';
@@ -79,7 +79,7 @@ describe('contents that a service has rejected', () => {
     expect(rig.service.applied.slice(-2)).toEqual(['change x=1 y=2', 'change x=bad, needs y=2 y=2']);
   });
 
-  it('are tried again in halves if several files were rejected together', async () => {
+  test('are tried again in halves if several files were rejected together', async () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
     const keys = (value: string) => Object.fromEntries(names.map((name) => [`/${name}`, value]));
     const rig = new Rig({ source: sourceOf(keys('1')) });
@@ -96,7 +96,7 @@ describe('contents that a service has rejected', () => {
     expect(rig.service.applied.length).toBeLessThan(16);
   });
 
-  it('are tried again when a paused file is resumed, which they may have lacked', async () => {
+  test('are tried again when a paused file is resumed, which they may have lacked', async () => {
     const rig = await started();
     await rig.renderer.controls.pause('/out/y', 0);
     rig.files.put('/out/y', 'half edited');
@@ -110,7 +110,7 @@ describe('contents that a service has rejected', () => {
     expect(rig.out('x')).toBe('2');
   });
 
-  it('reload the service less and less often while other files change', async () => {
+  test('reload the service less and less often while other files change', async () => {
     const rig = await started();
     await rig.put({ '/a': 'bad' });
     const refused = (): number => rig.service.applied.filter((one) => one.includes('bad')).length;
@@ -125,7 +125,7 @@ describe('contents that a service has rejected', () => {
 });
 
 describe('a file that an operator has edited, which the service never read', () => {
-  it.each(['/state', undefined])(
+  test.each(['/state', undefined])(
     'is no file to go back to, or to compare with (state directory: %s)',
     async (stateDirectory) => {
       const rig = await started({ stateDirectory });
@@ -146,7 +146,7 @@ describe('a file that an operator has edited, which the service never read', () 
   );
 });
 
-it('a service is only assumed to run with a file that was taken over, or whose change is unverified', async () => {
+test('a service is only assumed to run with a file that was taken over, or whose change is unverified', async () => {
   const rig = await started();
   const assumed: unknown[] = [];
   const { service } = rig;
@@ -171,7 +171,7 @@ it('a service is only assumed to run with a file that was taken over, or whose c
 });
 
 describe('a file that an operator edits while its service loads it', () => {
-  it.each([0, 3])(
+  test.each([0, 3])(
     'is restored if the service rejects it, with a backup of the edit (backup = %i)',
     async (backup) => {
       const rig = await started({}, { backup });
@@ -188,7 +188,7 @@ describe('a file that an operator edits while its service loads it', () => {
     },
   );
 
-  it('stays as it is if it is paused and confetd was killed', async () => {
+  test('stays as it is if it is paused and confetd was killed', async () => {
     const { source, service, files } = await started();
     files.fail = (step, path) => {
       if (step === 'rename' && path === '/out/y') files.crashAt = 0;
@@ -207,7 +207,7 @@ describe('a file that an operator edits while its service loads it', () => {
 });
 
 describe('a rejected file that can’t be replaced because the disk is full', () => {
-  it('is only restored, and not tried again', async () => {
+  test('is only restored, and not tried again', async () => {
     const rig = await started();
     rig.service.endsWhenBad = true;
     let isFull = false;
@@ -242,7 +242,7 @@ describe('a rejected file that can’t be replaced because the disk is full', ()
 });
 
 describe('a service that rejects the previous files as well', () => {
-  it('keeps them, is asked again with growing delays, and says so', async () => {
+  test('keeps them, is asked again with growing delays, and says so', async () => {
     const rig = await started();
     rig.service.refuses = () => true;
     await rig.put({ '/a': '2' });
@@ -270,7 +270,7 @@ describe('a service that rejects the previous files as well', () => {
   });
 });
 
-it('a reconcile continues if the directory of a file disappears before its service is notified', async () => {
+test('a reconcile continues if the directory of a file disappears before its service is notified', async () => {
   const rig = await started();
   rig.files.fail = (step, path) => {
     if (step === 'sync directory' && path === '/out') rig.files.links.set('/out/x', '/gone/x');

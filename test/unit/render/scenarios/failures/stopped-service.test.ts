@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { KEPT_UNTIL_START } from '../../../../support/messages.js';
@@ -34,7 +34,7 @@ async function startService(rig: Rig): Promise<void> {
 }
 
 describe('a file whose last change the service has rejected', () => {
-  it('stays as it is at a boot, and says why', async () => {
+  test('stays as it is at a boot, and says why', async () => {
     const rig = await reboot(await rejected());
     await rig.advance(3_600_000);
     expect(rig.out('x')).toBe('1');
@@ -44,7 +44,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.status('y').state).toBe('up_to_date');
   });
 
-  it('stays through further boots, and whatever the keys yield', async () => {
+  test('stays through further boots, and whatever the keys yield', async () => {
     const first = await reboot(await rejected());
     const rig = await reboot(first, () => first.source.put({ '/a': 'bad, and more' }));
     const revision = await rig.put({ '/a': '2', '/b': '2' });
@@ -52,7 +52,7 @@ describe('a file whose last change the service has rejected', () => {
     expect((await rig.wait(revision, 1_000)).problems).toHaveLength(1);
   });
 
-  it('stays without a restart of confetd too', async () => {
+  test('stays without a restart of confetd too', async () => {
     const rig = await rejected();
     rig.service.status = 'is stopped';
     await rig.put({ '/a': 'bad again' });
@@ -60,7 +60,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.status('x').lastError).toContain(KEPT);
   });
 
-  it('stays if the member has the keys from before the bad one at first', async () => {
+  test('stays if the member has the keys from before the bad one at first', async () => {
     const before = await rejected();
     await before.renderer.shutdown();
     before.service.status = 'is stopped';
@@ -69,7 +69,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.out('x')).toBe('1');
   });
 
-  it('gets new content once the service runs, and is then like any other', async () => {
+  test('gets new content once the service runs, and is then like any other', async () => {
     const rig = await reboot(await rejected());
     await rig.put({ '/a': '2' });
     await startService(rig);
@@ -80,7 +80,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.out('x')).toBe('3');
   });
 
-  it('is rejected once more by the service that has started, and then left alone', async () => {
+  test('is rejected once more by the service that has started, and then left alone', async () => {
     const rig = await reboot(await rejected());
     const tried = rig.service.applied.length;
     await startService(rig);
@@ -90,13 +90,13 @@ describe('a file whose last change the service has rejected', () => {
     expect((await reboot(rig)).out('x')).toBe('1');
   });
 
-  it('is like any other after the change was undone while the service ran', async () => {
+  test('is like any other after the change was undone while the service ran', async () => {
     const before = await rejected();
     await before.put({ '/a': '1' });
     expect((await reboot(before, () => before.source.put({ '/a': '2' }))).out('x')).toBe('2');
   });
 
-  it('is like any other once the service runs after the change was undone', async () => {
+  test('is like any other once the service runs after the change was undone', async () => {
     const rig = await reboot(await rejected());
     await rig.put({ '/a': '1' });
     expect(rig.status('x').state).toBe('up_to_date');
@@ -104,14 +104,14 @@ describe('a file whose last change the service has rejected', () => {
     expect((await reboot(rig, () => rig.source.put({ '/a': '2' }))).out('x')).toBe('2');
   });
 
-  it('gets new content if confetd starts the service, which has crashed', async () => {
+  test('gets new content if confetd starts the service, which has crashed', async () => {
     const rig = await rejected();
     rig.service.running = undefined;
     await rig.put({ '/a': '2' });
     expect(rig.service.running).toEqual({ x: '2', y: '1' });
   });
 
-  it.each(['/out/x', undefined])('is written with a warning by `retry %s`', async (dest) => {
+  test.each(['/out/x', undefined])('is written with a warning by `retry %s`', async (dest) => {
     const rig = await reboot(await rejected());
     await rig.put({ '/a': '2' });
     rig.renderer.controls.retry(dest);
@@ -120,14 +120,14 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.log.join('\n')).toContain('may not start with');
   });
 
-  it('is not written by `accept`', async () => {
+  test('is not written by `accept`', async () => {
     const rig = await reboot(await rejected());
     await rig.renderer.controls.accept('/out/x');
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('1');
   });
 
-  it('is rendered from the keys with a warning if the good file is gone, and can then be corrected', async () => {
+  test('is rendered from the keys with a warning if the good file is gone, and can then be corrected', async () => {
     const before = await rejected();
     const rig = await reboot(before, () => before.files.remove('/out/x'));
     const warnings = () => JSON.stringify(rig.renderer.status().resources[0]?.status?.warnings);
@@ -138,7 +138,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(warnings()).not.toContain('may not start with');
   });
 
-  it('counts as gone if it was emptied, but not if it was edited', async () => {
+  test('counts as gone if it was emptied, but not if it was edited', async () => {
     const edited = await rejected();
     const rig = await reboot(edited, () => edited.files.put('/out/x', 'corrected by hand'));
     expect(rig.out('x')).toBe('corrected by hand');
@@ -146,13 +146,13 @@ describe('a file whose last change the service has rejected', () => {
     expect((await reboot(rig, () => rig.files.put('/out/x', ''))).out('x')).toBe('2');
   });
 
-  it('stays if another file of its [[group]] is gone, whose keys have not changed', async () => {
+  test('stays if another file of its [[group]] is gone, whose keys have not changed', async () => {
     const grouped = { groupName: 'site' };
     const before = await rejected(grouped);
     expect(both(await reboot(before, () => before.files.remove('/out/y'), grouped))).toEqual(['1', '1']);
   });
 
-  it('stays away if it is an item that vanishes for a moment', async () => {
+  test('stays away if it is an item that vanishes for a moment', async () => {
     const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
     const rig = new Rig({ source: sourceOf({ '/sites/a/text': '1' }) });
     await rig.template('site', '~text').start(resource('site', { ...WEB, dest: '/out/{{name}}', forEach }));
@@ -166,7 +166,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.statuses().map(({ dest }) => dest)).toEqual(['/out/a']);
   });
 
-  it('stays away if there was none before, and keeps no supervised command from starting', async () => {
+  test('stays away if there was none before, and keeps no supervised command from starting', async () => {
     const before = new Rig({ source: sourceOf({ '/a': 'bad', '/b': '1' }) });
     await before.template('x', '$/a').template('y', '$/b').start(resource('y', WEB));
     await before.configure(...pair());
@@ -176,7 +176,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.events.map(({ type }) => type)).toContain('complete');
   });
 
-  it('keeps the other files of its [[group]] too', async () => {
+  test('keeps the other files of its [[group]] too', async () => {
     const grouped = { groupName: 'site' };
     const rig = await reboot(await rejected(grouped), undefined, grouped);
     await rig.put({ '/b': '2' });
@@ -186,7 +186,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(both(rig)).toEqual(['2', '2']);
   });
 
-  it('is restored if the service is stopped just before the reload', async () => {
+  test('is restored if the service is stopped just before the reload', async () => {
     const rig = await rejected();
     rig.service.during = () => {
       rig.service.status = 'is stopped';
@@ -196,7 +196,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.status('x').lastError).toContain(KEPT);
   });
 
-  it('is restored if the host goes down during another attempt', async () => {
+  test('is restored if the host goes down during another attempt', async () => {
     const before = await rejected();
     let files = before.files;
     before.service.during = () => {
@@ -212,7 +212,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.status('x').lastError).toContain(KEPT);
   });
 
-  it('stays in a one-shot, which fails', async () => {
+  test('stays in a one-shot, which fails', async () => {
     const rig = await rejected();
     await rig.renderer.shutdown();
     rig.service.status = 'is stopped';
@@ -222,7 +222,7 @@ describe('a file whose last change the service has rejected', () => {
     expect(rig.out('x')).toBe('1');
   });
 
-  it('keeps no one-shot from starting its command, except with --strict', async () => {
+  test('keeps no one-shot from starting its command, except with --strict', async () => {
     const rig = await rejected();
     await rig.renderer.shutdown();
     rig.service.status = 'is stopped';
@@ -235,7 +235,7 @@ describe('a file whose last change the service has rejected', () => {
     expect([await run(false), await run(true), rig.out('x')]).toEqual([true, false, '1']);
   });
 
-  it('needs a probe that passes, even if that fails with the last good file too', async () => {
+  test('needs a probe that passes, even if that fails with the last good file too', async () => {
     const rig = await rejected();
     expect(rig.service.changes.at(-2)?.requiresProbe).toBe(false);
     await rig.put({ '/a': '2' });
@@ -244,7 +244,7 @@ describe('a file whose last change the service has rejected', () => {
 });
 
 describe('a file that wants a port of another process', () => {
-  it('stays as it is at a boot, although that process has yet to start', async () => {
+  test('stays as it is at a boot, although that process has yet to start', async () => {
     const before = await started();
     before.service.obstacleIn = (content) => (content === 'taken' ? 'port 81 is in use' : undefined);
     await before.put({ '/a': 'taken' });
@@ -254,7 +254,7 @@ describe('a file that wants a port of another process', () => {
     expect(rig.status('x').lastError).toContain('port 81 is in use');
   });
 
-  it('can be corrected while the service has never run with it', async () => {
+  test('can be corrected while the service has never run with it', async () => {
     const rig = await started();
     rig.service.status = 'is stopped';
     rig.service.obstacleIn = (content) => (content === 'taken' ? 'port 81 is in use' : undefined);

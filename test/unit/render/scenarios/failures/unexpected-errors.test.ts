@@ -1,4 +1,4 @@
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { Status_State as State } from '../../../../../src/proto/generated/render.js';
 import { Expansion } from '../../../../../src/render/desired/definitions/expansion.js';
 import { Evaluator } from '../../../../../src/render/desired/evaluator.js';
@@ -21,7 +21,7 @@ function started(): Promise<Rig> {
   return rig.start(resource('x', { reloadCmd: 'reload' }), resource('y', { reloadCmd: 'reload' }));
 }
 
-it.each([
+test.each([
   ['the render of a file', () => vi.spyOn(KeyGuard.prototype, 'pass').mockImplementationOnce(bug), '2'],
   [
     'the evaluation of a file',
@@ -43,7 +43,7 @@ it.each([
   expect(rig.statuses()).toMatchObject(Array(2).fill({ status: { state: State.UP_TO_DATE } }));
 });
 
-it('an exception before a due reload fails the file that waits for it', async () => {
+test('an exception before a due reload fails the file that waits for it', async () => {
   const rig = await started();
   const reloads = rig.commands.length;
   vi.spyOn(Checker.prototype, 'checkInPlace').mockImplementationOnce(bug);
@@ -57,7 +57,7 @@ it('an exception before a due reload fails the file that waits for it', async ()
   expect(rig.status('x').status).toMatchObject({ state: State.UP_TO_DATE });
 });
 
-it('an exception while items are updated fails the wait for them, until the next load', async () => {
+test('an exception while items are updated fails the wait for them, until the next load', async () => {
   const rig = new Rig({ source: sourceOf({ '/sites/a': '1' }) }).template('site', 'text');
   const sites = resource('site', {
     dest: '/out/{{name}}',

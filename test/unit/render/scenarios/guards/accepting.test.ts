@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { reasonText } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { wiped } from '../support/wiped.js';
@@ -20,7 +20,7 @@ describe('accepting the source', () => {
     return rig.start(...both, resource('z'));
   }
 
-  it('releases one file, or all', async () => {
+  test('releases one file, or all', async () => {
     const rig = await blocked();
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: 10.0.0.1', '1']);
     expect(await rig.renderer.controls.accept('/out/x')).toEqual(['/out/x']);
@@ -35,7 +35,7 @@ describe('accepting the source', () => {
     expect(await rig.renderer.controls.accept(undefined)).toEqual([]);
   });
 
-  it('does nothing, and names no file, unless the file is blocked', async () => {
+  test('does nothing, and names no file, unless the file is blocked', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.start(resource('x', { checkCmd: 'check' }));
     expect(await rig.renderer.controls.accept('/out/x')).toEqual([]);
@@ -47,7 +47,7 @@ describe('accepting the source', () => {
     expect([rig.commands, rig.status('x').state]).toEqual([[], 'failed']);
   });
 
-  it('is needed after a restore, which leaves the ID of the cluster as it is', async () => {
+  test('is needed after a restore, which leaves the ID of the cluster as it is', async () => {
     const before = new Rig({ source: sourceOf({ '/y': 'new' }, 5) }).template('y', '*/y');
     before.source.origin = 'c1';
     await before.start(resource('y'));
@@ -60,7 +60,7 @@ describe('accepting the source', () => {
     expect(rig.status('y').lastError).toMatch(/^the store was restored from a snapshot/);
   });
 
-  it('is remembered until the file can be written', async () => {
+  test('is remembered until the file can be written', async () => {
     const rig = wiped();
     rig.onRun = () => 1;
     await rig.start(resource('x', { checkCmd: 'check' }));
@@ -73,7 +73,7 @@ describe('accepting the source', () => {
     expect(again.out('x')).toBe('servers: ');
   });
 
-  it('from the start on releases all, and what becomes of the source later is blocked again', async () => {
+  test('from the start on releases all, and what becomes of the source later is blocked again', async () => {
     const rig = await blocked({ options: { acceptSource: true } });
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: ', '']);
     await rig.put({ '/y': '3' });
@@ -87,7 +87,7 @@ describe('accepting the source', () => {
     );
   });
 
-  it('is suggested for each file', async () => {
+  test('is suggested for each file', async () => {
     const rig = await blocked();
     for (const name of ['x', 'y'])
       expect(rig.status(name).commands).toEqual([`confetctl accept /out/${name}`]);

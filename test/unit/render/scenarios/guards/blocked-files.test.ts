@@ -1,10 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { UNKNOWN_DEST } from '../../../../support/messages.js';
 import type { MemoryFiles } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 describe('guards', () => {
-  it('never goes back to an older revision, and goes on when the source has caught up', async () => {
+  test('never goes back to an older revision, and goes on when the source has caught up', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': 'new' }, 12) })
       .template('x', '$/a')
       .start(resource('x'));
@@ -21,7 +21,7 @@ describe('guards', () => {
     expect(again.out('x')).toBe('old');
   });
 
-  it('stays blocked when the store has lost the revision of the file, until that is accepted', async () => {
+  test('stays blocked when the store has lost the revision of the file, until that is accepted', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': 'new' }, 12) })
       .template('x', '$/a')
       .start(resource('x'));
@@ -58,7 +58,7 @@ describe('guards', () => {
       return new Rig({ source, files: rig.files }).start(resource('x'));
     }
 
-    it('keeps the file until the member has caught up with its cluster', async () => {
+    test('keeps the file until the member has caught up with its cluster', async () => {
       const rig = await startOldCopy();
       expect(rig.out('x')).toBe('new');
       expect(rig.status('x')).toMatchObject({
@@ -84,7 +84,7 @@ describe('guards', () => {
       return again;
     }
 
-    it('repairs the file on a single host, whenever its record was last touched', async () => {
+    test('repairs the file on a single host, whenever its record was last touched', async () => {
       const rig = await restartAlone((files) => {
         files.put('/out/x', 'new', 0o644, files.wallMs() + 1_000);
         // As by chown -R.
@@ -97,7 +97,7 @@ describe('guards', () => {
       expect(rig.out('x')).toBe('next');
     });
 
-    it('does not take a record for a copy if the file was edited while the record was being written', async () => {
+    test('does not take a record for a copy if the file was edited while the record was being written', async () => {
       const rig = await restartAlone((files) => {
         files.put('/out/x', 'by hand', 0o644, files.wallMs() + 10);
         for (const path of files.paths('/state'))
@@ -106,14 +106,14 @@ describe('guards', () => {
       expect([rig.out('x'), rig.status('x').state]).toEqual(['old', 'up_to_date']);
     });
 
-    it('still repairs a file that was only edited while confetd was stopped', async () => {
+    test('still repairs a file that was only edited while confetd was stopped', async () => {
       const rig = await restartAlone((files) =>
         files.put('/out/x', 'by hand', 0o644, files.wallMs() + 1_000),
       );
       expect(rig.out('x')).toBe('old');
     });
 
-    it('replaces the file when that is accepted', async () => {
+    test('replaces the file when that is accepted', async () => {
       const rig = await startOldCopy();
       expect(await rig.renderer.controls.accept(undefined)).toEqual(['/out/x']);
       await rig.renderer.idle();
@@ -121,7 +121,7 @@ describe('guards', () => {
     });
   });
 
-  it('goes to another cluster from a store that was never written to', async () => {
+  test('goes to another cluster from a store that was never written to', async () => {
     const rig = await new Rig({ source: sourceOf({}) }).template('x', 'no keys').start(resource('x'));
     const other = sourceOf({ '/a': '2' }, 50);
     other.origin = 'c2';
@@ -130,7 +130,7 @@ describe('guards', () => {
     expect(again.status('x').state).toBe('up_to_date');
   });
 
-  it('never goes to another cluster, until that is accepted', async () => {
+  test('never goes to another cluster, until that is accepted', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     const other = sourceOf({ '/a': '2' }, 50);
     other.origin = 'c2';
@@ -146,7 +146,7 @@ describe('guards', () => {
     expect(again.status('x').state).toBe('up_to_date');
   });
 
-  it('lets the revisions of files and the environment begin anew with each process', async () => {
+  test('lets the revisions of files and the environment begin anew with each process', async () => {
     const source = sourceOf({ '/a': '1' }, 7);
     source.origin = 'file:/k.yaml';
     const rig = await new Rig({ source }).template('x', '$/a').start(resource('x'));
@@ -157,7 +157,7 @@ describe('guards', () => {
     expect(again.out('x')).toBe('2');
   });
 
-  it('does not empty a file below min_entries', async () => {
+  test('does not empty a file below min_entries', async () => {
     const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/s/b': '2' }) }).template('x', '*/s/*');
     await rig.start(resource('x', { minEntries: 2, subtrees: ['/s'] }));
     await rig.put({ '/s/a': null });
@@ -168,7 +168,7 @@ describe('guards', () => {
     expect(rig.out('x')).toBe('2,3');
   });
 
-  it("doesn't count keys for min_entries that the template doesn't read", async () => {
+  test("doesn't count keys for min_entries that the template doesn't read", async () => {
     const rig = new Rig({ source: sourceOf({ '/s/a': '1' }) }).template('x', '*/s/*');
     await rig.start(resource('x', { minEntries: 1, subtrees: ['/s'] }));
     await rig.put({ '/s/a': null, '/s/pod/b': '2' });
@@ -177,7 +177,7 @@ describe('guards', () => {
     expect(rig.out('x')).toBe('2');
   });
 
-  it('counts each key once for min_entries if keys selects by text, as with the file, env and consul backends', async () => {
+  test('counts each key once for min_entries if keys selects by text, as with the file, env and consul backends', async () => {
     const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/s-b': '2' }) }).template('x', '*/s/* */s-*');
     await rig.start(resource('x', { minEntries: 3, subtrees: ['/s//', '/s-b//'] }));
     expect(rig.status('x').lastError).toContain('min_entries is 3, but found 2');
@@ -185,7 +185,7 @@ describe('guards', () => {
     expect(rig.out('x')).toBe('1,3 2');
   });
 
-  it('puts a hand-edited file back, reloads, and counts it', async () => {
+  test('puts a hand-edited file back, reloads, and counts it', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 10_000 }).template('x', '$/a');
     await rig.start(resource('x', { reloadCmd: 'reload' }));
     rig.files.put('/out/x', 'by hand');
@@ -198,7 +198,7 @@ describe('guards', () => {
     expect(rig.status('x')).toMatchObject({ drifts: 1, swaps: 2 });
   });
 
-  it('reports an overwritten edit to the change that has overwritten it, and to no other wait', async () => {
+  test('reports an overwritten edit to the change that has overwritten it, and to no other wait', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.start(resource('x'));
     rig.files.put('/out/x', 'by hand');
@@ -210,7 +210,7 @@ describe('guards', () => {
     expect(rig.status('x').warning).toEqual(overwritten);
   });
 
-  it('warns of a file that something else keeps changing, until it stops', async () => {
+  test('warns of a file that something else keeps changing, until it stops', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 600_000 }).template('x', '$/a');
     await rig.start(resource('x'));
     const edit = async (): Promise<string> => {
@@ -232,7 +232,7 @@ describe('guards', () => {
     expect(rig.status('x').warning).toBe('');
   });
 
-  it.each([
+  test.each([
     ['edited by hand', async (rig: Rig) => rig.files.put('/out/x', 'by hand')],
     ['removed', (rig: Rig) => rig.files.remove('/out/x')],
   ])(
@@ -260,7 +260,7 @@ describe('guards', () => {
     },
   );
 
-  it('only reports a hand-edited file where the resource says so, once, and still follows changes', async () => {
+  test('only reports a hand-edited file where the resource says so, once, and still follows changes', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 10_000 }).template('x', '$/a');
     await rig.start(resource('x', { onDrift: 'report' }));
     rig.files.put('/out/x', 'by hand');
@@ -282,7 +282,7 @@ describe('guards', () => {
     expect(rig.out('x')).toBe('2');
   });
 
-  it('reports such an edit, and that it was undone, within seconds', async () => {
+  test('reports such an edit, and that it was undone, within seconds', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 600_000 }).template('x', '$/a');
     await rig.start(resource('x', { onDrift: 'report' }));
     for (const [text, state] of [

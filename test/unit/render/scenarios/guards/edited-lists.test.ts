@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { inSubtrees, type Snapshot, type SourceListener } from '../../../../../src/render/backends/index.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { Templates } from '../../../../../src/render/index.js';
@@ -42,7 +42,7 @@ describe.each<[string, string, Partial<Resource>]>([
   ['takes a list out of keys', TEMPLATE, { subtrees: ['/t', '/name'] }],
   ['misspells the prefix', '*/s/*', { prefix: '/typo', subtrees: ['/typo'] }],
 ])('an edit that %s', (_what, template, more) => {
-  it('blocks the file until it is corrected', async () => {
+  test('blocks the file until it is corrected', async () => {
     const rig = await started();
     await edit(rig, template, more);
     expect(stateOf(rig)).toEqual(['blocked', CONTENT]);
@@ -50,7 +50,7 @@ describe.each<[string, string, Partial<Resource>]>([
     expect([...stateOf(rig), rig.status('x').warning]).toEqual(['up_to_date', CONTENT, '']);
   });
 
-  it('blocks the file in a preview, and at each start', async () => {
+  test('blocks the file in a preview, and at each start', async () => {
     const rig = (await started()).template('x', template);
     const redefined = resource('x', { ...KEYS, ...more });
     const preview = new DryRun(rig.source.snapshotNow(), rig.deps, {
@@ -67,7 +67,7 @@ describe.each<[string, string, Partial<Resource>]>([
   });
 });
 
-it.each([
+test.each([
   ['only adds an empty list', `${TEMPLATE} */t/new/*`, `${CONTENT} `],
   ['only removes a list', '*/t/* */t/spare/*', '2 '],
   ['removes all lists', 'header', 'header'],
@@ -79,7 +79,7 @@ it.each([
   expect([...stateOf(rig), rig.status('x').warning]).toEqual(['up_to_date', content, '']);
 });
 
-it.each([
+test.each([
   ['the same pattern', '*/s/*'],
   ['a listing of names', '%/s'],
   ['a single key', '$/s/a'],
@@ -95,7 +95,7 @@ it.each([
   expect(next.status('x').state).toBe('up_to_date');
 });
 
-it('the deletion of a list’s keys is applied together with an unrelated edit', async () => {
+test('the deletion of a list’s keys is applied together with an unrelated edit', async () => {
   const rig = await started();
   await rig.renderer.controls.pause('/out/x', 0);
   await rig.put({ '/s/a': null });
@@ -105,7 +105,7 @@ it('the deletion of a list’s keys is applied together with an unrelated edit',
   expect(stateOf(rig)).toEqual(['up_to_date', 'new n  2  ']);
 });
 
-it('the block outlasts changes of the old list, and an operator accepts only one edit', async () => {
+test('the block outlasts changes of the old list, and an operator accepts only one edit', async () => {
   const rig = await started();
   await edit(rig, TYPO);
   await rig.put({ '/s/a': null, '/s/b': '3' });
@@ -119,14 +119,14 @@ it('the block outlasts changes of the old list, and an operator accepts only one
   expect(stateOf(rig)).toEqual(['blocked', 'n  2 ']);
 });
 
-it('a key in the new list ends the block', async () => {
+test('a key in the new list ends the block', async () => {
   const rig = await started();
   await edit(rig, '*/s/new/* */t/*');
   await rig.put({ '/s/new/a': '3' });
   expect(stateOf(rig)).toEqual(['up_to_date', '3 2']);
 });
 
-it('a misspelt for_each removes no file until it is accepted, even with min_entries = 0', async () => {
+test('a misspelt for_each removes no file until it is accepted, even with min_entries = 0', async () => {
   const items = (root: string) => ({
     dest: '/out/{{name}}',
     subtrees: [''],
@@ -197,7 +197,7 @@ describe.each<[string, Partial<Resource>, string, Partial<Resource>, string | un
       return { rig, source, old };
     }
 
-    it('in a daemon, which then stops following them', async () => {
+    test('in a daemon, which then stops following them', async () => {
       const { rig, source, old } = await blocked();
       await rig.put({ '/s/x': '5' });
       expect(rig.out('x')).toBe(old);
@@ -207,7 +207,7 @@ describe.each<[string, Partial<Resource>, string, Partial<Resource>, string | un
       expect(source.followed.at(-1)).toEqual([...(after.subtrees ?? [])].sort());
     });
 
-    it('after a restart', async () => {
+    test('after a restart', async () => {
       const { rig, source, old } = await blocked();
       const next = await restarted(rig, after);
       source.sendSnapshot();
@@ -217,13 +217,13 @@ describe.each<[string, Partial<Resource>, string, Partial<Resource>, string | un
       expect(next.out('x')).toBe(result);
     });
 
-    it('while the daemon is stopped', async () => {
+    test('while the daemon is stopped', async () => {
       const { rig, source } = await blocked();
       source.keys.delete('/s/x');
       expect((await restarted(rig, after)).out('x')).toBe(result);
     });
 
-    it('in a one-shot', async () => {
+    test('in a one-shot', async () => {
       const { rig, source, old } = await blocked();
       await rig.renderer.shutdown();
       const settings = {
@@ -242,7 +242,7 @@ describe.each<[string, Partial<Resource>, string, Partial<Resource>, string | un
   },
 );
 
-it('hidden keys that can’t be read count as existing, and aren’t followed', async () => {
+test('hidden keys that can’t be read count as existing, and aren’t followed', async () => {
   const source = new SelectiveSource();
   source.put({ '/s/a': '1', '/t/a': '2' });
   const rig = await new Rig({ source }).template('x', '*/s/* */t/*').start(resource('x', KEYS));

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { WEB } from '../support/service-pair.js';
 
@@ -14,7 +14,7 @@ async function warningsOf(rig: Rig, keys: Record<string, string | null>, options
   return notices.map(({ reason }) => reason?.code);
 }
 
-it.each([[['']], [['/name', '/s', '/spare']]])(
+test.each([[['']], [['/name', '/s', '/spare']]])(
   'only the change that empties a list of a service gets a warning, with keys = %j',
   async (subtrees) => {
     const rig = await started({ subtrees });
@@ -25,21 +25,21 @@ it.each([[['']], [['/name', '/s', '/spare']]])(
   },
 );
 
-it('a wait for all files has no such warning, which would fail it with --strict', async () => {
+test('a wait for all files has no such warning, which would fail it with --strict', async () => {
   expect(
     await warningsOf(await started(), { '/s/a': null, '/s/b': null }, { includesEarlier: true }),
   ).toEqual([]);
 });
 
-it('a file without a service has no such warning', async () => {
+test('a file without a service has no such warning', async () => {
   expect(await warningsOf(await started({ service: undefined }), { '/s/a': null, '/s/b': null })).toEqual([]);
 });
 
-it('a file with min_entries = 0 has no such warning', async () => {
+test('a file with min_entries = 0 has no such warning', async () => {
   expect(await warningsOf(await started({ mayBeEmpty: true }), { '/s/a': null, '/s/b': null })).toEqual([]);
 });
 
-it.each([
+test.each([
   ['?/name */s/*', true],
   ['*/s/* */spare/*', false],
 ])('the warning for %s names fail, and min_entries: %s', async (template, namesSetting) => {

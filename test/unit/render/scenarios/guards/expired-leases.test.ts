@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 const X = resource('x', { keepExpired: ['/s'] });
@@ -29,7 +29,7 @@ async function cutOff(): Promise<Rig> {
 }
 
 describe('keys that expire together leave a file at their time', () => {
-  it('if its resource lacks keep_expired, even while another file keeps them', async () => {
+  test('if its resource lacks keep_expired, even while another file keeps them', async () => {
     const rig = withServers({ '/s/a': 'a', '/s/b': 'b', '/s/office': 'o' });
     rig.source.isLeased = (key) => key !== '/s/office';
     await rig.template('x', '*/s/*').template('y', '*/s/*').start(X, resource('y'));
@@ -39,14 +39,14 @@ describe('keys that expire together leave a file at their time', () => {
     expect([rig.out('x'), rig.out('y'), warningsOf(rig, 'y')]).toEqual(['a,b,o', 'o', []]);
   });
 
-  it('if they are outside of keep_expired', async () => {
+  test('if they are outside of keep_expired', async () => {
     const rig = withServers({ '/s/web/a': 'a', '/s/web/b': 'b', '/s/allow/c': 'c', '/s/allow/d': 'd' });
     await rig.template('x', '*/s/*/*').start(resource('x', { keepExpired: ['/s/web'] }));
     await expire(rig, '/s/web/a', '/s/allow/c', '/s/web/b', '/s/allow/d');
     expect(rig.out('x')).toBe('a,b');
   });
 
-  it('and remove the file of their item', async () => {
+  test('and remove the file of their item', async () => {
     const rig = withServers({ '/s/web/a': 'a', '/s/web/b': 'b', '/s/db/a': 'd' }).template('x', '*/s/web/*');
     const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
     await rig.start(resource('x', { dest: '/out/{{name}}', subtrees: ['/s'], forEach }));
@@ -54,7 +54,7 @@ describe('keys that expire together leave a file at their time', () => {
     expect([rig.out('web'), rig.out('db')]).toEqual([undefined, '']);
   });
 
-  it('unless min_entries blocks it', async () => {
+  test('unless min_entries blocks it', async () => {
     const rig = withServers({ '/s/a': 'a', '/s/b': 'b' });
     await rig.template('x', '*/s/*').start(resource('x', { minEntries: 1 }));
     await expire(rig, '/s/a', '/s/b');
@@ -68,7 +68,7 @@ describe('an edit of keep_expired', () => {
     await rig.renderer.idle();
   }
 
-  it.each(['running', 'stopped'])('ends the retention for good, while confetd is %s', async (when) => {
+  test.each(['running', 'stopped'])('ends the retention for good, while confetd is %s', async (when) => {
     let rig = await cutOff();
     const edited = resource('x', { keepExpired: ['/t'] });
     if (when === 'stopped') {
@@ -81,13 +81,13 @@ describe('an edit of keep_expired', () => {
     expect([rig.out('x'), rig.files.text('/state/retained-keys')]).toEqual(['80 ', '[]']);
   });
 
-  it('keeps what it still names', async () => {
+  test('keeps what it still names', async () => {
     const rig = await cutOff();
     await edit(rig, resource('x', { keepExpired: [''] }));
     expect(rig.out('x')).toBe('80 a,b');
   });
 
-  it('protects keys that have been there before', async () => {
+  test('protects keys that have been there before', async () => {
     const rig = withServers({ '/s/a': 'a', '/s/b': 'b' });
     await rig.template('x', '*/s/*').start(resource('x'));
     await edit(rig, X);
@@ -95,7 +95,7 @@ describe('an edit of keep_expired', () => {
     expect(rig.out('x')).toBe('a,b');
   });
 
-  it('lets the file of an expired item be removed', async () => {
+  test('lets the file of an expired item be removed', async () => {
     const rig = withServers({ '/s/web/a': 'a', '/s/web/b': 'b', '/s/db/a': 'd' }).template('x', '*/s/web/*');
     const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
     const sites = resource('x', { dest: '/out/{{name}}', subtrees: ['/s'], forEach });
@@ -108,7 +108,7 @@ describe('an edit of keep_expired', () => {
 });
 
 describe('with keep_expired, a file whose leased keys have all expired within one TTL', () => {
-  it('keeps them and says so, takes other changes, and follows the keys when one returns', async () => {
+  test('keeps them and says so, takes other changes, and follows the keys when one returns', async () => {
     const rig = await cutOff();
     expect([rig.out('x'), rig.out('y')]).toEqual(['80 a,b', '80 default']);
     expect(warningsOf(rig)).toEqual([expect.stringMatching(/under \/s .* keeps 2 /)]);
@@ -119,7 +119,7 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     expect([rig.out('x'), warningsOf(rig)]).toEqual(['81 b', []]);
   });
 
-  it.each(['/out/x', undefined])(
+  test.each(['/out/x', undefined])(
     'loses them when an operator accepts %j, also after a restart',
     async (dest) => {
       const rig = await cutOff();
@@ -132,7 +132,7 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     },
   );
 
-  it('keeps them across a restart', async () => {
+  test('keeps them across a restart', async () => {
     const rig = await cutOff();
     await rig.renderer.shutdown();
     rig.source.put({ '/port': '81' });
@@ -140,7 +140,7 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     expect([again.out('x'), warningsOf(again)?.length]).toEqual(['81 a,b', 1]);
   });
 
-  it('keeps them when a leased key appears that it does not read, also after a restart', async () => {
+  test('keeps them when a leased key appears that it does not read, also after a restart', async () => {
     const rig = await cutOff();
     await rig.put({ '/s/meta/heartbeat': '1' });
     expect(rig.out('x')).toBe('80 a,b');
@@ -151,7 +151,7 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     expect([again.out('x'), files.length]).toEqual(['80 c', 1]);
   });
 
-  it('loses them if a server has arrived while confetd was stopped, before waiters are answered', async () => {
+  test('loses them if a server has arrived while confetd was stopped, before waiters are answered', async () => {
     const rig = await cutOff();
     await rig.renderer.shutdown();
     const revision = rig.source.put({ '/s/c': 'c' });
@@ -161,7 +161,7 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     expect([await seen, warningsOf(again)]).toEqual(['80 c', []]);
   });
 
-  it.each(['running', 'stopped'])(
+  test.each(['running', 'stopped'])(
     'forgets them when its resource is removed while confetd is %s',
     async (when) => {
       let rig = await cutOff();
@@ -174,7 +174,7 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     },
   );
 
-  it('keeps them across a restart as the file of an item, which is unknown until the keys are loaded', async () => {
+  test('keeps them across a restart as the file of an item, which is unknown until the keys are loaded', async () => {
     const rig = withServers({ '/s/a': 'a', '/s/b': 'b', '/sites/web': '' }).template('x', '*/s/*');
     const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: false };
     const sites = resource('x', { dest: '/out/{{name}}', forEach, keepExpired: ['/s'] });
@@ -188,7 +188,7 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     expect(again.files.text('/state/retained-keys')).toBe('[]');
   });
 
-  it('is not removed with its for_each item until an operator accepts that', async () => {
+  test('is not removed with its for_each item until an operator accepts that', async () => {
     const rig = withServers({ '/s/web/a': 'a', '/s/web/b': 'b', '/s/db/a': 'd' }).template('x', '*/s/web/*');
     const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
     await rig.start(

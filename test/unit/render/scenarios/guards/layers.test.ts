@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
 import { reasonPattern } from '../../../../support/reasons.js';
 import type { MemoryFiles } from '../support/memory-files.js';
@@ -25,7 +25,7 @@ function layered(keys: { defaults?: Keys; store?: Keys; secrets?: Keys }, files?
 }
 
 describe('a layer that loses its keys blocks the file, although others have keys in the same place', () => {
-  it.each([
+  test.each([
     ['defaults', 'file'],
     ['secrets', 'vault'],
   ] as const)('%s', async (name, backend) => {
@@ -40,7 +40,7 @@ describe('a layer that loses its keys blocks the file, although others have keys
     );
   });
 
-  it('also after a restart, but not if its keys were only overridden', async () => {
+  test('also after a restart, but not if its keys were only overridden', async () => {
     const first = await layered({ defaults: { '/a/1': 'd' }, store: { '/a/2': 's' } }).start('*/a/*');
     await first.renderer.shutdown();
     const keys = { defaults: { '/a/1': 'd' }, store: { '/a/2': 's' }, secrets: { '/a/1': 'v' } };
@@ -53,7 +53,7 @@ describe('a layer that loses its keys blocks the file, although others have keys
 });
 
 describe('an existing file without a record', () => {
-  it('is not replaced with the defaults while the store is empty', async () => {
+  test('is not replaced with the defaults while the store is empty', async () => {
     const { rig, store, start } = layered({ defaults: { '/a/1': 'd' } });
     rig.files.put('/out/x', 'by hand');
     await start('*/a/*');
@@ -63,7 +63,7 @@ describe('an existing file without a record', () => {
     expect(rig.out('x')).toBe('d,s');
   });
 
-  it('is replaced if a higher layer has all its keys', async () => {
+  test('is replaced if a higher layer has all its keys', async () => {
     const { rig, start } = layered({ secrets: { '/a/1': 'v' } });
     rig.files.put('/out/x', 'by hand');
     await start('$/a/1');
@@ -71,7 +71,7 @@ describe('an existing file without a record', () => {
   });
 });
 
-it('a store that is replaced blocks the file', async () => {
+test('a store that is replaced blocks the file', async () => {
   const { store, start } = layered({ defaults: { '/a/1': 'd' }, store: { '/a/1': 's' } });
   const rig = await start('$/a/1');
   store.origin = 'c2';
@@ -81,7 +81,7 @@ it('a store that is replaced blocks the file', async () => {
   expect([rig.out('x'), rig.status('x').state]).toEqual(['s', 'blocked']);
 });
 
-it('keys whose leases have all expired are kept', async () => {
+test('keys whose leases have all expired are kept', async () => {
   const { store, rig } = layered({
     defaults: { '/a/port': '80' },
     store: { '/a/s/1': '1', '/a/s/2': '2' },
@@ -96,7 +96,7 @@ it('keys whose leases have all expired are kept', async () => {
   expect(rig.out('x')).toBe('80 2');
 });
 
-it('permission to read the keys in the store is not enough to see a diff', async () => {
+test('permission to read the keys in the store is not enough to see a diff', async () => {
   const rig = await layered({ defaults: { '/a/1': 'd' } }).start('$/a/1');
   expect((await rig.renderer.why('/out/x', '', 10)).diffIsPrivate).toBe(true);
 });

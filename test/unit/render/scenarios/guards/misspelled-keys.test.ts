@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -14,7 +14,7 @@ async function edited(template: string, before = TEMPLATE): Promise<Rig> {
 
 const stateOf = (rig: Rig) => [rig.status('x').state, rig.out('x')];
 
-it.each(['/shop/maxbody', '/shop/maxBody', '/shpo/max_body', 'shop/max_body'])(
+test.each(['/shop/maxbody', '/shop/maxBody', '/shpo/max_body', 'shop/max_body'])(
   'an edit that reads the default of %s in place of a value is applied with a warning that names both',
   async (key) => {
     const rig = await edited(`$/shop/name ?${key}`);
@@ -26,7 +26,7 @@ it.each(['/shop/maxbody', '/shop/maxBody', '/shpo/max_body', 'shop/max_body'])(
   },
 );
 
-it.each([
+test.each([
   ['the new key is stored', { '/shop/maxbody': 'default' }],
   ['the old key is deleted', { '/shop/max_body': null }],
   ['the file changes again', { '/shop/name': 'm' }],
@@ -36,7 +36,7 @@ it.each([
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date', warning: '' });
 });
 
-it.each([false, true])('a one-shot applies such an edit, and fails if strict is %s', async (strict) => {
+test.each([false, true])('a one-shot applies such an edit, and fails if strict is %s', async (strict) => {
   const rig = await edited(TEMPLATE);
   await rig.renderer.shutdown();
   rig.template('x', '?/shop/maxbody');
@@ -46,7 +46,7 @@ it.each([false, true])('a one-shot applies such an edit, and fails if strict is 
   expect([ok, rig.out('x')]).toEqual([!strict, 'default']);
 });
 
-it.each([
+test.each([
   ['removes a setting, and adds an unrelated one', '$/shop/name ?/shop/gzip', 'n default', TEMPLATE],
   ['adds a setting with a similar name', '$/shop/name ?/shop/names', 'n default', TEMPLATE],
   ['reads a similar key that exists', '?/shop/max-body', '20m', TEMPLATE],
@@ -59,12 +59,12 @@ it.each([
 });
 
 // That is what a render of `{{#if shpo}}{{#each shop}}…{{/each}}{{/if}}` reads.
-it('an edit is blocked if a misspelled condition skips a loop', async () => {
+test('an edit is blocked if a misspelled condition skips a loop', async () => {
   expect((await edited('?/shpo', '*/shop/*')).status('x').state).toBe('blocked');
   expect((await edited('?/maintenance', '*/shop/*')).status('x').state).toBe('up_to_date');
 });
 
-it('a misspelled key blocks an edit that also loses a list, until the keys of that list are gone', async () => {
+test('a misspelled key blocks an edit that also loses a list, until the keys of that list are gone', async () => {
   const rig = await new Rig({ source: sourceOf({ '/enabled': 'on', '/web/a': '1' }) })
     .template('x', '?/enabled */web/*')
     .start(resource('x'));

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { OutputFormat } from '../../../../../src/render/confdir/types.js';
 import { DEST_NOT_REGULAR } from '../../../../support/messages.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -32,13 +32,13 @@ describe('output_format', () => {
     ['xml', '<a b=1/>', /is not xml/],
   ];
 
-  it.each(good)('accepts valid %s: %j', async (outputFormat, text) => {
+  test.each(good)('accepts valid %s: %j', async (outputFormat, text) => {
     const rig = new Rig({ source: sourceOf({ '/a': text }) }).template('x', '$/a');
     await rig.start(resource('x', { outputFormat }));
     expect(rig.out('x')).toBe(text);
   });
 
-  it.each(bad)('keeps the file where the text is no %s: %j', async (outputFormat, text, expected) => {
+  test.each(bad)('keeps the file where the text is no %s: %j', async (outputFormat, text, expected) => {
     const rig = new Rig({ source: sourceOf({ '/a': text }) }).template('x', '$/a');
     rig.files.put('/out/x', 'old');
     await rig.start(resource('x', { outputFormat, reloadCmd: 'reload', checkCmd: 'check' }));
@@ -50,7 +50,7 @@ describe('output_format', () => {
 });
 
 describe('refuse_empty', () => {
-  it('keeps the file where the text is nothing but white space, and only with it', async () => {
+  test('keeps the file where the text is nothing but white space, and only with it', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x', { refuseEmpty: true }), resource('y'));
     await rig.put({ '/a': ' \n\t' });
@@ -78,7 +78,7 @@ describe('an owner that does not exist', () => {
     return rig;
   }
 
-  it('is a warning, reported once: the file is rendered and keeps the owner that it has', async () => {
+  test('is a warning, reported once: the file is rendered and keeps the owner that it has', async () => {
     const rig = await rigOf(false).start(
       resource('x', { owner: 'nginx', group: 'web', reloadCmd: 'reload' }),
     );
@@ -94,7 +94,7 @@ describe('an owner that does not exist', () => {
     expect(rig.status('x').warning).toBe('');
   });
 
-  it('is an error under --strict', async () => {
+  test('is an error under --strict', async () => {
     const rig = await rigOf(true).start(resource('x', { owner: 'nginx', gid: 0 }));
     expect(rig.out('x')).toBe('old');
     expect(rig.status('x').lastError).toBe(
@@ -104,7 +104,7 @@ describe('an owner that does not exist', () => {
 });
 
 describe('a destination that is no file', () => {
-  it('is named with its place, and every other one is rendered', async () => {
+  test('is named with its place, and every other one is rendered', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     rig.files.fail = (step, path) =>
       step === 'read' && path === '/out/x'

@@ -1,5 +1,5 @@
 import { EventEmitter, once } from 'node:events';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { UNKNOWN_DEST } from '../../../../support/messages.js';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -12,7 +12,7 @@ async function rigOf(): Promise<Rig> {
 const both = (rig: Rig): (string | undefined)[] => [rig.out('x'), rig.out('y')];
 
 describe('a paused destination', () => {
-  it('is left alone, says so, and catches up when it is resumed', async () => {
+  test('is left alone, says so, and catches up when it is resumed', async () => {
     const rig = await rigOf();
     await rig.renderer.controls.pause('/out/x', 0);
     await rig.put({ '/a': '2' });
@@ -28,7 +28,7 @@ describe('a paused destination', () => {
     expect(rig.commands).toEqual(['reload x', 'reload x']);
   });
 
-  it('is pending, not paused, for a caller that waits right after it is resumed', async () => {
+  test('is pending, not paused, for a caller that waits right after it is resumed', async () => {
     const rig = await rigOf();
     await rig.renderer.controls.pause('/out/x', 0);
     const revision = await rig.put({ '/a': '2' });
@@ -37,7 +37,7 @@ describe('a paused destination', () => {
     expect([problems, rig.out('x')]).toEqual([[], '2']);
   });
 
-  it('emits an event when it is resumed without a change, so that reports of the host follow', async () => {
+  test('emits an event when it is resumed without a change, so that reports of the host follow', async () => {
     const rig = await rigOf();
     await rig.renderer.controls.pause('/out/x', 0);
     await rig.renderer.idle();
@@ -50,7 +50,7 @@ describe('a paused destination', () => {
     ]);
   });
 
-  it('goes on by itself when its time is over', async () => {
+  test('goes on by itself when its time is over', async () => {
     const rig = await rigOf();
     await rig.renderer.controls.pause(undefined, 3_600_000);
     await rig.put({ '/a': '2' });
@@ -65,7 +65,7 @@ describe('a paused destination', () => {
     expect(both(rig)).toEqual(['2', '2']);
   });
 
-  it('has the end of its pause saved before a shutdown resolves', async () => {
+  test('has the end of its pause saved before a shutdown resolves', async () => {
     const rig = await rigOf();
     await rig.renderer.controls.pause('/out/x', 1_000);
     await rig.renderer.idle();
@@ -82,7 +82,7 @@ describe('a paused destination', () => {
     expect(await saved).toBeUndefined();
   });
 
-  it('stays paused across a restart, and in a one-shot of the same state directory', async () => {
+  test('stays paused across a restart, and in a one-shot of the same state directory', async () => {
     const rig = await rigOf();
     await rig.renderer.controls.pause('/out/x', 0);
     const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
@@ -98,7 +98,7 @@ describe('a paused destination', () => {
     expect(third.out('x')).toBe('4');
   });
 
-  it('is not reloaded either, and its reload stays due', async () => {
+  test('is not reloaded either, and its reload stays due', async () => {
     const rig = await rigOf();
     rig.onRun = () => 1;
     await rig.put({ '/a': '2' });
@@ -113,7 +113,7 @@ describe('a paused destination', () => {
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
   });
 
-  it.each(['create', 'sync directory'])(
+  test.each(['create', 'sync directory'])(
     'is not paused, not even after a restart, if the step %s fails',
     async (failing) => {
       const rig = await rigOf();
@@ -125,7 +125,7 @@ describe('a paused destination', () => {
     },
   );
 
-  it('stays paused if resuming it fails, but ending the last pause needs no free space', async () => {
+  test('stays paused if resuming it fails, but ending the last pause needs no free space', async () => {
     const rig = await rigOf();
     await Promise.all([rig.renderer.controls.pause('/out/x', 0), rig.renderer.controls.pause('/out/y', 0)]);
     await rig.put({ '/a': '2' });
@@ -139,7 +139,7 @@ describe('a paused destination', () => {
     expect(both(rig)).toEqual(['2', '2']);
   });
 
-  it('isn’t resumed alone while everything is paused', async () => {
+  test('isn’t resumed alone while everything is paused', async () => {
     const rig = await rigOf();
     await rig.renderer.controls.pause('/out/x', 0, 'alice');
     await rig.renderer.controls.pause(undefined, 0, 'bob');
@@ -149,7 +149,7 @@ describe('a paused destination', () => {
     expect(rig.status('x').commands).toEqual(['confetctl resume']);
   });
 
-  it('must exist, and must be paused to be resumed', async () => {
+  test('must exist, and must be paused to be resumed', async () => {
     const rig = await rigOf();
     await expect(rig.renderer.controls.pause('/out/z', 0)).rejects.toThrow(
       `${UNKNOWN_DEST} /out/z; there are: /out/x`,

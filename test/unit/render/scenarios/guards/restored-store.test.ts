@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Source } from '../../../../../src/render/backends/index.js';
 import { type Hook, NO_DEFINITIONS } from '../../../../../src/render/confdir/index.js';
 import { NO_COORDINATOR } from '../../../../../src/render/hooks/index.js';
@@ -80,7 +80,7 @@ describe.each([
   ['another cluster', 'd'],
   ['a store that has gone back', 'c'],
 ])('with %s', (_name, origin) => {
-  it('no hook runs until all is accepted, also after a restart with a later revision', async () => {
+  test('no hook runs until all is accepted, also after a restart with a later revision', async () => {
     const source = await storeWith(origin, 'old');
     const first = await startHost(source, await stateOfOldHost());
     expect([first.runs, await first.code()]).toEqual([[], 'SourceChanged']);
@@ -98,7 +98,7 @@ describe.each([
     expect([again.runs, await again.code()]).toEqual([[], undefined]);
   });
 
-  it('a damaged source.json neither ends the block, nor brings it back', async () => {
+  test('a damaged source.json neither ends the block, nor brings it back', async () => {
     const source = await storeWith(origin, 'old');
     const blocked = await startHost(source, await stateOfOldHost());
     const host = await startHost(source, damaged(await blocked.stop(), 'source.json'));
@@ -109,7 +109,7 @@ describe.each([
     expect([again.runs, await again.code()]).toEqual([[], undefined]);
   });
 
-  it('on_start gives the hook only the keys as they are accepted', async () => {
+  test('on_start gives the hook only the keys as they are accepted', async () => {
     const source = await storeWith(origin, 'old');
     const more = { onStart: 'run', batch: false } as const;
     const host = await startHost(source, await stateOfOldHost(more), more);
@@ -119,7 +119,7 @@ describe.each([
     expect(host.runs.join(' ').split(' ').sort()).toEqual(['corrected', 'replaced']);
   });
 
-  it.each([false, true])(
+  test.each([false, true])(
     '--accept-source gives the hook its gap once; blocked before: %s',
     async (wasBlocked) => {
       const source = await storeWith(origin, 'old');
@@ -132,7 +132,7 @@ describe.each([
     },
   );
 
-  it('a one-shot creates no file until the source is accepted', async () => {
+  test('a one-shot creates no file until the source is accepted', async () => {
     const rig = new Rig().template('x', '$/a').template('y', '$/a');
     const once = (source: Source, name: string, acceptSource = false) =>
       renderOnce([resource(name)], source, rig.deps, {
@@ -151,7 +151,7 @@ describe.each([
     expect((await once(restored, 'y')).ok).toBe(true);
   });
 
-  it('--accept-source is needed only once, also for a file that stays the same', async () => {
+  test('--accept-source is needed only once, also for a file that stays the same', async () => {
     const rig = new Rig().template('x', '$/a');
     const once = (source: Source, acceptSource = false) =>
       renderOnce([resource('x')], source, rig.deps, {
@@ -167,7 +167,7 @@ describe.each([
   });
 });
 
-it('a restart with the previous store ends the block', async () => {
+test('a restart with the previous store ends the block', async () => {
   const blocked = await startHost(await storeWith('d', 'other'), await stateOfOldHost());
   const source = await storeWith('c', 'old', 'x', 'y', 'new', 'later');
   const host = await startHost(source, await blocked.stop());
@@ -176,7 +176,7 @@ it('a restart with the previous store ends the block', async () => {
   expect(await again.code()).toBeUndefined();
 });
 
-it('a supervised command starts without an item that a restore has brought back', async () => {
+test('a supervised command starts without an item that a restore has brought back', async () => {
   const sites = resource('x', {
     dest: '/out/{{name}}',
     forEach: { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true },
@@ -193,20 +193,20 @@ it('a supervised command starts without an item that a restore has brought back'
   expect(rig.files.paths('/out')).toEqual(['/out/b']);
 });
 
-it('a member that lags blocks no hook', async () => {
+test('a member that lags blocks no hook', async () => {
   const source = Object.assign(await storeWith('c', 'old'), { newest: 5 });
   const host = await startHost(source, await stateOfOldHost());
   for (const value of ['x', 'y', 'new', 'later']) await host.settled(source.put('/a', value));
   expect([host.runs, await host.code()]).toEqual([['later'], undefined]);
 });
 
-it.each(['source.json', 'hooks.json'])('a damaged %s blocks nothing', async (name) => {
+test.each(['source.json', 'hooks.json'])('a damaged %s blocks nothing', async (name) => {
   const files = damaged(await stateOfOldHost(), name);
   const host = await startHost(await storeWith('c', 'old', 'x', 'y', 'new'), files);
   expect(await host.code()).toBeUndefined();
 });
 
-it('a host that leaves an unused store runs no hook for the past of the next one', async () => {
+test('a host that leaves an unused store runs no hook for the past of the next one', async () => {
   const unused = await startHost(await storeWith('c'));
   const source = await storeWith('d', 'old', 'new');
   const host = await startHost(source, await unused.stop());
@@ -214,7 +214,7 @@ it('a host that leaves an unused store runs no hook for the past of the next one
   expect([host.runs, await host.code()]).toEqual([['later'], undefined]);
 });
 
-it.each([
+test.each([
   ['first', [], 'c-7'],
   ['newest', ['old'], 'c'],
 ])(
@@ -230,7 +230,7 @@ it.each([
   },
 );
 
-it.each(['file:/keys.yml', 'c'])(
+test.each(['file:/keys.yml', 'c'])(
   'changes of a backend without a history block nothing in %s',
   async (origin) => {
     const source = Object.assign(sourceOf({ '/a': 'old' }, 1), { origin: 'file:/keys.yml' });
@@ -247,7 +247,7 @@ it.each(['file:/keys.yml', 'c'])(
   },
 );
 
-it('no file is created before an older store has shown whether it only lags', async () => {
+test('no file is created before an older store has shown whether it only lags', async () => {
   const before = new Rig({ source: sourceOf({ '/a': 'new' }, 6) }).template('x', '$/a').template('y', '$/a');
   await before.start(resource('x'));
   const rig = new Rig({ source: sourceOf({ '/a': 'old' }, 5), files: before.files.reboot('all') });
@@ -257,7 +257,7 @@ it('no file is created before an older store has shown whether it only lags', as
   expect(rig.out('y')).toBe('new');
 });
 
-it('a one-shot that another one has overtaken reads the keys again', async () => {
+test('a one-shot that another one has overtaken reads the keys again', async () => {
   const rig = new Rig().template('x', '$/a');
   const settings = {
     templates: '/c/templates',

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Status_State as State } from '../../../../../src/proto/generated/render.js';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { checkProposedKeys } from '../../../../../src/render/preview/check-proposal.js';
@@ -27,7 +27,7 @@ function setUp(keys: Readonly<Record<string, string>> = { '/lb/web/a': '1', '/lb
 }
 
 describe('a loop without an else part over a directory without keys', () => {
-  it('is empty in a daemon, which warns, and keeps following the other keys', async () => {
+  test('is empty in a daemon, which warns, and keeps following the other keys', async () => {
     const rig = await setUp().rig.start(LB);
     await rig.put({ '/lb/api/a': null });
     expect((await rig.wait(await rig.put({ '/lb/web/a': '3' }), 1_000)).errors).toEqual([]);
@@ -40,12 +40,12 @@ describe('a loop without an else part over a directory without keys', () => {
     expect([rig.out('lb'), rig.status('lb').status?.warnings]).toEqual(['web=3 api=4', []]);
   });
 
-  it('is empty on a new host', async () => {
+  test('is empty on a new host', async () => {
     const rig = await setUp({ '/lb/web/a': '1' }).rig.start(LB);
     expect(rig.out('lb')).toBe('web=1 api=');
   });
 
-  it("doesn't empty the file after an edit has misspelled the list", async () => {
+  test("doesn't empty the file after an edit has misspelled the list", async () => {
     const { rig, write } = setUp();
     await rig.start(LB);
     write(TEMPLATE.replace('each api', 'each apj'));
@@ -54,14 +54,14 @@ describe('a loop without an else part over a directory without keys', () => {
     expect([rig.out('lb'), rig.status('lb').status?.reason?.code]).toEqual(['web=1 api=2', 'KeysMissing']);
   });
 
-  it.each(['/state', undefined])('is empty in a one-shot; state directory: %s', async (stateDirectory) => {
+  test.each(['/state', undefined])('is empty in a one-shot; state directory: %s', async (stateDirectory) => {
     const { rig } = setUp({ '/lb/web/a': '1' });
     const settings = { templates: '/c/templates', stateDirectory, signal };
     const { files } = await renderOnce([LB], rig.source, rig.deps, settings);
     expect([files[0]?.error, rig.out('lb')]).toEqual(['', 'web=1 api=']);
   });
 
-  it.each([true, false])('is a warning in a preview; by a daemon: %s', async (isForClient) => {
+  test.each([true, false])('is a warning in a preview; by a daemon: %s', async (isForClient) => {
     const rig = await setUp().rig.start(LB);
     const { files } = await checkProposedKeys(
       {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -16,7 +16,7 @@ async function lose(rig: Rig, ...keys: readonly string[]): Promise<void> {
 }
 
 describe('keys that are gone without a deletion', () => {
-  it('block a file until its first key is back', async () => {
+  test('block a file until its first key is back', async () => {
     const rig = await started({ '/a/1': 'a', '/b/1': 'b' }, '*/a/* */b/* */c/*', {
       subtrees: ['/a', '/b', '/c'],
     });
@@ -29,7 +29,7 @@ describe('keys that are gone without a deletion', () => {
     expect(rig.out('x')).toBe(' new ');
   });
 
-  it('block it although its entry of keys has others, until that is accepted', async () => {
+  test('block it although its entry of keys has others, until that is accepted', async () => {
     const rig = await started({ '/a/1': 'a', '/other': '' }, '*/a/*', { subtrees: [''] });
     await lose(rig, '/a/1');
     expect(rig.out('x')).toBe('a');
@@ -38,7 +38,7 @@ describe('keys that are gone without a deletion', () => {
     expect(rig.out('x')).toBe('');
   });
 
-  it('do not block it if some are left, nor prevent a later deletion of the last one', async () => {
+  test('do not block it if some are left, nor prevent a later deletion of the last one', async () => {
     const rig = await started({ '/a/1': '1', '/a/2': '2' }, '*/a/*', { subtrees: ['/a'] });
     await lose(rig, '/a/1');
     expect(rig.out('x')).toBe('2');
@@ -47,7 +47,7 @@ describe('keys that are gone without a deletion', () => {
     expect(rig.status('x').warning).toMatch(/put them into the consul backend/);
   });
 
-  it('prune the file of an item only if another item is left', async () => {
+  test('prune the file of an item only if another item is left', async () => {
     const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s/{{name}}'], prune: true };
     const more = { dest: '/out/{{name}}', subtrees: ['/s'], minEntries: 0, forEach };
     const rig = await started({ '/s/a/1': '1', '/s/b/1': '2' }, '*/s/*/1', more);

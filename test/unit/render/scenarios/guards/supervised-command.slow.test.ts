@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { STARTS_WITH_OLD_FILES } from '../../../../support/messages.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -30,7 +30,7 @@ const rendered = (...resources: readonly Resource[]): Promise<Rig> =>
   new Rig({ source: sourceOf({ '/a': '1', '/sites/one': '' }) }).template('x', '$/a').start(...resources);
 
 describe('a supervised command whose keys don’t arrive', () => {
-  it('may start with the files in place after the timeout, which change when the keys do arrive', async () => {
+  test('may start with the files in place after the timeout, which change when the keys do arrive', async () => {
     const rig = await withoutKeys(await rendered(resource('x')), resource('x'));
     await rig.advance(TIMEOUT_MS - 1);
     expect(isComplete(rig)).toBe(false);
@@ -41,7 +41,7 @@ describe('a supervised command whose keys don’t arrive', () => {
     expect(rig.out('x')).toBe('2');
   });
 
-  it('waits while a file is missing', async () => {
+  test('waits while a file is missing', async () => {
     const rig = await withoutKeys(await rendered(resource('x')), resource('x'));
     await rig.files.remove('/out/x');
     expect(await verdictOf(rig)).toContain("/out/x doesn't exist");
@@ -51,7 +51,7 @@ describe('a supervised command whose keys don’t arrive', () => {
     await vi.waitUntil(() => isComplete(rig), { timeout: 30_000, interval: 1 });
   });
 
-  it('doesn’t start with a file that confetd has never rendered, unless that is paused', async () => {
+  test('doesn’t start with a file that confetd has never rendered, unless that is paused', async () => {
     const rig = await withoutKeys(new Rig().template('x', '$/a'), resource('x'));
     rig.files.put('/out/x', 'welcome');
     expect(await verdictOf(rig)).toContain('nothing shows that confetd has rendered /out/x');
@@ -61,7 +61,7 @@ describe('a supervised command whose keys don’t arrive', () => {
     await vi.waitUntil(() => isComplete(rig), { timeout: 30_000, interval: 1 });
   });
 
-  it.each<Partial<Resource>>([{ checkCmd: 'check {{src}}' }, { verifyCmd: 'verify' }])(
+  test.each<Partial<Resource>>([{ checkCmd: 'check {{src}}' }, { verifyCmd: 'verify' }])(
     'waits while a file fails %j',
     async (more) => {
       const rig = await withoutKeys(await rendered(resource('x', more)), resource('x', more));
@@ -71,7 +71,7 @@ describe('a supervised command whose keys don’t arrive', () => {
     },
   );
 
-  it.each(['/state', undefined])(
+  test.each(['/state', undefined])(
     'never starts with half of a swap; state directory: %s',
     async (stateDirectory) => {
       const pair = ['x', 'y'].map((name) => resource(name, { groupName: 'pair', reloadCmd: 'reload' }));
@@ -102,7 +102,7 @@ describe('a supervised command whose keys don’t arrive', () => {
     },
   );
 
-  it('needs the records and the files of the items of a for_each', async () => {
+  test('needs the records and the files of the items of a for_each', async () => {
     const forEach = { glob: '/sites/*', root: '/sites', subtrees: ['/a'], prune: true };
     const sites = resource('x', { dest: '/out/{{name}}', subtrees: ['/sites', '/a'], forEach });
     const unknown = await withoutKeys(new Rig().template('x', '$/a'), sites);
@@ -121,12 +121,12 @@ describe('a supervised command in a container whose image has the file', () => {
     return rig.template('x', template);
   }
 
-  it('starts with the rendered file, although one of its lists is empty', async () => {
+  test('starts with the rendered file, although one of its lists is empty', async () => {
     const rig = await container('$/a */deny/*', { '/a': '1' }).start(resource('x', WEB));
     expect([rig.out('x'), isComplete(rig)]).toEqual(['1 ', true]);
   });
 
-  it.each<[string, string, Partial<Resource>]>([
+  test.each<[string, string, Partial<Resource>]>([
     ['an empty store', '*/s/* */deny/*', {}],
     ['a missing key', '$/s/a */deny/*', {}],
     ['min_entries', '*/s/* */deny/*', { minEntries: 1 }],
@@ -140,7 +140,7 @@ describe('a supervised command in a container whose image has the file', () => {
     expect([rig.out('x'), isComplete(rig)]).toEqual(['1 ', true]);
   });
 
-  it('starts with a blocked file that confetd has rendered earlier', async () => {
+  test('starts with a blocked file that confetd has rendered earlier', async () => {
     const guarded = resource('x', { subtrees: ['/a'], minEntries: 1 });
     const { files } = await rendered(guarded);
     const rig = await new Rig({ files: files.reboot('all'), source: sourceOf({}, 9) }).start(guarded);

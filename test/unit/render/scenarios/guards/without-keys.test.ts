@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -9,7 +9,7 @@ const RELEASE = 'confetctl accept /out/x';
 
 const ALLOW_EMPTY = 'min_entries = 0';
 
-it.each(['*/s/a/* */s/b/*', '*/s/a/* %/s/b'])(
+test.each(['*/s/a/* */s/b/*', '*/s/a/* %/s/b'])(
   "a service's file is taken over although a list of %s is empty",
   async (template) => {
     const rig = await wiped({ '/s/a/1': 'a' }).template('x', template).start(resource('x', WEB));
@@ -27,23 +27,23 @@ describe('keys that vanish from a store without a history while confetd is stopp
     return new Rig({ source: redis(left), files: rig.files }).start(declared);
   }
 
-  it('leave the file if another of its keys is left', async () => {
+  test('leave the file if another of its keys is left', async () => {
     expect((await restarted({ '/web/a': 'b' })).out('x')).toBe('b ');
   });
 
-  it('block the file if none is left, until the first one is back', async () => {
+  test('block the file if none is left, until the first one is back', async () => {
     const rig = await restarted({ '/unread/a': '1' });
     expect([rig.status('x').state, rig.out('x')]).toEqual(['blocked', 'a d']);
     await rig.put({ '/deny/2': 'e' });
     expect([rig.status('x').state, rig.out('x')]).toEqual(['up_to_date', ' e']);
   });
 
-  it('leave the file without a warning with min_entries = 0', async () => {
+  test('leave the file without a warning with min_entries = 0', async () => {
     const rig = await restarted({}, { mayBeEmpty: true });
     expect([rig.out('x'), rig.status('x').warning]).toEqual([' ', '']);
   });
 
-  it.each([
+  test.each([
     [false, 'fixed'],
     [true, undefined],
   ])('if they are the last items, and min_entries = 0 is %s, leave %s', async (mayBeEmpty, expected) => {
@@ -56,7 +56,7 @@ describe('keys that vanish from a store without a history while confetd is stopp
   });
 });
 
-it.each([
+test.each([
   ['*/s/*', true],
   ['*/s/* */t/*', false],
   ['?/s/a', false],
@@ -67,7 +67,7 @@ it.each([
 });
 
 describe('an existing file whose keys the store lacks', () => {
-  it('is blocked, says why and how to go on, and is replaced with the first key', async () => {
+  test('is blocked, says why and how to go on, and is replaced with the first key', async () => {
     const rig = await wiped().start(resource('x', { reloadCmd: 'reload' }));
     expect(rig.out('x')).toBe('servers: 10.0.0.1');
     expect(rig.status('x')).toMatchObject({ state: 'blocked' });
@@ -80,7 +80,7 @@ describe('an existing file whose keys the store lacks', () => {
     expect(rig.commands).toEqual(['reload']);
   });
 
-  it.each([
+  test.each([
     ['the store holds other keys', { '/other': '1' }, {}],
     ['they lie outside of what its template may see', { '/s/a': '1' }, { prefix: '/t', subtrees: ['/t'] }],
   ])('is blocked where %s', async (_what, keys, more: Partial<Resource>) => {
@@ -89,7 +89,7 @@ describe('an existing file whose keys the store lacks', () => {
     expect(rig.status('x').state).toBe('blocked');
   });
 
-  it('fails a wait for a key that its template has read, and warns in any other', async () => {
+  test('fails a wait for a key that its template has read, and warns in any other', async () => {
     const rig = await wiped().start(resource('x', { subtrees: ['/s'] }));
     const blocked = expect.stringMatching(/^\/out\/x: blocked: none of the keys/);
     const near = await rig.put({ '/s/a/deeper': '1' });
@@ -99,7 +99,7 @@ describe('an existing file whose keys the store lacks', () => {
     expect(await rig.wait(far, 1)).toMatchObject({ errors: [], warnings: [blocked] });
   });
 
-  it.each([
+  test.each([
     ['servers: */s/*', 'blocked'],
     ['servers: $/s/a', 'failed'],
   ])('does not count as present for a supervised command: %s is %s', async (template, state) => {
@@ -108,12 +108,12 @@ describe('an existing file whose keys the store lacks', () => {
     expect(rig.events.filter(({ type }) => type === 'complete')).toEqual([]);
   });
 
-  it('does not count as present where a key is there and its render fails', async () => {
+  test('does not count as present where a key is there and its render fails', async () => {
     const rig = await wiped({ '/s/b': '1' }).template('x', 'servers: $/s/a').start(resource('x'));
     expect(rig.events.filter(({ type }) => type === 'complete')).toEqual([]);
   });
 
-  it('blocks its group', async () => {
+  test('blocks its group', async () => {
     const rig = wiped().template('y', 'fixed');
     await rig.start(resource('x', { groupName: 'web' }), resource('y', { groupName: 'web' }));
     expect(rig.out('y')).toBeUndefined();
@@ -124,7 +124,7 @@ describe('an existing file whose keys the store lacks', () => {
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: 1', 'fixed']);
   });
 
-  it('is blocked for an item of a for_each too', async () => {
+  test('is blocked for an item of a for_each too', async () => {
     const rig = wiped({ '/sites/x': '' });
     const forEach = { glob: '/sites/*', root: '/sites', subtrees: ['/s'], prune: true };
     await rig.start(resource('x', { dest: '/out/{{name}}', subtrees: ['/sites', '/s'], forEach }));
@@ -134,7 +134,7 @@ describe('an existing file whose keys the store lacks', () => {
 });
 
 describe('a file without keys is written', () => {
-  it.each([
+  test.each([
     ['there is none yet', (rig: Rig) => rig.files.remove('/out/x'), 'servers: '],
     ['its template reads none', async (rig: Rig) => void rig.template('x', 'fixed'), 'fixed'],
     [
@@ -150,7 +150,7 @@ describe('a file without keys is written', () => {
     expect(rig.status('x').state).toBe('up_to_date');
   });
 
-  it('by a one-shot, as confd does', async () => {
+  test('by a one-shot, as confd does', async () => {
     const rig = wiped();
     const options = {
       templates: '/c/templates',
@@ -161,13 +161,13 @@ describe('a file without keys is written', () => {
     expect(rig.out('x')).toBe('servers: ');
   });
 
-  it('without a warning, if min_entries is 0', async () => {
+  test('without a warning, if min_entries is 0', async () => {
     const rig = await wiped().start(resource('x', { mayBeEmpty: true }));
     expect(rig.out('x')).toBe('servers: ');
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', warning: '' });
   });
 
-  it('as soon as one entry of keys has a key', async () => {
+  test('as soon as one entry of keys has a key', async () => {
     const rig = wiped({}).template('x', '?/name */s/*');
     await rig.start(resource('x', { subtrees: ['/name', '/s'] }));
     expect(rig.out('x')).toBe('servers: 10.0.0.1');
@@ -175,7 +175,7 @@ describe('a file without keys is written', () => {
     expect([rig.out('x'), rig.status('x').warning]).toEqual(['n ', '']);
   });
 
-  it('with one warning, once the last key that it was made from is gone; also after a restart', async () => {
+  test('with one warning, once the last key that it was made from is gone; also after a restart', async () => {
     const rig = await wiped({ '/s/a': '1', '/s/b': '2' }).start(resource('x'));
     await rig.put({ '/s/a': null });
     expect(rig.status('x').warning).toBe('');
@@ -194,7 +194,7 @@ describe('a file without keys is written', () => {
     expect(again.status('x').warning).toEqual(warning);
   });
 
-  it('with a warning if the last key of one entry of keys is gone, but not for an entry that never had one', async () => {
+  test('with a warning if the last key of one entry of keys is gone, but not for an entry that never had one', async () => {
     const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/name': 'n' }) }).template('x', '$/name */s/*');
     await rig.start(resource('x', { subtrees: ['/name', '/optional', '/s'] }));
     expect(rig.status('x').warning).toBe('');

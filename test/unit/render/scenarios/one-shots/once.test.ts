@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type { RenderOptions } from '../../../../../src/render/model/options.js';
 import { renderOnce } from '../../../../../src/render/once.js';
@@ -23,7 +23,7 @@ function once(
 const saved = ({ files }: Rig): unknown => files.stateOfFiles().map((path) => [path, files.text(path)]);
 
 describe('a one-shot run', () => {
-  it('goes on after errors, and says what failed', async () => {
+  test('goes on after errors, and says what failed', async () => {
     const rig = new Rig().template('x', '$/a').template('y', '$/gone').template('z', 'BROKEN');
     rig.source.keys.set('/a', '1');
     rig.source.revision = 4;
@@ -45,7 +45,7 @@ describe('a one-shot run', () => {
     expect(rig.out('x')).toBe('1');
   });
 
-  it.each([
+  test.each([
     ['succeed', undefined],
     ['fail to check', 'check'],
     ['fail to verify', 'verify'],
@@ -59,7 +59,7 @@ describe('a one-shot run', () => {
     expect(rig.clock.timers).toBe(0);
   });
 
-  it("doesn't reload a [[group]] whose interrupted change it can undo only in part", async () => {
+  test("doesn't reload a [[group]] whose interrupted change it can undo only in part", async () => {
     const grouped = { groupName: 'g', verifyCmd: 'verify', reloadCmd: 'reload' };
     const declared = [resource('x', grouped), resource('y', grouped)];
     const first = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
@@ -79,7 +79,7 @@ describe('a one-shot run', () => {
     expect([rig.out('x'), rig.out('y'), rig.commands]).toEqual(['1', '2', []]);
   });
 
-  it('does nothing the second time', async () => {
+  test('does nothing the second time', async () => {
     const rig = new Rig().template('x', '$/a');
     rig.source.keys.set('/a', '1');
     const resources = [resource('x', { checkCmd: 'check', reloadCmd: 'reload' })];
@@ -88,7 +88,7 @@ describe('a one-shot run', () => {
     expect(rig.commands).toHaveLength(2);
   });
 
-  it('forgets a file that is gone with its item', async () => {
+  test('forgets a file that is gone with its item', async () => {
     const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
     const site = resource('s', { dest: '/out/{{name}}', forEach, minEntries: 0 });
     const rig = await new Rig({ source: sourceOf({ '/s/x': '1' }) }).template('s', '#NAME').start(site);
@@ -100,7 +100,7 @@ describe('a one-shot run', () => {
     expect(saved(rig)).toEqual([]);
   });
 
-  it('runs no command with sync-only, and keeps a staged file whose check has failed where asked to', async () => {
+  test('runs no command with sync-only, and keeps a staged file whose check has failed where asked to', async () => {
     const rig = new Rig().template('x', '$/a');
     rig.source.keys.set('/a', '1');
     rig.onRun = () => 1;
@@ -136,26 +136,26 @@ describe('the order of a one-shot run', () => {
   const up = resource('up', { reloadCmd: 'reload' });
   const main = resource('main', { checkCmd: 'check', reloadCmd: 'reload' });
 
-  it('lets a check see the earlier files, and runs a shared reload once', async () => {
+  test('lets a check see the earlier files, and runs a shared reload once', async () => {
     expect(await run(up, main)).toEqual({ ok: true, seen: ['check: up', 'reload: up main'] });
   });
 
-  it('repeats a check that has lacked a later file, before the reload', async () => {
+  test('repeats a check that has lacked a later file, before the reload', async () => {
     expect(await run(main, up)).toEqual({ ok: true, seen: ['check: ', 'check: up', 'reload: main up'] });
   });
 
-  it('repeats it for a file of another group too', async () => {
+  test('repeats it for a file of another group too', async () => {
     expect(await run(main, resource('up'))).toEqual({
       ok: true,
       seen: ['check: ', 'check: up', 'reload: main up'],
     });
   });
 
-  it('gives up a check once no other file has been written since', async () => {
+  test('gives up a check once no other file has been written since', async () => {
     expect(await run(main, resource('other'))).toEqual({ ok: false, seen: ['check: ', 'check: other'] });
   });
 
-  it('ends the commands of one resource before it touches the next', async () => {
+  test('ends the commands of one resource before it touches the next', async () => {
     const [first, last] = ['first', 'last'].map((name) => resource(name, { reloadCmd: name })) as [
       Resource,
       Resource,
@@ -171,7 +171,7 @@ describe('the order of a one-shot run', () => {
     });
   });
 
-  it('keeps files together that are verified together', async () => {
+  test('keeps files together that are verified together', async () => {
     const [a, b] = ['a', 'b'].map((name) => resource(name, { verifyCmd: 'verify', reloadCmd: 'reload' })) as [
       Resource,
       Resource,
@@ -182,7 +182,7 @@ describe('the order of a one-shot run', () => {
     });
   });
 
-  it('fails all files of a shared reload that fails', async () => {
+  test('fails all files of a shared reload that fails', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('up', '$/a').template('main', '$/a');
     rig.onRun = (command) => (command === 'reload' ? 1 : 0);
     const { files } = await once(rig, [up, main]);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { defaultWait } from '../../../../../src/render/confdir/reloading.js';
 import { Prng } from '../../../../../src/store/raft/prng.js';
 import { reloadFailed } from '../../../../support/reasons.js';
@@ -9,7 +9,7 @@ const reload = { reloadCmd: 'reload' };
 describe('a storm of puts', () => {
   const wait = { minMs: 100, maxMs: 1000 };
 
-  it.each([1, 2, 3])(
+  test.each([1, 2, 3])(
     '1,000 in a second with wait = {100ms, 1s}: at most 12 reloads, in order, the last file right (seed %i)',
     async (seed) => {
       const random = new Prng(seed);
@@ -36,7 +36,7 @@ describe('a storm of puts', () => {
     },
   );
 
-  it('in bursts with a reload that takes longer than the quiet between them: never an older revision after a newer one', async () => {
+  test('in bursts with a reload that takes longer than the quiet between them: never an older revision after a newer one', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '0' }) }).template('x', '$/a');
     const swapped: number[] = [];
     const finish: (() => void)[] = [];
@@ -67,7 +67,7 @@ describe('a storm of puts', () => {
 });
 
 describe('debounce and batch-interval', () => {
-  it('are waits: a quiet period of four times at most, and one deadline for all', () => {
+  test('are waits: a quiet period of four times at most, and one deadline for all', () => {
     expect(defaultWait(0, 0)).toBeUndefined();
     expect(defaultWait(2000, 0)).toEqual({ minMs: 2000, maxMs: 8000 });
     expect(defaultWait(0, 5000)).toEqual({ minMs: 5000, maxMs: 5000, together: true });
@@ -75,7 +75,7 @@ describe('debounce and batch-interval', () => {
     expect(defaultWait(9000, 5000)).toEqual({ minMs: 5000, maxMs: 5000, together: true });
   });
 
-  it('a batch takes what changed in its interval to one reconcile with one reload, however the changes lie', async () => {
+  test('a batch takes what changed in its interval to one reconcile with one reload, however the changes lie', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1', '/c': '1' }) });
     const wait = defaultWait(0, 5000);
     for (const name of ['a', 'b', 'c']) rig.template(name, `$/${name}`);
@@ -94,7 +94,7 @@ describe('debounce and batch-interval', () => {
     expect([rig.out('c'), rig.commands.length, rig.clock.timers]).toEqual(['2', 3, 0]);
   });
 
-  it('with a quiet period in the batch, what is quiet sooner goes sooner', async () => {
+  test('with a quiet period in the batch, what is quiet sooner goes sooner', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
       .template('a', '$/a')
       .template('b', '$/b');
@@ -118,7 +118,7 @@ describe('debounce and batch-interval', () => {
 describe('min_reload_interval', () => {
   const minReloadIntervalMs = 30_000;
 
-  it('delays changes before their swap, and then reloads once for all of them', async () => {
+  test('delays changes before their swap, and then reloads once for all of them', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
       .template('a', '$/a')
       .template('b', '$/b');
@@ -149,7 +149,7 @@ describe('min_reload_interval', () => {
     expect(atReload).toHaveLength(3);
   });
 
-  it('drops none over a restart, nor hurries it', async () => {
+  test('drops none over a restart, nor hurries it', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
     await rig.start(resource('a', { ...reload, minReloadIntervalMs }));
     await rig.put({ '/a': '2' });
@@ -164,7 +164,7 @@ describe('min_reload_interval', () => {
     expect(next.commands).toEqual(['reload']);
   });
 
-  it('reloads after the wall clock was set back', async () => {
+  test('reloads after the wall clock was set back', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
     await rig.start(resource('a', { ...reload, minReloadIntervalMs }));
     rig.clock.wallOffsetMs = -24 * 3_600_000;
@@ -176,7 +176,7 @@ describe('min_reload_interval', () => {
     expect(rig.commands).toEqual(['reload', 'reload', 'reload']);
   });
 
-  it('keeps those who wait for a change until the reload that it was merged into', async () => {
+  test('keeps those who wait for a change until the reload that it was merged into', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
     await rig.start(resource('a', { ...reload, minReloadIntervalMs: 1000 }));
     rig.onRun = () => (rig.out('a') === '3' ? 1 : 0);
@@ -200,7 +200,7 @@ describe('min_reload_interval', () => {
     );
   });
 
-  it('answers those who wait where the file is paused before its reload', async () => {
+  test('answers those who wait where the file is paused before its reload', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
     await rig.start(resource('a', { ...reload, minReloadIntervalMs: 1000 }));
     const waiting = rig.wait(await rig.put({ '/a': '2' }), 30_000);
@@ -210,7 +210,7 @@ describe('min_reload_interval', () => {
     expect(rig.commands).toEqual(['reload']);
   });
 
-  it('also delays a file that is rolled back if its reload fails, but not its rollback', async () => {
+  test('also delays a file that is rolled back if its reload fails, but not its rollback', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
     await rig.start(resource('a', { ...reload, rollbackOnReloadFailure: true, minReloadIntervalMs: 1000 }));
     const seen: unknown[] = [];
@@ -224,7 +224,7 @@ describe('min_reload_interval', () => {
     expect(seen).toEqual(['2', '1']);
   });
 
-  it('counts reloads that fail, and is no shorter than their backoff', async () => {
+  test('counts reloads that fail, and is no shorter than their backoff', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
     const at: number[] = [];
     rig.onRun = () => {

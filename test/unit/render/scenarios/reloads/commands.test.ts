@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { commandRunner } from '../../../../../src/lib/subprocess/run.js';
 import { RunningCommand_Kind } from '../../../../../src/proto/generated/render.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 describe('check, verify and reload', () => {
-  it.each([
+  test.each([
     ['check', { checkCmd: 'hangs' }, RunningCommand_Kind.CHECK],
     ['reload', { reloadCmd: 'hangs' }, RunningCommand_Kind.RELOAD],
   ])('says that a %s command is still running', async (_kind, more, kind) => {
@@ -27,7 +27,7 @@ describe('check, verify and reload', () => {
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
   });
 
-  it('checks the staged file, and leaves the destination alone where that fails, until it passes', async () => {
+  test('checks the staged file, and leaves the destination alone where that fails, until it passes', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'old');
     const seen: (string | undefined)[] = [];
@@ -47,7 +47,7 @@ describe('check, verify and reload', () => {
     expect(rig.commands.at(-1)).toBe('reload');
   });
 
-  it('a failed check names the line of the destination, not the staged file that is gone', async () => {
+  test('a failed check names the line of the destination, not the staged file that is gone', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'listen wrong;' }) }).template('x', '$/a');
     rig.output = (command) => `nginx: [emerg] invalid parameter "wrong" in ${command.split(' ')[1]}:1\n`;
     rig.onRun = () => 1;
@@ -57,7 +57,7 @@ describe('check, verify and reload', () => {
     );
   });
 
-  it('leaves a change that waits for its reload to the next start, even without a state directory', async () => {
+  test('leaves a change that waits for its reload to the next start, even without a state directory', async () => {
     const declared = resource('x', { reloadCmd: 'reload', minReloadIntervalMs: 30_000 });
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template('x', '$/a');
     await rig.start(declared);
@@ -70,7 +70,7 @@ describe('check, verify and reload', () => {
     expect([next.out('x'), next.commands]).toEqual(['2', ['reload']]);
   });
 
-  it('a failed reload is shown with what the command printed, also after a restart', async () => {
+  test('a failed reload is shown with what the command printed, also after a restart', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.output = () => 'no such pid\n';
     rig.onRun = () => 1;
@@ -86,7 +86,7 @@ describe('check, verify and reload', () => {
     expect(next.status('x').lastError).toBe('reload failed: exit 1: no such pid');
   });
 
-  it('skips a check that is not there where it is told to: once shown, and never tried again by itself', async () => {
+  test('skips a check that is not there where it is told to: once shown, and never tried again by itself', async () => {
     const options = { skipsUnavailable: true };
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), options }).template('x', '$/a');
     rig.output = () => 'sh: 1: nginx: not found\n';
@@ -110,7 +110,7 @@ describe('check, verify and reload', () => {
     expect(rig.status('x').state).toBe('failed');
   });
 
-  it('tries again by itself after 1 to 60 s', async () => {
+  test('tries again by itself after 1 to 60 s', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     let checks = 0;
     rig.onRun = () => (++checks < 9 ? 1 : 0);
@@ -129,7 +129,7 @@ describe('check, verify and reload', () => {
     expect(gaps.at(-1)).toBeGreaterThanOrEqual(30_000);
   });
 
-  it('swaps every file of a reload group before its one reload, and runs other reload groups beside it', async () => {
+  test('swaps every file of a reload group before its one reload, and runs other reload groups beside it', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
     for (const name of ['x', 'y', 'slow']) rig.template(name, `${name} $/a`);
     const atReload: unknown[] = [];
@@ -158,7 +158,7 @@ describe('check, verify and reload', () => {
     expect(rig.commands).toEqual(['slow check', 'reload', 'reload slow']);
   });
 
-  it('never cuts a reload short, and swaps only the newest of what came meanwhile', async () => {
+  test('never cuts a reload short, and swaps only the newest of what came meanwhile', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     let running = 0;
     const finish: (() => void)[] = [];
@@ -186,7 +186,7 @@ describe('check, verify and reload', () => {
     expect(rig.files.seen.get('/out/x')).toEqual(new Set(['1', '4']));
   });
 
-  it('keeps a failed reload due until it succeeds, also across a restart', async () => {
+  test('keeps a failed reload due until it succeeds, also across a restart', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.onRun = () => 1;
     await rig.start(resource('x', { reloadCmd: 'reload' }));
@@ -214,7 +214,7 @@ describe('check, verify and reload', () => {
     expect(third.commands).toEqual([]);
   });
 
-  it('brings all previous files of the reload group back where verify fails, and does not reload', async () => {
+  test('brings all previous files of the reload group back where verify fails, and does not reload', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'good' }) }).template('x', 'x $/a').template('y', 'y $/a');
     const verified: unknown[] = [];
     rig.onRun = (command) => {
@@ -239,14 +239,14 @@ describe('check, verify and reload', () => {
     expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'verify', 'verify', 'reload']);
   });
 
-  it('removes a file again that verify rejected and that was not there before', async () => {
+  test('removes a file again that verify rejected and that was not there before', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.onRun = () => 1;
     await rig.start(resource('x', { verifyCmd: 'verify' }));
     expect(rig.files.paths('/out')).toEqual([]);
   });
 
-  it('passes commands the file, the destination and the revision', async () => {
+  test('passes commands the file, the destination and the revision', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }, 9) }).template('x', '$/a');
     await rig.start(resource('x', { checkCmd: ['c', '{{.src}}', '{{.dest}}'], reloadCmd: 'r {{dest}}' }));
     const [check, reload] = rig.ran;
@@ -260,7 +260,7 @@ describe('check, verify and reload', () => {
     });
   });
 
-  it('reloads files whose paths fit in no variable, and lists them on standard input', async () => {
+  test('reloads files whose paths fit in no variable, and lists them on standard input', async () => {
     const names = Array.from({ length: 40 }, (_, at) => `${at}${'-long'.repeat(800)}`);
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     const run = commandRunner(new NodeClock());
@@ -277,7 +277,7 @@ describe('check, verify and reload', () => {
 });
 
 describe('shutting down', () => {
-  it('starts no reconcile, ends checks, and leaves no stage', async () => {
+  test('starts no reconcile, ends checks, and leaves no stage', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.onRun = (_command, { signal }) =>
       new Promise((resolve) => {
@@ -295,7 +295,7 @@ describe('shutting down', () => {
     expect(rig.clock.timers).toBe(0);
   });
 
-  it('gives a running reload its time, then ends it, and it stays due', async () => {
+  test('gives a running reload its time, then ends it, and it stays due', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.onRun = (_command, { signal }) =>
       new Promise((resolve) => {

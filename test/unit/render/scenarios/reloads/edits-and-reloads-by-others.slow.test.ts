@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -13,7 +13,7 @@ async function stateOf(rig: Rig, name: string): Promise<string> {
 }
 
 describe.each(['report', 'repair'] as const)('an edit that is undone, with on_drift = %s', (onDrift) => {
-  it.each([
+  test.each([
     ['confetd reloads for another file', (rig: Rig) => rig.put({ '/b': '2' })],
     ['somebody else reloads', async (rig: Rig) => rig.service.restart()],
   ])('is reloaded once more if meanwhile %s', async (_what, reload) => {
@@ -30,7 +30,7 @@ describe.each(['report', 'repair'] as const)('an edit that is undone, with on_dr
     expect(rig.service.reloads).toBe(reloads);
   });
 
-  it.each([2, 100])('is found among %i files of a reload_cmd too', async (count) => {
+  test.each([2, 100])('is found among %i files of a reload_cmd too', async (count) => {
     const names = Array.from({ length: count }, (_, at) => `f${at}`);
     const rig = new Rig({ source: sourceOf(Object.fromEntries(names.map((name) => [`/${name}`, '1']))) });
     for (const name of names) rig.template(name, `$/${name}`);
@@ -47,7 +47,7 @@ describe.each(['report', 'repair'] as const)('an edit that is undone, with on_dr
   });
 });
 
-it('an edit that was loaded while confetd was stopped, and undone, is reloaded at the start', async () => {
+test('an edit that was loaded while confetd was stopped, and undone, is reloaded at the start', async () => {
   const rig = await started();
   await rig.renderer.shutdown();
   const { source, service, files } = rig;
@@ -58,7 +58,7 @@ it('an edit that was loaded while confetd was stopped, and undone, is reloaded a
   expect(service.running?.x).toBe('1');
 });
 
-it('neither reloads by others nor a touch alone cause a reload', async () => {
+test('neither reloads by others nor a touch alone cause a reload', async () => {
   const rig = await started();
   const { reloads } = rig.service;
   for (let day = 0; day < 3; day++) {
@@ -73,7 +73,7 @@ it('neither reloads by others nor a touch alone cause a reload', async () => {
   expect([rig.service.reloads - reloads, await stateOf(rig, 'x')]).toEqual([1, 'up_to_date']);
 });
 
-it('a reload_cmd that touches its files runs once for each change', async () => {
+test('a reload_cmd that touches its files runs once for each change', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
     .template('x', '$/a')
     .template('y', '$/b');
@@ -89,7 +89,7 @@ it('a reload_cmd that touches its files runs once for each change', async () => 
   expect(rig.commands).toEqual(['touch', 'touch']);
 });
 
-it.each([
+test.each([
   ['is still in place', (): void => {}],
   ['was undone', (rig: Rig): void => rig.files.put('/out/x', '1')],
 ])(
@@ -108,7 +108,7 @@ it.each([
   },
 );
 
-it('a service that somebody reloads between a swap and its rollback is reloaded again', async () => {
+test('a service that somebody reloads between a swap and its rollback is reloaded again', async () => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.onRun = () => {
     if (rig.out('x') !== 'broken') return 0;
@@ -119,7 +119,7 @@ it('a service that somebody reloads between a swap and its rollback is reloaded 
   expect(rig.service.running).toEqual({ x: '1', y: '1' });
 });
 
-it('a due reload that follows a rollback also counts for a file whose edit the rollback has dropped', async () => {
+test('a due reload that follows a rollback also counts for a file whose edit the rollback has dropped', async () => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.files.put('/out/x', 'by hand');
   await rig.put({ '/b': '2' });
@@ -135,7 +135,7 @@ it('a due reload that follows a rollback also counts for a file whose edit the r
   expect([reloaded, rig.service.running]).toEqual([[['/out/x', '/out/y']], { x: '1', y: '2' }]);
 });
 
-it.each([0, 1])('a verification that has read an edit counts for nothing: exit code %i', async (code) => {
+test.each([0, 1])('a verification that has read an edit counts for nothing: exit code %i', async (code) => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.onRun = () => {
     rig.files.put('/out/x', 'by hand');
@@ -148,7 +148,7 @@ it.each([0, 1])('a verification that has read an edit counts for nothing: exit c
   expect([rig.service.running?.x, rig.status('x').state]).toEqual(['2', 'up_to_date']);
 });
 
-it('rejected content that somebody puts back is verified before it is loaded', async () => {
+test('rejected content that somebody puts back is verified before it is loaded', async () => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.onRun = () => (rig.out('x') === 'broken' ? 1 : 0);
   await rig.put({ '/a': 'broken' });
@@ -158,7 +158,7 @@ it('rejected content that somebody puts back is verified before it is loaded', a
   expect([rig.service.running?.x, rig.status('x').state]).toEqual(['1', 'failed']);
 });
 
-it("an edit that is undone during the reload for another file isn't up to date meanwhile", async () => {
+test("an edit that is undone during the reload for another file isn't up to date meanwhile", async () => {
   const rig = await started();
   const states: string[] = [];
   rig.files.put('/out/x', 'by hand');
@@ -171,7 +171,7 @@ it("an edit that is undone during the reload for another file isn't up to date m
   expect(states).toEqual(['pending']);
 });
 
-it('no runtime update follows if the service has loaded an edit during the check', async () => {
+test('no runtime update follows if the service has loaded an edit during the check', async () => {
   const rig = await started({}, { checkCmd: 'check' });
   rig.service.needsReload = async ([file]) => file?.isBeforeAssumed === true;
   const { reloads } = rig.service;
@@ -186,7 +186,7 @@ it('no runtime update follows if the service has loaded an edit during the check
   expect(rig.service.reloads).toBe(reloads + 1);
 });
 
-it('a runtime update counts only after a reload if somebody has reloaded the service during it', async () => {
+test('a runtime update counts only after a reload if somebody has reloaded the service during it', async () => {
   const rig = await started();
   rig.service.needsReload = async (files) => files.some(({ before }) => before === undefined);
   rig.service.during = () => {
@@ -199,7 +199,7 @@ it('a runtime update counts only after a reload if somebody has reloaded the ser
   expect([rig.service.reloads, await stateOf(rig, 'x')]).toEqual([reloads + 1, 'up_to_date']);
 });
 
-it('a runtime update that was not planned counts only after a reload, as nothing has observed its base', async () => {
+test('a runtime update that was not planned counts only after a reload, as nothing has observed its base', async () => {
   const rig = await started();
   const answers = [true, false];
   rig.service.needsReload = async () => answers.shift() ?? true;
@@ -209,7 +209,7 @@ it('a runtime update that was not planned counts only after a reload, as nothing
   expect([rig.service.reloads, await stateOf(rig, 'x')]).toEqual([reloads + 1, 'up_to_date']);
 });
 
-it('no runtime update follows a repeated reload during which the file was written', async () => {
+test('no runtime update follows a repeated reload during which the file was written', async () => {
   const rig = await started();
   rig.service.during = () => rig.files.put('/out/x', rig.out('x') ?? '');
   await rig.put({ '/a': '2' });
@@ -227,14 +227,14 @@ describe('an edit that fails the verification', () => {
     return rig;
   }
 
-  it('is repaired when it holds up another file, whose wait succeeds', async () => {
+  test('is repaired when it holds up another file, whose wait succeeds', async () => {
     const rig = await withBrokenEdit();
     rig.files.put('/out/y', 'broken');
     const { errors } = await rig.wait(rig.source.put({ '/a': '2' }), 1_000);
     expect([errors, rig.service.running]).toEqual([[], { x: '2', y: '1' }]);
   });
 
-  it('is replaced in the end, although the recovery of its interrupted repair has restored it', async () => {
+  test('is replaced in the end, although the recovery of its interrupted repair has restored it', async () => {
     const restarted = ({ files }: Rig) =>
       new Rig({ files: files.reboot('all'), source: sourceOf({ '/a': '1', '/b': '2' }, 2) });
     const first = await withBrokenEdit();
@@ -254,14 +254,14 @@ describe('an edit that fails the verification', () => {
     expect([rig.status('y').state, rig.service.running]).toEqual(['up_to_date', { x: '1', y: '2' }]);
   });
 
-  it('stays with on_drift = report', async () => {
+  test('stays with on_drift = report', async () => {
     const rig = await withBrokenEdit({ onDrift: 'report' });
     rig.files.put('/out/y', 'broken');
     await rig.put({ '/a': '2' });
     expect([both(rig), rig.status('x').state]).toEqual([['1', 'broken'], 'failed']);
   });
 
-  it.each([
+  test.each([
     ['repair', { x: '1', y: '1' }],
     ['report', undefined],
   ] as const)("isn't loaded by the reload after a rollback, with on_drift = %s", async (onDrift, running) => {
@@ -281,7 +281,7 @@ describe('an edit that fails the verification', () => {
   });
 });
 
-it("an edit whose verification can't be started doesn't hold up the reload after a rollback", async () => {
+test("an edit whose verification can't be started doesn't hold up the reload after a rollback", async () => {
   const rig = await started({}, { verifyCmd: 'verify', onDrift: 'report' });
   rig.service.endsWhenBad = true;
   rig.service.during = () => {
@@ -293,14 +293,14 @@ it("an edit whose verification can't be started doesn't hold up the reload after
   expect(rig.service.running).toEqual({ x: '1', y: 'by hand' });
 });
 
-it("an edit that passes the verification isn't repaired because another file fails", async () => {
+test("an edit that passes the verification isn't repaired because another file fails", async () => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.files.put('/out/y', 'by hand');
   await rig.put({ '/a': 'bad' });
   expect([both(rig), rig.service.running]).toEqual([['1', 'by hand'], { x: '1', y: 'by hand' }]);
 });
 
-it('a service that somebody reloads with a new file is reloaded when the rollback has removed it', async () => {
+test('a service that somebody reloads with a new file is reloaded when the rollback has removed it', async () => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.onRun = () => {
     if (rig.out('z') === undefined) return 0;
@@ -313,7 +313,7 @@ it('a service that somebody reloads with a new file is reloaded when the rollbac
   expect(rig.service.running).toEqual({ x: '1', y: '1' });
 });
 
-it("a request for the status doesn't take the answer that the service gave before it", async () => {
+test("a request for the status doesn't take the answer that the service gave before it", async () => {
   const rig = await started();
   const health = rig.service.health.bind(rig.service);
   let resolve = (): void => {};
@@ -332,7 +332,7 @@ it("a request for the status doesn't take the answer that the service gave befor
   expect(await state).toBe('pending');
 });
 
-it("the check_cmd of a file that somebody has removed doesn't hold up the reload after a rollback", async () => {
+test("the check_cmd of a file that somebody has removed doesn't hold up the reload after a rollback", async () => {
   const rig = await started({}, { checkCmd: 'check', onDrift: 'report' });
   rig.service.endsWhenBad = true;
   rig.service.during = async () => {
@@ -344,7 +344,7 @@ it("the check_cmd of a file that somebody has removed doesn't hold up the reload
   expect(rig.service.running).toEqual({ x: '1' });
 });
 
-it('a file that its service has ignored is reloaded once it has a reload_cmd instead', async () => {
+test('a file that its service has ignored is reloaded once it has a reload_cmd instead', async () => {
   const rig = await started();
   rig.service.status = 'needs a restart';
   await rig.put({ '/a': '2' });
@@ -353,7 +353,7 @@ it('a file that its service has ignored is reloaded once it has a reload_cmd ins
   expect([rig.commands, rig.status('x').state]).toEqual([['reload'], 'up_to_date']);
 });
 
-it('a wait does not succeed while the service runs with an edit, and the next change is pending', async () => {
+test('a wait does not succeed while the service runs with an edit, and the next change is pending', async () => {
   const rig = await started();
   rig.service.during = () => {
     rig.service.during = () => {};
@@ -364,7 +364,7 @@ it('a wait does not succeed while the service runs with an edit, and the next ch
   expect(await waited.then(({ errors }) => [errors, rig.out('x')])).toEqual([[], '3']);
 });
 
-it('no runtime update starts from content that the service may have loaded before a rollback', async () => {
+test('no runtime update starts from content that the service may have loaded before a rollback', async () => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.service.needsReload = async ([file]) => file?.isBeforeAssumed === true;
   const { reloads } = rig.service;
@@ -377,7 +377,7 @@ it('no runtime update starts from content that the service may have loaded befor
   expect(rig.service.reloads).toBe(reloads + 1);
 });
 
-it('asking for the status changes no file and reloads nothing', async () => {
+test('asking for the status changes no file and reloads nothing', async () => {
   const rig = await started();
   const { reloads } = rig.service;
   rig.files.put('/out/x', 'by hand');
@@ -388,7 +388,7 @@ it('asking for the status changes no file and reloads nothing', async () => {
   expect([rig.out('x'), rig.service.reloads]).toEqual(['by hand', reloads]);
 });
 
-it('a retry of one file reloads its service even if it is up to date', async () => {
+test('a retry of one file reloads its service even if it is up to date', async () => {
   const rig = await started();
   const { reloads } = rig.service;
   rig.renderer.controls.retry('/out/x');
@@ -412,20 +412,20 @@ describe('a file that is as desired, but has no record', () => {
     return rig;
   };
 
-  it('runs no check_cmd and no reload_cmd', async () => {
+  test('runs no check_cmd and no reload_cmd', async () => {
     const rig = left('broken');
     expect((await once(rig, resource('x', { checkCmd: 'check', reloadCmd: 'reload' }))).ok).toBe(true);
     expect(rig.commands).toEqual([]);
   });
 
-  it.each([{ verifyCmd: 'verify' }, { ...WEB, verifyCmd: 'verify' }, { ...WEB, checkCmd: 'check' }])(
+  test.each([{ verifyCmd: 'verify' }, { ...WEB, verifyCmd: 'verify' }, { ...WEB, checkCmd: 'check' }])(
     'is checked, and fails if it is broken: %#',
     async (more) => {
       expect((await once(left('broken'), resource('x', more))).files).toMatchObject([{ state: 'Failed' }]);
     },
   );
 
-  it('is reloaded if confetd has seen another content, which somebody has replaced since', async () => {
+  test('is reloaded if confetd has seen another content, which somebody has replaced since', async () => {
     const rig = left('2');
     rig.files.put('/out/x', '1');
     rig.files.put('/out/y', '1');
@@ -438,7 +438,7 @@ describe('a file that is as desired, but has no record', () => {
     expect([rig.service.running?.x, rig.status('x').state]).toEqual(['2', 'up_to_date']);
   });
 
-  it('is checked only once by a daemon, which reloads nothing for it', async () => {
+  test('is checked only once by a daemon, which reloads nothing for it', async () => {
     const rig = left('1');
     rig.files.put('/out/y', '1');
     await rig.start(...pair({ verifyCmd: 'verify' }));
@@ -452,7 +452,7 @@ describe('a file that is as desired, but has no record', () => {
 });
 
 describe('an unrelated file', () => {
-  it('of the same service is held back by no [[group]]', async () => {
+  test('of the same service is held back by no [[group]]', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1', '/g': '1' }) });
     rig.template('x', '$/a').template('y', '$/b').template('g', '$/g');
     await rig.start(...pair(), resource('g', { ...WEB, groupName: 'tls' }));
@@ -464,7 +464,7 @@ describe('an unrelated file', () => {
     expect(rig.service.running).toMatchObject({ y: '3', g: '3' });
   });
 
-  it.each([
+  test.each([
     ['waits for its reload', { reloadCmd: 'reload', minReloadIntervalMs: 600_000 }],
     ['fails', { checkCmd: 'check' }],
   ])('that %s neither delays nor fails a wait', async (_what, more) => {
@@ -487,7 +487,7 @@ describe('an unrelated file', () => {
   });
 });
 
-it('a wait reports the only failure among thousands of files', async () => {
+test('a wait reports the only failure among thousands of files', async () => {
   const items = Array.from({ length: 1_500 }, (_, at) => [`/s/${at}/port`, '1']);
   const rig = new Rig({ source: sourceOf({ ...Object.fromEntries(items), '/a': '1' }) }).template(
     'web',
@@ -501,7 +501,7 @@ it('a wait reports the only failure among thousands of files', async () => {
   expect(errors).toEqual([expect.stringContaining('/out/7: paused')]);
 });
 
-it('a due reload waits while the verification fails, as it does if a neighboring file is broken', async () => {
+test('a due reload waits while the verification fails, as it does if a neighboring file is broken', async () => {
   const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
     .template('x', '$/a')
     .start(resource('x', { verifyCmd: 'verify', reloadCmd: 'reload' }));
@@ -519,7 +519,7 @@ describe('the scan of all files', () => {
   const SCAN_MS = 60_000;
   const SETTINGS = { intervalMs: 3_600_000 };
 
-  it('logs each edit once, and neither renders nor repairs the file', async () => {
+  test('logs each edit once, and neither renders nor repairs the file', async () => {
     const rig = await started(SETTINGS);
     for (const [index, text] of ['by hand', 'again'].entries()) {
       rig.files.put('/out/x', text);
@@ -546,12 +546,12 @@ describe('the scan of all files', () => {
       return rig;
     }
 
-    it('and has the service load the right one', async () => {
+    test('and has the service load the right one', async () => {
       const rig = await afterScan({});
       expect([rig.service.running?.x, await stateOf(rig, 'x')]).toEqual(['3', 'up_to_date']);
     });
 
-    it.each<[string, Partial<Resource>, (rig: Rig) => unknown]>([
+    test.each<[string, Partial<Resource>, (rig: Rig) => unknown]>([
       ['on_drift = "report"', { onDrift: 'report' }, () => {}],
       ['a pause', {}, (rig) => rig.renderer.controls.pause('/out/x', 0)],
       ['a check that fails', { checkCmd: 'check' }, (rig) => Object.assign(rig, { onRun: () => 1 })],

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { sleep } from '../../../../../src/lib/io/clock.js';
 import { Status_State as State } from '../../../../../src/proto/generated/render.js';
 import type { Health } from '../../../../../src/render/service/types.js';
@@ -11,7 +11,7 @@ async function statusWhen(rig: Rig, status: Health['status']) {
   return rig.status('x').status;
 }
 
-it.each([
+test.each([
   ['running', { state: State.UP_TO_DATE, warnings: [] }],
   ['stopped', { state: State.UP_TO_DATE, warnings: [{ code: 'NotRunning' }] }],
   ['unknown', { state: State.UP_TO_DATE, warnings: [{ code: 'Unverified' }] }],
@@ -22,7 +22,7 @@ it.each([
   expect(await statusWhen(rig, 'running')).toMatchObject({ state: State.UP_TO_DATE, warnings: [] });
 });
 
-it.each([
+test.each([
   ['is stopped', []],
   ['shows nothing', [{ code: 'Unverified' }]],
 ] as const)('a service that %s at a change, and runs now', async (atChange, warnings) => {
@@ -32,7 +32,7 @@ it.each([
   expect((await statusWhen(rig, 'running'))?.warnings).toMatchObject(warnings);
 });
 
-it.each([true, false])(
+test.each([true, false])(
   'the warning that a service was stopped ends for good with its start (seen before the next change: %s)',
   async (isSeen) => {
     const rig = await started();
@@ -51,7 +51,7 @@ it.each([true, false])(
   },
 );
 
-it('a wait fails if the service was stopped at the change, and has crashed since', async () => {
+test('a wait fails if the service was stopped at the change, and has crashed since', async () => {
   const rig = await started();
   rig.service.status = 'is stopped';
   const revision = await rig.put({ '/a': '2' });
@@ -61,7 +61,7 @@ it('a wait fails if the service was stopped at the change, and has crashed since
   expect(notices).not.toContainEqual(expect.objectContaining({ dest: '/out/x' }));
 });
 
-it.each([
+test.each([
   ['running', 'serving'],
   ['stopped', 'in_place'],
   ['unknown', 'in_place'],
@@ -78,7 +78,7 @@ it.each([
   },
 );
 
-it('a crash is reported once within seconds, without anybody asking', async () => {
+test('a crash is reported once within seconds, without anybody asking', async () => {
   const rig = await started();
   rig.service.reportedHealth = { status: 'crashed', reason: 'it has exited' };
   for (let poll = 0; poll < 3; poll++) {
@@ -88,7 +88,7 @@ it('a crash is reported once within seconds, without anybody asking', async () =
   expect(rig.events.filter(({ type }) => type === 'service')).toMatchObject([{ status: 'crashed' }]);
 });
 
-it('a retry starts a service that has crashed', async () => {
+test('a retry starts a service that has crashed', async () => {
   const rig = await started();
   await statusWhen(rig, 'crashed');
   expect(rig.renderer.controls.retry(undefined)).toEqual(['/out/x', '/out/y']);
@@ -96,7 +96,7 @@ it('a retry starts a service that has crashed', async () => {
   expect([rig.service.reloads, rig.status('x').state]).toEqual([2, 'up_to_date']);
 });
 
-it('a service that does not answer delays the status by a second at most', async () => {
+test('a service that does not answer delays the status by a second at most', async () => {
   const rig = await started();
   rig.service.health = () => new Promise(() => {});
   const checked = rig.renderer.checkHealth();
@@ -104,7 +104,7 @@ it('a service that does not answer delays the status by a second at most', async
   await expect(checked).resolves.toBeUndefined();
 });
 
-it("a mount that hangs during one health check doesn't hide a crash from the next", async () => {
+test("a mount that hangs during one health check doesn't hide a crash from the next", async () => {
   const rig = await started();
   rig.service.status = 'needs a restart';
   await rig.put({ '/a': '2' });
@@ -121,7 +121,7 @@ it("a mount that hangs during one health check doesn't hide a crash from the nex
   expect(rig.status('y').status).toMatchObject({ reason: { code: 'ServiceCrashed' } });
 });
 
-it.each([
+test.each([
   [3_000, { timedOut: false, problems: [{ reason: { code: 'ServiceCrashed' } }] }],
   [60_000, { timedOut: true }],
 ])("a wait doesn't succeed if it takes %i ms to find a crash", async (delayMs, expected) => {

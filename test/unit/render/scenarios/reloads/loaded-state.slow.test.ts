@@ -1,6 +1,6 @@
 // What a service is known to have loaded, where that meets changes of conf.d, operators and the clock.
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { REASONS } from '../../../../../src/render/model/reasons/table.js';
 import { ANY, reasonPattern } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -17,7 +17,7 @@ describe('a file that gets a service', () => {
     return rig;
   }
 
-  it('is loaded by it, once', async () => {
+  test('is loaded by it, once', async () => {
     const rig = await writtenWithout();
     await rig.configure(resource('x', WEB));
     await rig.renderer.idle();
@@ -26,7 +26,7 @@ describe('a file that gets a service', () => {
     expect(rig.service.reloads).toBe(1);
   });
 
-  it('is loaded only once it has passed the verification', async () => {
+  test('is loaded only once it has passed the verification', async () => {
     const rig = await writtenWithout();
     rig.onRun = () => 1;
     await rig.configure(resource('x', { ...WEB, verifyCmd: 'verify' }));
@@ -37,7 +37,7 @@ describe('a file that gets a service', () => {
     expect([rig.service.running, rig.status('x').state]).toEqual([{ x: '2' }, 'up_to_date']);
   });
 
-  it('is loaded by it if it had another one', async () => {
+  test('is loaded by it if it had another one', async () => {
     const rig = await started();
     const { reloads } = rig.service;
     await rig.configure(...pair({ service: { ...SPEC, id: 'web /other' } }));
@@ -46,7 +46,7 @@ describe('a file that gets a service', () => {
   });
 });
 
-it('a retry during a reload gets a reload of its own', async () => {
+test('a retry during a reload gets a reload of its own', async () => {
   const rig = await started();
   const { reloads } = rig.service;
   rig.service.during = () => {
@@ -59,7 +59,7 @@ it('a retry during a reload gets a reload of its own', async () => {
 
 describe('a touched file of a reload_cmd does not stay pending', () => {
   const x = resource('x', { reloadCmd: 'reload' });
-  it.each([
+  test.each([
     [
       'the clock was set back',
       async (rig: Rig) => {
@@ -91,7 +91,7 @@ describe('a touched file of a reload_cmd does not stay pending', () => {
   });
 });
 
-it('with --sync-only, a change looks at no other file whose reload is due', async () => {
+test('with --sync-only, a change looks at no other file whose reload is due', async () => {
   const names = Array.from({ length: 20 }, (_, at) => `f${at}`);
   const source = sourceOf(Object.fromEntries(names.map((name) => [`/${name}`, '1'])));
   const rig = new Rig({ source, options: { syncOnly: true } });
@@ -107,7 +107,7 @@ it('with --sync-only, a change looks at no other file whose reload is due', asyn
   expect([...seen]).toEqual(['/out/f0']);
 });
 
-it('an edit that is made while the new file is being checked is kept as a copy', async () => {
+test('an edit that is made while the new file is being checked is kept as a copy', async () => {
   const copy = '/state/backup/out/x.edit.1';
   const rig = await started({}, { checkCmd: 'check' });
   rig.onRun = () => {
@@ -119,7 +119,7 @@ it('an edit that is made while the new file is being checked is kept as a copy',
   expect(rig.status('x').warning).toContain(copy);
 });
 
-it('a retry gets its reload from a reconcile that is about to begin', async () => {
+test('a retry gets its reload from a reconcile that is about to begin', async () => {
   const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
   const rig = new Rig({ source: sourceOf({ '/s/a/port': '1' }) }).template('web', '~port');
   await rig.start(resource('web', { dest: '/out/{{name}}', forEach, reloadCmd: 'reload' }));
@@ -134,7 +134,7 @@ it('a retry gets its reload from a reconcile that is about to begin', async () =
   }
 });
 
-it('a wait does not succeed if its file is paused before its due reload', async () => {
+test('a wait does not succeed if its file is paused before its due reload', async () => {
   const rig = await started({}, { minReloadIntervalMs: 600_000 });
   rig.files.put('/out/x', '2');
   const revision = await rig.put({ '/a': '2' });
@@ -145,7 +145,7 @@ it('a wait does not succeed if its file is paused before its due reload', async 
   expect([rig.service.running?.x, (await waited).timedOut]).toEqual(['1', true]);
 });
 
-it.each([undefined, 'sites'])(
+test.each([undefined, 'sites'])(
   'a wait fails if the file of a deleted item has to stay, which holds back no other (group: %s)',
   async (groupName) => {
     const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 /** A renderer whose reload command changes a key while it runs, as long as `writes` says so. */
@@ -25,7 +25,7 @@ async function pass(rig: Rig, ms: number): Promise<void> {
 describe('a reload that triggers itself', () => {
   const more = { reloadCmd: 'reload', minReloadIntervalMs: 1000 };
 
-  it('is named, and comes less and less often, but at least once a minute', async () => {
+  test('is named, and comes less and less often, but at least once a minute', async () => {
     const { rig, at } = rigOf();
     await rig.start(resource('x', more));
     await pass(rig, 400_000);
@@ -38,7 +38,7 @@ describe('a reload that triggers itself', () => {
     expect(rig.log.filter((line) => line.includes('trigger itself'))).toHaveLength(1);
   });
 
-  it('is back at its pace once it has stopped that', async () => {
+  test('is back at its pace once it has stopped that', async () => {
     const { rig, at, writes } = rigOf();
     await rig.start(resource('x', more));
     await pass(rig, 30_000);
@@ -50,7 +50,7 @@ describe('a reload that triggers itself', () => {
     expect(at.length).toBe(before + 1);
   });
 
-  it('does not delay what others change', async () => {
+  test('does not delay what others change', async () => {
     const { rig, at } = rigOf();
     await rig.start(resource('x', more));
     await pass(rig, 200_000);
@@ -61,7 +61,7 @@ describe('a reload that triggers itself', () => {
     expect(rig.status('x').warning).toContain('trigger itself');
   });
 
-  it('is slowed down too where it has no pace of its own', async () => {
+  test('is slowed down too where it has no pace of its own', async () => {
     const { rig, at } = rigOf();
     const rollback = { reloadCmd: 'reload', rollbackOnReloadFailure: true };
     void rig.start(resource('x', rollback));
@@ -74,7 +74,7 @@ describe('a reload that triggers itself', () => {
     await rig.renderer.shutdown();
   });
 
-  it.each([0, 1000])(
+  test.each([0, 1000])(
     'is not what constant changes are, however often one comes while it runs (every %i ms at most)',
     async (minReloadIntervalMs) => {
       const { rig, at, writes } = rigOf();

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { SPEC } from '../support/simulated-service.js';
 
@@ -12,7 +12,7 @@ async function started(options: ConstructorParameters<typeof Rig>[0] = {}): Prom
 }
 
 describe('changes that come sooner than min_reload_interval after a reload', () => {
-  it('wait before the swap, and are merged; callers wait with them', async () => {
+  test('wait before the swap, and are merged; callers wait with them', async () => {
     const rig = await started();
     const first = await rig.put({ '/a': '2' });
     let isAnswered = false;
@@ -34,7 +34,7 @@ describe('changes that come sooner than min_reload_interval after a reload', () 
     expect(cause).toMatchObject({ count: 2, keys: [{ key: '/a' }, { key: '/a' }] });
   });
 
-  it('wait after a restart as well, but not in a run that has no later reconcile', async () => {
+  test('wait after a restart as well, but not in a run that has no later reconcile', async () => {
     const rig = await started();
     await rig.renderer.shutdown();
     rig.source.put({ '/a': '2' });
@@ -45,7 +45,7 @@ describe('changes that come sooner than min_reload_interval after a reload', () 
     expect(again.out('x')).toBe('2');
   });
 
-  it('are applied immediately if the service needs no reload for them, and that counts as none', async () => {
+  test('are applied immediately if the service needs no reload for them, and that counts as none', async () => {
     const rig = await started();
     const { service } = rig;
     service.needsReload = async (files) =>

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { eachReadFailing } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -18,7 +18,7 @@ async function withIgnoredChange(): Promise<Rig> {
   return rig;
 }
 
-it('a file that is not in effect stays, fails alone, and isn’t reloaded again and again', async () => {
+test('a file that is not in effect stays, fails alone, and isn’t reloaded again and again', async () => {
   const rig = await withIgnoredChange();
   const { reloads } = rig.service;
   await rig.advance(3_600_000);
@@ -27,7 +27,7 @@ it('a file that is not in effect stays, fails alone, and isn’t reloaded again 
   expect(rig.log.filter((line) => line.includes('not in effect: web: the port is still 80'))).toHaveLength(1);
 });
 
-it('it is up to date once the service has been restarted', async () => {
+test('it is up to date once the service has been restarted', async () => {
   const rig = await withIgnoredChange();
   rig.service.restart();
   await rig.renderer.checkHealth();
@@ -35,13 +35,13 @@ it('it is up to date once the service has been restarted', async () => {
   expect(rig.log.join('\n')).toContain('/out/x is now in effect');
 });
 
-it('it is up to date after a change that is in effect', async () => {
+test('it is up to date after a change that is in effect', async () => {
   const rig = await withIgnoredChange();
   await rig.put({ '/a': '1' });
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
 });
 
-it('no runtime update starts from it', async () => {
+test('no runtime update starts from it', async () => {
   const rig = await withIgnoredChange();
   rig.service.status = 'runs';
   rig.service.needsReload = async ([file]) => file?.isBeforeAssumed === true;
@@ -50,7 +50,7 @@ it('no runtime update starts from it', async () => {
   expect(rig.service.reloads).toBe(reloads + 1);
 });
 
-it('a retry gives it to the service again', async () => {
+test('a retry gives it to the service again', async () => {
   const rig = await withIgnoredChange();
   rig.service.status = 'runs';
   expect(rig.renderer.controls.retry(undefined)).toEqual(['/out/x']);
@@ -58,7 +58,7 @@ it('a retry gives it to the service again', async () => {
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
 });
 
-it('a removed file is listed until its removal is in effect', async () => {
+test('a removed file is listed until its removal is in effect', async () => {
   const rig = new Rig({ source: sourceOf({ '/sites/a/port': '1', '/sites/b/port': '1' }) });
   const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
   await rig.template('web', '#ITEM').start(resource('web', { ...WEB, dest: '/out/{{name}}', forEach }));
@@ -72,7 +72,7 @@ it('a removed file is listed until its removal is in effect', async () => {
   expect(listed()).toEqual(['/out/a']);
 });
 
-it('an edited file is forgotten with its item, even if it was not in effect', async () => {
+test('an edited file is forgotten with its item, even if it was not in effect', async () => {
   const rig = new Rig({ source: sourceOf({ '/s/a/port': '1', '/s/b/port': '1' }) });
   const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
   await rig.template('web', '~port').start(resource('web', { ...WEB, dest: '/out/{{name}}', forEach }));
@@ -84,7 +84,7 @@ it('an edited file is forgotten with its item, even if it was not in effect', as
   expect([rig.out('b'), rig.statuses().map(({ dest }) => dest)]).toEqual(['by hand', ['/out/a']]);
 });
 
-it('each one-shot run fails until the service has been restarted', async () => {
+test('each one-shot run fails until the service has been restarted', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
     .template('x', '$/a')
     .template('y', '$/b');
@@ -98,7 +98,7 @@ it('each one-shot run fails until the service has been restarted', async () => {
   expect(await isOk()).toBe(true);
 });
 
-it('it doesn’t pass for a removed file if it can’t be read just before a reload', async () => {
+test('it doesn’t pass for a removed file if it can’t be read just before a reload', async () => {
   const rig = await withIgnoredChange();
   const apply = rig.service.apply.bind(rig.service);
   rig.service.apply = async (change, signal) => {
@@ -118,7 +118,7 @@ it('it doesn’t pass for a removed file if it can’t be read just before a rel
   }
 });
 
-it('an unreadable file doesn’t pass for a removed one when its change is resumed after a crash', async () => {
+test('an unreadable file doesn’t pass for a removed one when its change is resumed after a crash', async () => {
   const first = await started();
   let crashed = first.files;
   first.service.during = () => {
@@ -136,7 +136,7 @@ it('an unreadable file doesn’t pass for a removed one when its change is resum
   }
 });
 
-it('a file that stays unreadable isn’t reloaded again and again', async () => {
+test('a file that stays unreadable isn’t reloaded again and again', async () => {
   const rig = await withIgnoredChange();
   const { reloads } = rig.service;
   let reads = 0;

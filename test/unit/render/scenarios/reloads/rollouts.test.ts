@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type {
@@ -50,7 +50,7 @@ async function started(slots: FakeSlots, options: ConstructorParameters<typeof R
   return rig;
 }
 
-it('a change that is undone while its host waits leaves no warning', async () => {
+test('a change that is undone while its host waits leaves no warning', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   slots.answer = WAIT;
@@ -61,7 +61,7 @@ it('a change that is undone while its host waits leaves no warning', async () =>
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date', waiting: '', warning: '' });
 });
 
-it('an unverified change stays in place, and halts the rollout', async () => {
+test('an unverified change stays in place, and halts the rollout', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   rig.service.status = 'shows nothing';
@@ -74,7 +74,7 @@ it('an unverified change stays in place, and halts the rollout', async () => {
   expect(slots.ended.slice(1)).toEqual(['passed']);
 });
 
-it.each([
+test.each([
   ['error in /out/y:1', [['/b'], ['/a', '/b']]],
   ['error', [['/a', '/b']]],
 ])('a batch that fails with "%s" advises the rollbacks %j', async (output, expected) => {
@@ -88,7 +88,7 @@ it.each([
   expect(outcome).toMatchObject({ undos: expected.map((keys) => ({ keys })) });
 });
 
-it('a change that is not in effect halts the rollout', async () => {
+test('a change that is not in effect halts the rollout', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   rig.service.status = 'needs a restart';
@@ -98,7 +98,7 @@ it('a change that is not in effect halts the rollout', async () => {
   ]);
 });
 
-it('a file that was blocked says that it waits for a slot, and no longer when it has it', async () => {
+test('a file that was blocked says that it waits for a slot, and no longer when it has it', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   slots.answer = {
@@ -119,7 +119,7 @@ it('a file that was blocked says that it waits for a slot, and no longer when it
   expect([during, rig.status('x').waiting]).toEqual(['is being rendered, checked or reloaded', '']);
 });
 
-it('a file that waits has the revision before its change, so nobody waits for it because of an earlier one', async () => {
+test('a file that waits has the revision before its change, so nobody waits for it because of an earlier one', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   const earlier = await rig.put({ '/b': '2' });
@@ -129,7 +129,7 @@ it('a file that waits has the revision before its change, so nobody waits for it
   expect(rig.status('x').appliedRevision).toBe(earlier);
 });
 
-it.each([
+test.each([
   ['waits until its keys are quiet (wait)', { wait: { minMs: 1_000, maxMs: 5_000 } }],
   ['waits for min_reload_interval', { reloadCmd: 'reload', minReloadIntervalMs: 60_000 }],
   ['waits for min_reload_interval', { service: SPEC, minReloadIntervalMs: 60_000 }],
@@ -144,7 +144,7 @@ it.each([
   });
 });
 
-it('a file that was rejected before doesn’t halt the rollout of another one', async () => {
+test('a file that was rejected before doesn’t halt the rollout of another one', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   await rig.put({ '/b': 'bad' });
@@ -155,7 +155,7 @@ it('a file that was rejected before doesn’t halt the rollout of another one', 
   expect(slots.ended.slice(1)).toEqual(['passed']);
 });
 
-it('confetd ends while it has a slot: it remains this host’s slot, and the next start says how it has ended', async () => {
+test('confetd ends while it has a slot: it remains this host’s slot, and the next start says how it has ended', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   let begun = (): void => {};
@@ -178,7 +178,7 @@ it('confetd ends while it has a slot: it remains this host’s slot, and the nex
   expect(slots.ended).toEqual([expect.stringContaining('/out/x: ')]);
 });
 
-it('confetd ends while it has a slot, and the service rejects the file before there are keys again', async () => {
+test('confetd ends while it has a slot, and the service rejects the file before there are keys again', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   rig.files.fail = (step) => {
@@ -195,7 +195,7 @@ it('confetd ends while it has a slot, and the service rejects the file before th
   expect(slots.ended).toEqual([expect.stringContaining('/out/x: ')]);
 });
 
-it('a further file of a service that is in use waits as well', async () => {
+test('a further file of a service that is in use waits as well', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   expect(slots.asked).toMatchObject([{ isNew: true, isInUse: false }]);
@@ -210,7 +210,7 @@ it('a further file of a service that is in use waits as well', async () => {
   expect(rig.out('z')).toBe('1');
 });
 
-it('confetd stops without an answer from the other hosts', async () => {
+test('confetd stops without an answer from the other hosts', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   const asked = new Promise<void>((resolve) => {
@@ -225,7 +225,7 @@ it('confetd stops without an answer from the other hosts', async () => {
   expect(rig.out('x')).toBe('1');
 });
 
-it('a host that hung while it had a slot leaves its files as they are, and asks again', async () => {
+test('a host that hung while it had a slot leaves its files as they are, and asks again', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   const ask = slots.acquire.bind(slots);
@@ -243,7 +243,7 @@ it('a host that hung while it had a slot leaves its files as they are, and asks 
   expect(slots.ended).toEqual(['unchanged', 'passed']);
 });
 
-it('after a restart, a pending change has the revision of its key', async () => {
+test('after a restart, a pending change has the revision of its key', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   await rig.renderer.shutdown();
@@ -256,7 +256,7 @@ it('after a restart, a pending change has the revision of its key', async () => 
   expect(slots.asked.at(-1)).toMatchObject({ revision, observedRevision: revision + 1 });
 });
 
-it('a change that arrives after the files were made hasn’t been seen', async () => {
+test('a change that arrives after the files were made hasn’t been seen', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   const other = (): void => {
@@ -272,7 +272,7 @@ it('a change that arrives after the files were made hasn’t been seen', async (
   expect(slots.asked.at(-1)).toMatchObject({ revision, observedRevision: revision });
 });
 
-it('a host that is notified of a free slot asks for it immediately', async () => {
+test('a host that is notified of a free slot asks for it immediately', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   slots.answer = { ...WAIT, retryMs: 60_000 };
@@ -286,7 +286,7 @@ it('a host that is notified of a free slot asks for it immediately', async () =>
   expect(rig.out('x')).toBe('2');
 });
 
-it('a notification that arrives before the denial has been recorded isn’t lost', async () => {
+test('a notification that arrives before the denial has been recorded isn’t lost', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   const ask = slots.acquire.bind(slots);
@@ -299,7 +299,7 @@ it('a notification that arrives before the denial has been recorded isn’t lost
   expect(rig.out('x')).toBe('2');
 });
 
-it('says which keys the files are made from, and since when it knows their changes', async () => {
+test('says which keys the files are made from, and since when it knows their changes', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   const since = rig.source.revision;
@@ -316,7 +316,7 @@ it('says which keys the files are made from, and since when it knows their chang
   expect(slots.asked.at(-1)).toMatchObject({ hasKeyChange: false });
 });
 
-it('a change that fails halts the rollout, even though it is then tried with a file that has failed before', async () => {
+test('a change that fails halts the rollout, even though it is then tried with a file that has failed before', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   await rig.put({ '/a': 'bad' });
@@ -327,7 +327,7 @@ it('a change that fails halts the rollout, even though it is then tried with a f
   expect(slots.ended.slice(1)).toEqual([expect.stringContaining('/out/y: web rejected')]);
 });
 
-it('the renderer is ready although a file waits for its slot', async () => {
+test('the renderer is ready although a file waits for its slot', async () => {
   const slots = new FakeSlots();
   const { source, service, files } = await started(slots);
   slots.answer = WAIT;
@@ -340,7 +340,7 @@ it('the renderer is ready although a file waits for its slot', async () => {
 });
 
 // The store counts its keys too. If the numbers differ, a host waits forever, or replaces a rollout that was halted.
-it('a request counts the keys of the store, not those of other layers', async () => {
+test('a request counts the keys of the store, not those of other layers', async () => {
   const defaults = Object.assign(sourceOf({ '/a': '0', '/c': '0' }), { origin: 'file:a' });
   const store = sourceOf({ '/a': '1', '/b': '1' });
   const source = Object.assign(new LayeredSource([defaults, store], store), {
@@ -358,7 +358,7 @@ it('a request counts the keys of the store, not those of other layers', async ()
   expect(slots.asked.at(-1)).toMatchObject({ keyCount: 2 });
 });
 
-it('a request counts a key that is stored with and without the leading slash twice', async () => {
+test('a request counts a key that is stored with and without the leading slash twice', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   await rig.put({ '/a': '2', a: '3' });

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { WEB } from '../support/service-pair.js';
 
@@ -9,7 +9,7 @@ function start(settings: Parameters<typeof resource>[1]): Promise<Rig> {
   return rig.template('x', '$/a').start(resource('x', settings));
 }
 
-it.each([
+test.each([
   ['script', ['change x=1']],
   ['fragment', []],
 ])('after a %s has failed its verification, the reloads are %j', async (role, reloads) => {
@@ -20,7 +20,7 @@ it.each([
   expect(rig.service.applied.slice(1)).toEqual(reloads);
 });
 
-it('a service isn’t reloaded for a restored script until its files pass their verification', async () => {
+test('a service isn’t reloaded for a restored script until its files pass their verification', async () => {
   const rig = await start({ ...SCRIPT, verifyCmd: 'verify' });
   rig.onRun = () => 1;
   await rig.put({ '/a': '2' });
@@ -32,7 +32,7 @@ it('a service isn’t reloaded for a restored script until its files pass their 
   expect([rig.service.applied.slice(1), rig.status('x').state]).toEqual([['change x=1'], 'up_to_date']);
 });
 
-it('a script is unverified until conf.d gives it a check', async () => {
+test('a script is unverified until conf.d gives it a check', async () => {
   const rig = await start(SCRIPT);
   const { warnings } = await rig.wait(await rig.put({ '/a': '2' }), 1);
   expect(warnings).toEqual([expect.stringContaining("doesn't compile this script")]);

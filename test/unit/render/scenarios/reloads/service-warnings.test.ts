@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { WarningSource } from '../../../../../src/render/service/types.js';
 import { started } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -30,7 +30,7 @@ async function warningService(hasBeenSeen = true) {
 }
 
 describe('the warnings of a service', () => {
-  it('are reported once, whether they come from the check, the reload or both, and cost no parse', async () => {
+  test('are reported once, whether they come from the check, the reload or both, and cost no parse', async () => {
     const { rig, warningsOf } = await warningService();
     expect(await warningsOf({ '/a': 'odd' })).toEqual(['/out/x: web warns: odd']);
     await rig.advance(60_000);
@@ -44,7 +44,7 @@ describe('the warnings of a service', () => {
     expect(rig.commands).toEqual([CHECK, CHECK, CHECK]);
   });
 
-  it("are checked once more after somebody else's reload, and end with their cause", async () => {
+  test("are checked once more after somebody else's reload, and end with their cause", async () => {
     const { rig, warningsOf } = await warningService();
     const shown = () => rig.renderer.status().resources[0]?.status?.warnings;
     await warningsOf({ '/a': 'odd' });
@@ -56,7 +56,7 @@ describe('the warnings of a service', () => {
     expect(shown()).toEqual([]);
   });
 
-  it.each(['odd', 'late'])(
+  test.each(['odd', 'late'])(
     'are reported again for the same value, and for another one that causes them: %s',
     async (value) => {
       const { warningsOf } = await warningService();
@@ -67,14 +67,14 @@ describe('the warnings of a service', () => {
     },
   );
 
-  it('of the first reload that confetd sees are blamed on no change, then or later', async () => {
+  test('of the first reload that confetd sees are blamed on no change, then or later', async () => {
     const { rig, warningsOf } = await warningService(false);
     expect(await warningsOf({ '/a': 'late' })).toEqual([]);
     await rig.advance(60_000);
     expect(await warningsOf({ '/a': 'late 2' })).toEqual([]);
   });
 
-  it('are not new because they were beyond the end of a long log before', async () => {
+  test('are not new because they were beyond the end of a long log before', async () => {
     const { rig, warningsOf } = await warningService(false);
     const activate = rig.service.activate.bind(rig.service);
     vi.spyOn(rig.service, 'activate').mockImplementationOnce(async (...args) => ({
@@ -86,7 +86,7 @@ describe('the warnings of a service', () => {
     expect(await warningsOf({ '/a': 'late' })).toEqual([]);
   });
 
-  it('of a change that is rolled back are dropped', async () => {
+  test('of a change that is rolled back are dropped', async () => {
     const { rig } = await warningService();
     await rig.put({ '/a': 'odd bad' });
     expect(rig.renderer.status().resources[0]?.status?.warnings).toEqual([]);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ServiceStatus_Result, ServiceStep_Kind } from '../../../../../src/proto/generated/render.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type { RenderOptions } from '../../../../../src/render/model/options.js';
@@ -8,7 +8,7 @@ import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
 
 describe('a service', () => {
-  it('takes all files of a reconcile at once, and is then in use', async () => {
+  test('takes all files of a reconcile at once, and is then in use', async () => {
     const rig = await started();
     await rig.put({ '/a': '2', '/b': '2' });
     expect(rig.service.applied).toEqual(['change x=1 y=1', 'change x=2 y=2']);
@@ -17,7 +17,7 @@ describe('a service', () => {
     expect(rig.commands).toEqual([]);
   });
 
-  it('that rejects a change gets the previous files back, and says why', async () => {
+  test('that rejects a change gets the previous files back, and says why', async () => {
     const rig = await started();
     const revision = await rig.put({ '/a': 'bad', '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
@@ -46,7 +46,7 @@ describe('a service', () => {
     expect([errors.length, files, timedOut]).toEqual([2, [], false]);
   });
 
-  it('that is stopped is a warning for those who wait for its file', async () => {
+  test('that is stopped is a warning for those who wait for its file', async () => {
     const rig = await started();
     rig.service.status = 'is stopped';
     expect(await rig.wait(await rig.put({ '/a': '2' }), 1)).toMatchObject({
@@ -56,7 +56,7 @@ describe('a service', () => {
     expect((await rig.wait(await rig.put({ '/other': '2' }), 1)).warnings).toEqual([]);
   });
 
-  it('must answer the probes of the files that have changed, and all for a file that has none', async () => {
+  test('must answer the probes of the files that have changed, and all for a file that has none', async () => {
     const probeOf = (http: string): Partial<Resource> => ({
       ...WEB,
       probe: { http, tcp: undefined, command: undefined, timeoutMs: 1 },
@@ -76,7 +76,7 @@ describe('a service', () => {
     expect(await probedAfter({ '/c': '2' })).toEqual(['x', 'y']);
   });
 
-  it('is not reloaded with the previous files if it was never notified of the new ones', async () => {
+  test('is not reloaded with the previous files if it was never notified of the new ones', async () => {
     const rig = await started();
     const { service } = rig;
     service.apply = async () => {
@@ -97,7 +97,7 @@ describe('a service', () => {
 });
 
 describe('an obstacle', () => {
-  it('leaves the file alone until it is gone, and lets other files through', async () => {
+  test('leaves the file alone until it is gone, and lets other files through', async () => {
     const rig = await started();
     rig.service.obstacleIn = (content) => (content === ':80' ? 'port 80 belongs to apache2' : undefined);
     await rig.put({ '/a': ':80', '/b': '2' });
@@ -112,7 +112,7 @@ describe('an obstacle', () => {
     expect(both(rig)).toEqual([':80', '2']);
   });
 
-  it('blocks the whole [[group]] of the file, but no other file once the group is removed', async () => {
+  test('blocks the whole [[group]] of the file, but no other file once the group is removed', async () => {
     const rig = await started({}, { groupName: 'g' });
     rig.service.obstacleIn = (content) => (content === ':80' ? 'port 80 belongs to apache2' : undefined);
     await rig.put({ '/a': ':80', '/b': '2' });
@@ -125,7 +125,7 @@ describe('an obstacle', () => {
 });
 
 describe('a service that is stopped, or shows nothing', () => {
-  it.each([
+  test.each([
     ['is stopped', 'it was stopped'],
     ['shows nothing', 'nothing to see'],
   ] as const)('%s: the file is in place, with a warning', async (status, reason) => {
@@ -156,7 +156,7 @@ describe('a run that only renders once', () => {
     ];
   }
 
-  it('restores what the service rejects, and fails; it tries the same contents each time', async () => {
+  test('restores what the service rejects, and fails; it tries the same contents each time', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'bad', '/b': '1' }) });
     rig.template('x', '$/a').template('y', '$/b').files.put('/out/x', 'old');
     const why = firstLineOf(rejectedBy('web', 'no new workers'));
@@ -169,7 +169,7 @@ describe('a run that only renders once', () => {
     expect(rig.log.join()).toContain('web: it was stopped');
   });
 
-  it('asks nothing of the service with sync-only', async () => {
+  test('asks nothing of the service with sync-only', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
       .template('x', '$/a')
       .template('y', '$/b');
@@ -179,7 +179,7 @@ describe('a run that only renders once', () => {
 });
 
 describe('a reload of a service that the end of confetd interrupts', () => {
-  it('is repeated at the next start; after that the previous files come back, and it waits for a change', async () => {
+  test('is repeated at the next start; after that the previous files come back, and it waits for a change', async () => {
     let rig = await started();
     const { source, service } = rig;
     await rig.renderer.shutdown();
@@ -210,7 +210,7 @@ describe('a reload of a service that the end of confetd interrupts', () => {
 });
 
 describe('a service that was taking a file when confetd was killed', () => {
-  it('has to prove it at the next start, even if the source can’t be reached', async () => {
+  test('has to prove it at the next start, even if the source can’t be reached', async () => {
     const rig = await started();
     const { source, service } = rig;
     const resumed: (boolean | undefined)[] = [];

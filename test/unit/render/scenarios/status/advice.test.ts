@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 function adviceOf(rig: Rig): string {
@@ -6,7 +6,7 @@ function adviceOf(rig: Rig): string {
   return steps.map(({ text }) => text).join('\n');
 }
 
-it('the other changes of a file are said to wait only once the file exists', async () => {
+test('the other changes of a file are said to wait only once the file exists', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a $/b');
   await rig.start(resource('x'));
   expect(rig.status('x').state).toBe('failed');
@@ -16,7 +16,7 @@ it('the other changes of a file are said to wait only once the file exists', asy
   expect(adviceOf(rig)).toContain('other changes');
 });
 
-it('an edit by hand is overwritten within the time that its status names', async () => {
+test('an edit by hand is overwritten within the time that its status names', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 300_000 }).template('x', '$/a');
   await rig.start(resource('x'));
   rig.files.put('/out/x', 'by hand');
@@ -27,7 +27,7 @@ it('an edit by hand is overwritten within the time that its status names', async
   expect(rig.out('x')).toBe('1');
 });
 
-it('an edit of a paused file is not said to be overwritten', async () => {
+test('an edit of a paused file is not said to be overwritten', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 300_000 }).template('x', '$/a');
   await rig.start(resource('x'));
   await rig.renderer.controls.pause('/out/x', 0);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildReport } from '../../../../../src/fleet/hosts/report.js';
 import {
   Exit_Type,
@@ -23,7 +23,7 @@ async function withFailingCommands(settings: Partial<Resource>): Promise<Rig> {
 const EXIT_3 = { exit: { type: Exit_Type.EXITED, code: 3 }, output: 'no' };
 
 describe('the status, the last reconcile and a caller who waits get the same reason', () => {
-  it.each<[string, Partial<Resource>, string | null, State, object]>([
+  test.each<[string, Partial<Resource>, string | null, State, object]>([
     ['check_cmd', { checkCmd: 'check' }, '2', State.FAILED, { code: 'CheckFailed', ...EXIT_3 }],
     [
       'verify_cmd',
@@ -60,7 +60,7 @@ describe('the status, the last reconcile and a caller who waits get the same rea
   });
 });
 
-it('a file whose reload has failed is failed, not pending, until a retry succeeds', async () => {
+test('a file whose reload has failed is failed, not pending, until a retry succeeds', async () => {
   const rig = await withFailingCommands({ reloadCmd: 'reload' });
   await rig.put({ '/a': '2' });
   const { status, reloadDue } = rig.status('x');
@@ -76,7 +76,7 @@ it('a file whose reload has failed is failed, not pending, until a retry succeed
   expect(rig.status('x').status).toMatchObject({ state: State.UP_TO_DATE, reason: undefined, retryAt: 0 });
 });
 
-it('a failed file is reported as pending while it tries a newer change, but not during a retry', async () => {
+test('a failed file is reported as pending while it tries a newer change, but not during a retry', async () => {
   const rig = await withFailingCommands({ checkCmd: 'check' });
   await rig.put({ '/a': '2' });
   const reported = () => buildReport(rig.renderer.status()).summary.state;
@@ -88,7 +88,7 @@ it('a failed file is reported as pending while it tries a newer change, but not 
   expect([duringChecks, reported()]).toEqual([['pending'], 'failed']);
 });
 
-it('a file that an operator retries is announced as pending', async () => {
+test('a file that an operator retries is announced as pending', async () => {
   const rig = await withFailingCommands({ checkCmd: 'check' });
   await rig.put({ '/a': '2' });
   rig.events.length = 0;
@@ -97,7 +97,7 @@ it('a file that an operator retries is announced as pending', async () => {
   await rig.renderer.idle();
 });
 
-it('a paused file says until when, and which pause it is', async () => {
+test('a paused file says until when, and which pause it is', async () => {
   const rig = await withFailingCommands({});
   const until = rig.clock.wallMs() + 5_000;
   await rig.renderer.controls.pause(undefined, 5_000);
@@ -108,7 +108,7 @@ it('a paused file says until when, and which pause it is', async () => {
   });
 });
 
-it('a file that its group blocks names the other file and its reason', async () => {
+test('a file that its group blocks names the other file and its reason', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
     .template('x', '$/a')
     .template('y', '$/b');
@@ -120,7 +120,7 @@ it('a file that its group blocks names the other file and its reason', async () 
   });
 });
 
-it('a file that its service rejects says that it was rolled back', async () => {
+test('a file that its service rejects says that it was rolled back', async () => {
   const rig = await started();
   await rig.put({ '/a': 'bad' });
   expect(rig.status('x').status).toMatchObject({
@@ -135,7 +135,7 @@ it('a file that its service rejects says that it was rolled back', async () => {
   });
 });
 
-it('a change without proof is up to date with a warning, until one is proved', async () => {
+test('a change without proof is up to date with a warning, until one is proved', async () => {
   const rig = await started();
   rig.service.status = 'shows nothing';
   const revision = await rig.put({ '/a': '2' });

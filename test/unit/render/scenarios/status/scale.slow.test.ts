@@ -1,6 +1,6 @@
 import { Session } from 'node:inspector/promises';
 import { resolve } from 'node:path';
-import { expect, it, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { MAX_ITEMS } from '../../../../../src/render/desired/definitions/expansion.js';
 import type { Template } from '../../../../../src/render/template/types.js';
@@ -57,7 +57,7 @@ async function callsWith(items: number, more: Partial<Resource>): Promise<number
   });
 }
 
-it.each([
+test.each([
   ['one reload command', { reloadCmd: 'reload' }],
   ['no reload command', {}],
 ])(
@@ -92,14 +92,14 @@ async function costOfWaits(items: number, more: Partial<Resource>) {
   return { calls, operations: [rig.files.steps - steps, ...operations.map(({ mock }) => mock.calls.length)] };
 }
 
-it('a wait makes as many file operations beside 5,000 files as beside 100, and hardly more calls', async () => {
+test('a wait makes as many file operations beside 5,000 files as beside 100, and hardly more calls', async () => {
   const more = { reloadCmd: 'reload' };
   const [few, many] = [await costOfWaits(100, more), await costOfWaits(5_000, more)];
   expect(many.operations).toEqual(few.operations);
   expect(many.calls).toBeLessThan(few.calls + 2_500);
 });
 
-it('one item too many is reported once, and the other files still follow their keys', async () => {
+test('one item too many is reported once, and the other files still follow their keys', async () => {
   const rig = await start(MAX_ITEMS, { reloadCmd: 'reload' });
   const logged = rig.lines.length;
   const revision = await rig.put({ '/sites/site/port': '1' });

@@ -1,10 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { FILES_STAY, SOURCE_LOST } from '../../../../support/messages.js';
 import { reloadFailed } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 describe('answers', () => {
-  it('waits until a revision is applied, and says what changed and how long it took', async () => {
+  test('waits until a revision is applied, and says what changed and how long it took', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     const waiting = rig.wait(2, 1000);
     rig.source.put({ '/a': '2' }, rig.clock.monotonicMs() - 5);
@@ -26,7 +26,7 @@ describe('answers', () => {
     expect((await rig.wait(2, 1000)).files).toEqual([{ dest: '/out/x', revision: 3, latencyMs: 5 }]);
   });
 
-  it('answers at once where nothing depends on the revision, and times out where it never comes', async () => {
+  test('answers at once where nothing depends on the revision, and times out where it never comes', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.put({ '/other': '1' });
     expect(await rig.wait(2, 1000)).toEqual({
@@ -47,7 +47,7 @@ describe('answers', () => {
     expect(await waiting).toMatchObject({ timedOut: true });
   });
 
-  it('waits for the reload too, and reports what failed', async () => {
+  test('waits for the reload too, and reports what failed', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a $/b');
     rig.onRun = () => 3;
     await rig.start(resource('x', { reloadCmd: 'reload' }), resource('y'));
@@ -62,7 +62,7 @@ describe('answers', () => {
     });
   });
 
-  it('reports once that everything has been tried, and sums up a restart', async () => {
+  test('reports once that everything has been tried, and sums up a restart', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }, 12) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x'), resource('y'));
     expect(rig.events.filter(({ type }) => type === 'ready')).toEqual([
@@ -76,7 +76,7 @@ describe('answers', () => {
     ]);
   });
 
-  it('shows a source that is lost and since when, keeps its files and what it has seen, and says when it is back', async () => {
+  test('shows a source that is lost and since when, keeps its files and what it has seen, and says when it is back', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.start(resource('x'));
     const { clock, renderer, source } = rig;
@@ -120,7 +120,7 @@ describe('answers', () => {
     ]);
   });
 
-  it('names the keys that caused a file, and shows the difference to who asks for it', async () => {
+  test('names the keys that caused a file, and shows the difference to who asks for it', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), options: { diffs: true } }).template('x', 'a $/a');
     await rig.start(resource('x'));
     await rig.put({ '/a': '2' });
@@ -134,7 +134,7 @@ describe('answers', () => {
   });
 });
 
-it("a good change that has failed together with somebody else's bad one is waited for until it is tried alone", async () => {
+test("a good change that has failed together with somebody else's bad one is waited for until it is tried alone", async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
     .template('x', '$/a')
     .template('y', '$/b');
@@ -151,7 +151,7 @@ it("a good change that has failed together with somebody else's bad one is waite
   ]);
 });
 
-it('a file that has failed on an earlier change fails no wait while its retry is evaluated', async () => {
+test('a file that has failed on an earlier change fails no wait while its retry is evaluated', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
     .template('x', '$/a')
     .template('y', '$/b');

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   type RenderWhyResponse,
   Status_State as State,
@@ -26,7 +26,7 @@ function withTemplate(
 }
 
 describe('what a file depends on', () => {
-  it('lists exact keys with the revisions of their last change, and those that do not exist', async () => {
+  test('lists exact keys with the revisions of their last change, and those that do not exist', async () => {
     const rig = new Rig({ source: sourceOf({ '/app/a': '1' }, 4) });
     withTemplate(rig, ({ keys }) => `${keys.get('/a')?.value} ${keys.get('/none')?.value}`);
     await rig.start(resource('x', { prefix: '/app', subtrees: ['/app'] }));
@@ -46,7 +46,7 @@ describe('what a file depends on', () => {
     expect((await ask(rig)).keys?.list[1]).toEqual({ key: '/app/none', exists: true, revision: 5 });
   });
 
-  it('counts what globs match, with the newest revision among it', async () => {
+  test('counts what globs match, with the newest revision among it', async () => {
     const rig = new Rig({ source: sourceOf({ '/app/w/a': '1', '/app/w/b': '2', '/other': '3' }, 7) });
     withTemplate(rig, ({ keys }) => String(keys.glob('/w/*').length + keys.glob('/none/*').length));
     await rig.start(resource('x', { prefix: '/app', subtrees: ['/app'] }));
@@ -62,14 +62,14 @@ describe('what a file depends on', () => {
     expect(newest).toMatchObject({ key: '/app/w/b', revision: 8 });
   });
 
-  it('counts the names in directories that were listed', async () => {
+  test('counts the names in directories that were listed', async () => {
     const rig = new Rig({ source: sourceOf({ '/s/web/a': '1', '/s/db/b': '2', '/s/leaf': '3' }) });
     withTemplate(rig, ({ keys }) => keys.lsdir('/s').join(' '));
     await rig.start(resource('x'));
     expect((await ask(rig)).directories).toEqual({ count: 1, list: [{ directory: '/s/', names: 3 }] });
   });
 
-  it('shows a directory of Handlebars’ data as a directory, and not as a missing key', async () => {
+  test('shows a directory of Handlebars’ data as a directory, and not as a missing key', async () => {
     const rig = new Rig({ source: sourceOf({ '/a/b/c': '1', '/tls/key': '2' }) });
     const template = await compile('{{default 80 a.b.port}}{{#if tls}}s{{/if}}');
     withTemplate(rig, (context) => template.render(context).text);
@@ -80,7 +80,7 @@ describe('what a file depends on', () => {
     });
   });
 
-  it('names variables without their values, and lookups with their outcome', async () => {
+  test('names variables without their values, and lookups with their outcome', async () => {
     const rig = new Rig({ source: sourceOf({}) });
     rig.resolve = (lookup) =>
       lookup.type === 'file' ? Promise.resolve('secret') : Promise.reject(new Error('no such server'));
@@ -109,7 +109,7 @@ describe('what a file depends on', () => {
     expect(JSON.stringify(others)).not.toContain('secret');
   });
 
-  it('names the template with its partials, and where the resource is declared', async () => {
+  test('names the template with its partials, and where the resource is declared', async () => {
     const rig = new Rig({ source: sourceOf({}) });
     withTemplate(rig, () => 'text', ['/c/templates/x.hbs', '/c/templates/parts/p.hbs']);
     await rig.start(resource('x'));
@@ -120,7 +120,7 @@ describe('what a file depends on', () => {
     });
   });
 
-  it('of 100,000 keys lists as many as were asked for, counts all, and knows the newest of all', async () => {
+  test('of 100,000 keys lists as many as were asked for, counts all, and knows the newest of all', async () => {
     const rig = new Rig();
     const names = Array.from({ length: 100_000 }, (_, at) => `/k/${String(at).padStart(6, '0')}`);
     for (const name of names) rig.source.keys.set(name, 'v');
@@ -133,7 +133,7 @@ describe('what a file depends on', () => {
     expect(newest).toMatchObject({ key: '/k/099999', revision: 1 });
   });
 
-  it('keeps an answer of long names within a message', async () => {
+  test('keeps an answer of long names within a message', async () => {
     const rig = new Rig({ source: sourceOf({}) });
     const long = (at: number): string => `/${String(at).padStart(200_000, 'x')}`;
     withTemplate(rig, ({ keys }) =>
@@ -147,7 +147,7 @@ describe('what a file depends on', () => {
 });
 
 describe('what caused the last render', () => {
-  it('no change, after a start', async () => {
+  test('no change, after a start', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     const answer = await ask(rig);
     expect(answer.cause).toBeUndefined();
@@ -156,7 +156,7 @@ describe('what caused the last render', () => {
     ]);
   });
 
-  it('a put or a delete of a key that it reads, with revision and time; not one that it does not read', async () => {
+  test('a put or a delete of a key that it reads, with revision and time; not one that it does not read', async () => {
     const rig = await new Rig({ source: sourceOf({ '/w/a': '1', '/w/b': '2' }) })
       .template('x', '*/w/*')
       .start(resource('x'));
@@ -184,7 +184,7 @@ describe('what caused the last render', () => {
     expect(caused).toMatchObject({ startedBy: Trigger.CHANGE, written: true, revision: 3 });
   });
 
-  it('with the difference that it made, or would have made', async () => {
+  test('with the difference that it made, or would have made', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
     withTemplate(rig, ({ keys }) => `${'same\n'.repeat(9)}${keys.get('/a')?.value}\n`);
     await rig.start(resource('x', { checkCmd: 'check' }));
@@ -199,7 +199,7 @@ describe('what caused the last render', () => {
     expect(await ask(rig)).toMatchObject({ diff: expect.stringContaining('-2\n+3\n') });
   });
 
-  it('of a file that may contain secrets of the host is marked', async () => {
+  test('of a file that may contain secrets of the host is marked', async () => {
     const rig = new Rig({ source: sourceOf({}) });
     withTemplate(rig, ({ env }) => String(env.PASSWORD));
     await rig.start(resource('x'));
@@ -209,7 +209,7 @@ describe('what caused the last render', () => {
     expect(await ask(closed)).toMatchObject({ sensitive: true, diff: '' });
   });
 
-  it('of a storm the newest few keys, and how many there were', async () => {
+  test('of a storm the newest few keys, and how many there were', async () => {
     const rig = await new Rig({ source: sourceOf({ '/w/a': '1' }) })
       .template('x', '*/w/*')
       .start(resource('x', { wait: { minMs: 100, maxMs: 1000 } }));
@@ -221,7 +221,7 @@ describe('what caused the last render', () => {
     expect(cause?.keys.map(({ key }) => key)).toEqual(Array.from({ length: 10 }, (_, at) => `/w/${49 - at}`));
   });
 
-  it('keeps the change in sight while reconciles find nothing, and folds them into one line', async () => {
+  test('keeps the change in sight while reconciles find nothing, and folds them into one line', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.put({ '/a': '2' });
     for (let times = 0; times < 20; times++) await rig.renderer.resync();
@@ -235,7 +235,7 @@ describe('what caused the last render', () => {
     ]);
   });
 
-  it('shows the retry that succeeded as what became of the change', async () => {
+  test('shows the retry that succeeded as what became of the change', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
       .template('x', '$/a')
       .start(resource('x', { checkCmd: 'check' }));
@@ -260,14 +260,14 @@ describe('what caused the last render', () => {
     });
   });
 
-  it('names a pause as the cause of the reconcile that it makes', async () => {
+  test('names a pause as the cause of the reconcile that it makes', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.renderer.controls.pause('/out/x', 0);
     await rig.renderer.idle();
     expect((await ask(rig)).reconciles[0]).toMatchObject({ startedBy: Trigger.PAUSE, state: State.PAUSED });
   });
 
-  it('a changed template, a resumption, and an acceptance are told apart', async () => {
+  test('a changed template, a resumption, and an acceptance are told apart', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     rig.template('x', 'v2 $/a');
     await rig.configure(resource('x'));
@@ -288,7 +288,7 @@ describe('what caused the last render', () => {
     );
   });
 
-  it('names the change with which a file began to fail, also after a restart', async () => {
+  test('names the change with which a file began to fail, also after a restart', async () => {
     const x = resource('x', { checkCmd: 'check' });
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) }).template('x', '$/a $/b');
     rig.onRun = () => (rig.source.keys.get('/a') === 'bad' ? 1 : 0);
@@ -302,7 +302,7 @@ describe('what caused the last render', () => {
     expect(again.status('x').cause?.keys).toMatchObject([{ key: '/a', revision: 2 }]);
   });
 
-  it('remembers how the verify command ended, also after a restart', async () => {
+  test('remembers how the verify command ended, also after a restart', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
       .template('x', '$/a')
       .start(resource('x', { verifyCmd: 'verify' }));
@@ -314,12 +314,12 @@ describe('what caused the last render', () => {
 });
 
 describe('which file', () => {
-  it('goes by the name of a resource too', async () => {
+  test('goes by the name of a resource too', async () => {
     const rig = await new Rig({ source: sourceOf({}) }).template('x', 'v').start(resource('x'));
     expect((await rig.renderer.why('/elsewhere', 'x', 1)).status?.dest).toBe('/out/x');
   });
 
-  it('names the candidates where none matches, and the files where a for_each has several', async () => {
+  test('names the candidates where none matches, and the files where a for_each has several', async () => {
     const rig = await new Rig({ source: sourceOf({}) }).template('x', 'v').start(resource('x'));
     await expect(rig.renderer.why('/out/y', 'y', 1)).rejects.toThrow(
       `${UNKNOWN_DEST} /out/y; there are: /out/x`,
@@ -339,7 +339,7 @@ describe('which file', () => {
 });
 
 describe('how long things took', () => {
-  it('is counted for renders, for latencies of changes, and for commands', async () => {
+  test('is counted for renders, for latencies of changes, and for commands', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
       .template('x', '$/a')
       .start(resource('x', { checkCmd: 'check', verifyCmd: 'verify', reloadCmd: 'reload' }));

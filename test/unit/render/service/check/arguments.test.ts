@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { selectArguments } from '../../../../../src/render/service/check/arguments.js';
 
 const FILES = ['-f /etc/lb/lb.cfg'];
 
-it.each([
+test.each([
   [
     ['-p', '-g'],
     'nginx: master process nginx -g daemon on; master_process on; -c a -p/srv',

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import type { ProcessStart } from '../../../../../src/render/service/os/operating-system.js';
 import { host, newHost, services, setSpec, spec, web } from '../service-fixture.js';
 
@@ -28,7 +28,7 @@ describe('with a unit', () => {
   }
   const FILE = 'EnvironmentFiles=/etc/default/web (ignore_errors=no)';
 
-  it('has its account, variables, directory and arguments', async () => {
+  test('has its account, variables, directory and arguments', async () => {
     host.groups.set('keys', 200);
     host.texts.set('/etc/default/web', 'B=file');
     unitWith(
@@ -51,7 +51,7 @@ describe('with a unit', () => {
     });
   });
 
-  it('asks systemd once for the checks of a change, and again for the next one', async () => {
+  test('asks systemd once for the checks of a change, and again for the next one', async () => {
     const run = unitWith();
     await Promise.all([contextFor(), contextFor()]);
     await contextFor('www');
@@ -61,7 +61,7 @@ describe('with a unit', () => {
     expect(run).toHaveBeenCalledTimes(2);
   });
 
-  it.each([
+  test.each([
     [FILE, 'unit', "web.service needs the environment file /etc/default/web, which doesn't exist"],
     ['User=gone', 'unit', "web.service runs with the user gone, which doesn't exist"],
     ['User=www', 'gone', "the check has to run as the user gone, who doesn't exist"],
@@ -70,7 +70,7 @@ describe('with a unit', () => {
     await expect(contextFor(user)).rejects.toThrow(message);
   });
 
-  it('a check that runs as root gets nothing from the unit of another account', async () => {
+  test('a check that runs as root gets nothing from the unit of another account', async () => {
     unitWith('User=www', 'Environment=A=1 "OPTIONS=-p /srv"', 'WorkingDirectory=/var/www');
     expect(await contextFor('root')).toEqual({
       inheritsVariables: false,
@@ -81,7 +81,7 @@ describe('with a unit', () => {
     });
   });
 
-  it('a check that runs as root gets nothing from the environment file of another account', async () => {
+  test('a check that runs as root gets nothing from the environment file of another account', async () => {
     host.texts.set('/etc/default/web', 'A=1');
     host.owners.set('/etc/default/web', WWW.uid);
     unitWith(FILE);
@@ -89,7 +89,7 @@ describe('with a unit', () => {
     expect((await contextFor('www'))?.variables.A).toBe('1');
   });
 
-  it('keeps the account of a confetd that is not root', async () => {
+  test('keeps the account of a confetd that is not root', async () => {
     host.accounts.ownUid = 1000;
     unitWith('User=www', 'Environment=A=1');
     expect(await contextFor()).toMatchObject({ credentials: undefined, variables: { A: '1' } });
@@ -113,7 +113,7 @@ describe('without a unit', () => {
     Object.assign(web.main ?? {}, { start });
   }
 
-  it('has the account, variables, directory and arguments of the process', async () => {
+  test('has the account, variables, directory and arguments of the process', async () => {
     startedWith({});
     expect(await contextFor()).toEqual({
       credentials: { uid: 33, gid: 33, groups: [33], capabilities: [] },
@@ -125,7 +125,7 @@ describe('without a unit', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['unit', { hasChangedUser: true }],
     ['root', {}],
   ])(

@@ -1,7 +1,7 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { parseEnvironmentFile } from '../../../../../src/render/service/check/environment-file.js';
 
-it.each([
+test.each([
   ['A=1\n# B=2\n; C=3\n\n  D = two words  \nA=4', { A: '4', D: 'two words' }],
   ['A="-f /etc/a" \nB=\'$x \\n\'\nC="a\\"b\\$c\\d"', { A: '-f /etc/a', B: '$x \\n', C: 'a"b$c\\d' }],
   ['A="one\ntwo"\nB=one\\\ntwo\r\nC=', { A: 'one\ntwo', B: 'onetwo', C: '' }],

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { hideSecrets } from '../../../../../src/render/service/check/secrets.js';
 
 const SECRETS = {
@@ -9,7 +9,7 @@ const SECRETS = {
   DIR: '/etc/lb',
 };
 
-it.each([
+test.each([
   ["bad '1234', line 12345", "bad '${PIN}', line 12345"],
   ['xs3cr.t+(key)x', 'x${KEY}x'],
   ['/etc/lb/conf.d/a.cfg: password1', '/etc/lb/conf.d/a.cfg: ${OPTIONS}'],

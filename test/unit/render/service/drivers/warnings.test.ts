@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { readHaproxyWarnings } from '../../../../../src/render/service/drivers/haproxy/warnings.js';
 import { readNginxWarnings } from '../../../../../src/render/service/drivers/nginx/warnings.js';
 
 describe("nginx's warnings", () => {
   const conflict = 'conflicting server name "a" on 127.0.0.1:80, ignored';
 
-  it('are found in both formats, without other lines', () => {
+  test('are found in both formats, without other lines', () => {
     const output = `2026/12/29 15:30:01 [warn] 31556#31556: ${conflict}
 nginx: [warn] the "user" directive makes sense only if the master process runs with super-user privileges, ignored in /n.conf:1
 nginx: the configuration file /n.conf syntax is ok
@@ -16,7 +16,7 @@ nginx: [warn] duplicate MIME type "text/html" in /etc/n.conf:2`;
     ]);
   });
 
-  it('are the same in another line and directory, but not in another file or for another port', () => {
+  test('are the same in another line and directory, but not in another file or for another port', () => {
     const fingerprints = [
       'x in /etc/n.conf:2',
       'x in /tmp/copy/n.conf:7',
@@ -27,7 +27,7 @@ nginx: [warn] duplicate MIME type "text/html" in /etc/n.conf:2`;
     expect(fingerprints.map((one) => fingerprints.indexOf(one))).toEqual([0, 0, 2, 3, 4]);
   });
 
-  it('are only those of the master process at a reload', () => {
+  test('are only those of the master process at a reload', () => {
     const log = `2026/12/29 15:30:01 [warn] 7#7: ${conflict}
 2026/12/29 15:30:01 [warn] 8#8: *5 an upstream response is buffered to a temporary file`;
     expect(readNginxWarnings(log, 7)).toMatchObject([{ text: conflict }]);
@@ -42,19 +42,19 @@ describe("HAProxy's warnings", () => {
    | While not properly invalid, you will certainly encounter various problems
 Warnings were found.`;
 
-  it('are found with and without "config :"', () => {
+  test('are found with and without "config :"', () => {
     expect(readHaproxyWarnings(output(1, '/etc/h.cfg:9'))).toMatchObject([
       { text: `parsing [/etc/h.cfg:9] : ${rule}`, path: '/etc/h.cfg' },
       { text: "missing timeouts for frontend 'f'.", path: undefined },
     ]);
   });
 
-  it('are the same in another run, line and directory', () => {
+  test('are the same in another run, line and directory', () => {
     const fingerprints = (text: string) => readHaproxyWarnings(text).map(({ fingerprint }) => fingerprint);
     expect(fingerprints(output(1, '/etc/h.cfg:9'))).toEqual(fingerprints(output(2, 'h.cfg:12')));
   });
 
-  it('are only those about the configuration at a reload', () => {
+  test('are only those about the configuration at a reload', () => {
     const log = `[WARNING]  (5) : Server web/a is DOWN, reason: Layer4 connection problem
 [WARNING]  (4) : Former worker (3) exited with code 0 (Exit)
 [WARNING]  (5) : config : log format ignored for frontend 'f' since it has no log address.`;
@@ -62,7 +62,7 @@ Warnings were found.`;
   });
 });
 
-it.each([
+test.each([
   'Server web/a is DOWN, changed from server-state after a reload. 4 active and 1 backup servers left.',
   'Backup Server web/t is DOWN via web/a. 3 active and 1 backup servers left.',
   'Server web/e remains in forced drain mode.',
@@ -71,7 +71,7 @@ it.each([
   expect(readHaproxyWarnings(`[WARNING]  (7) : config : ${text}\n`)).toEqual([]);
 });
 
-it("a warning of HAProxy counts once at a reload, although the unit's check has logged it too", () => {
+test("a warning of HAProxy counts once at a reload, although the unit's check has logged it too", () => {
   const line = (pid: number) => `[WARNING]  (${pid}) : config : 'daemon' is not compatible with -Ws\n`;
   expect(readHaproxyWarnings(line(471) + line(53), 53)).toHaveLength(1);
 });

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { shownConflicts } from '../../../../support/activate.js';
 import { portUsedBy } from '../../../../support/messages.js';
 import { filesWith, host, newHost, services, setSpec, spec, web } from '../service-fixture.js';
@@ -20,25 +20,25 @@ describe('a stopped service', () => {
     host.texts.delete(spec.pidFile ?? '');
   });
 
-  it('gets no port that another program listens on', async () => {
+  test('gets no port that another program listens on', async () => {
     host.listen(host.start('other', { pid: 7 }), 9999);
     expect(await conflictsOf('listen 9999')).toEqual([portUsedBy(9999, 'other (process 7)')]);
   });
 
-  it('gets no address that the host lacks', async () => {
+  test('gets no address that the host lacks', async () => {
     expect(await conflictsOf('listen 10.9.9.9:80')).toEqual([
       expect.stringContaining('has the address 10.9.9.9'),
     ]);
   });
 
-  it('may be running in another container', async () => {
+  test('may be running in another container', async () => {
     host.isContained = true;
     host.hiddenListeners.push({ protocol: 'tcp', address: '0.0.0.0', port: 80, inode: 1 });
     expect(await conflictsOf('listen 10.9.9.9:80')).toEqual([]);
   });
 });
 
-it.each([
+test.each([
   ['listen 10.0.0.1:80', 0],
   ['listen ipv4@10.9.9.9:80', 1],
   ['listen "${ADDRESS}:80"', 1],

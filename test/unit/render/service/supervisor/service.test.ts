@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { withSupervisedCommand } from '../../../../../src/render/confdir/exec.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type { OperatingSystem } from '../../../../../src/render/service/os/operating-system.js';
@@ -60,13 +60,13 @@ async function supervised(settings: Partial<ExecSettings> = {}, y: Partial<Resou
 }
 
 describe('the supervised command as a service', () => {
-  it('gets its first files without a splay or a warning', async () => {
+  test('gets its first files without a splay or a warning', async () => {
     const { rig, loads } = await supervised({ splayMs: 60_000 });
     expect([rig.out('x'), loads]).toEqual(['1', []]);
     expect(rig.log.filter((line) => line.includes('supervised'))).toEqual([]);
   });
 
-  it('is restarted once for a transaction, and at most once a second', async () => {
+  test('is restarted once for a transaction, and at most once a second', async () => {
     const { rig, loads } = await supervised();
     await rig.put({ '/x': '2', '/y': '2' });
     await rig.put({ '/x': '3' });
@@ -77,7 +77,7 @@ describe('the supervised command as a service', () => {
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', warning: '' });
   });
 
-  it('is signalled after its splay, which proves nothing', async () => {
+  test('is signalled after its splay, which proves nothing', async () => {
     const { rig, loads } = await supervised({ reloadSignal: 'SIGHUP', splayMs: 10_000 });
     await rig.put({ '/x': '2' });
     expect(loads).toEqual([]);
@@ -89,7 +89,7 @@ describe('the supervised command as a service', () => {
     });
   });
 
-  it.each([
+  test.each([
     [undefined, 'restart'],
     ['SIGHUP', 'SIGHUP'],
   ] as const)(
@@ -105,7 +105,7 @@ describe('the supervised command as a service', () => {
     },
   );
 
-  it('gets the previous file back if its probe fails', async () => {
+  test('gets the previous file back if its probe fails', async () => {
     const { rig, loads } = await supervised({ probe });
     await rig.put({ '/x': 'ill' });
     expect(loads).toEqual(['restart ill 1', 'restart 1 1']);
@@ -113,14 +113,14 @@ describe('the supervised command as a service', () => {
     expect(rig.status('x').lastError).toContain(lastLineOf({ ...rejectedBy(ANY), staysOut: true }));
   });
 
-  it('keeps the new file, with a warning, if its probe has failed before', async () => {
+  test('keeps the new file, with a warning, if its probe has failed before', async () => {
     const { rig, loads } = await supervised({ probe }, {}, true);
     await rig.put({ '/x': 'ill' });
     expect(loads).toEqual(['restart ill 1']);
     expect(rig.status('x').warning).toContain(PROBE_STILL_FAILS);
   });
 
-  it('is left alone for a file with a reload_cmd, and with reload_signal = "none"', async () => {
+  test('is left alone for a file with a reload_cmd, and with reload_signal = "none"', async () => {
     const own = await supervised({}, { reloadCmd: 'reload' });
     await own.rig.advance(1_000);
     await own.rig.put({ '/y': '2' });
@@ -140,7 +140,7 @@ describe('a SIGHUP to confetd', () => {
     await rig.renderer.idle();
   };
 
-  it('reloads the command once, also together with a change', async () => {
+  test('reloads the command once, also together with a change', async () => {
     const { rig, loads } = await supervised({ reloadSignal: 'SIGUSR1' });
     await hangUp(rig);
     await hangUp(rig, () => rig.put({ '/x': '2' }));
@@ -148,7 +148,7 @@ describe('a SIGHUP to confetd', () => {
     expect(loads).toEqual(['SIGUSR1 1 1', 'SIGUSR1 2 1']);
   });
 
-  it('doesn’t try a rejected content again', async () => {
+  test('doesn’t try a rejected content again', async () => {
     const { rig, loads } = await supervised({ reloadSignal: 'SIGUSR1', probe });
     await rig.put({ '/x': 'ill' });
     await hangUp(rig);
@@ -156,7 +156,7 @@ describe('a SIGHUP to confetd', () => {
     expect(rig.status('x').state).toBe('failed');
   });
 
-  it('leaves a command alone that can only be restarted, or has a paused file', async () => {
+  test('leaves a command alone that can only be restarted, or has a paused file', async () => {
     const restarted = await supervised();
     const paused = await supervised({ reloadSignal: 'SIGUSR1' });
     await paused.rig.renderer.controls.pause('/out/y', 0);

@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { loadChildStarter, shellExitCode } from '../../../../../src/lib/subprocess/child.js';
@@ -41,7 +41,7 @@ async function supervise(
 }
 
 describe('a supervised child', () => {
-  it('starts once, and gets its signals also if it is given as text', async () => {
+  test('starts once, and gets its signals also if it is given as text', async () => {
     script(`cd "${directory}"`, "trap 'say hup' HUP", WAIT);
     const subject = await supervise({ command: `sh "${directory}/child.sh"` });
     await subject.restart();
@@ -55,7 +55,7 @@ describe('a supervised child', () => {
     expect(log()).toBe('up\nhup\n');
   });
 
-  it.each([false, true])(
+  test.each([false, true])(
     'behind a script has its kill_timeout; sharesTerminal: %s',
     async (sharesTerminal) => {
       const command = script(`(trap 'sleep 1.5; say down; exit' TERM; ${WAIT})`, 'say unreached');
@@ -67,7 +67,7 @@ describe('a supervised child', () => {
     },
   );
 
-  it('that exits during a reload can be started again by the rollback', async () => {
+  test('that exits during a reload can be started again by the rollback', async () => {
     const command = script('[ -e log ] || { say bad; exit 1; }', WAIT);
     const endOfReloads = (): Promise<void> => subject.restart();
     const subject = await supervise({ command }, { endOfReloads });
@@ -76,7 +76,7 @@ describe('a supervised child', () => {
     expect(await Promise.race([subject.exited, subject.stop()])).toEqual({ signal: 'SIGTERM' });
   });
 
-  it('is restarted: never two at a time, and once for all requests until the new one starts', async () => {
+  test('is restarted: never two at a time, and once for all requests until the new one starts', async () => {
     const command = script(
       "trap 'sleep 0.1; say down; exit 0' TERM",
       'if [ -e pid ] && kill -0 $(cat pid) 2>/dev/null; then say two; fi',
@@ -94,7 +94,7 @@ describe('a supervised child', () => {
     expect(log()).not.toContain('two');
   });
 
-  it('gets its kill signal, and then SIGKILL for its whole group if it doesn’t exit in time', async () => {
+  test('gets its kill signal, and then SIGKILL for its whole group if it doesn’t exit in time', async () => {
     const command = script(
       "trap 'say quit' QUIT; trap '' TERM",
       "(trap '' TERM QUIT; while :; do say alive; sleep 0.02; done) &",
@@ -110,7 +110,7 @@ describe('a supervised child', () => {
     expect(log().length).toBe(length);
   });
 
-  it.each([
+  test.each([
     ['exit 3', 3],
     ['kill -9 $$', 137],
   ])('that exits by itself is reported with its exit code: %s', async (line, code) => {
@@ -119,7 +119,7 @@ describe('a supervised child', () => {
     expect(shellExitCode(await subject.exited)).toBe(code);
   });
 
-  it('that can’t be started gets a shell’s exit code', async () => {
+  test('that can’t be started gets a shell’s exit code', async () => {
     const missing = await supervise({ command: ['/no/such/program'] });
     missing.start();
     expect(shellExitCode(await missing.exited)).toBe(127);
@@ -133,7 +133,7 @@ describe('a supervised child', () => {
     ]);
   });
 
-  it('leaves no processes behind when it exits by itself', async () => {
+  test('leaves no processes behind when it exits by itself', async () => {
     const subject = await supervise({
       command: script('(while :; do say left; sleep 0.02; done) &', 'sleep 0.1', 'exit 0'),
     });

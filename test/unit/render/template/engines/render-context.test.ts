@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { readOnlyDisk, render, renderContext, renderError } from '../support.js';
@@ -14,7 +14,7 @@ async function renderGo(source: string, setup: Parameters<typeof renderContext>[
 }
 
 describe('missing_key = "zero"', () => {
-  it('reads a missing key as empty text, and changes no other result', async () => {
+  test('reads a missing key as empty text, and changes no other result', async () => {
     expect(await render('[{{getv "/no"}}] {{getv "/there"}} {{getv "/no" "d"}}', zero)).toBe('[] 1 d');
     expect(await render('{{#if (exists "/no")}}yes{{else}}no{{/if}}', zero)).toBe('no');
     expect(await renderGo('[{{getv "/no"}}] {{getv "/there"}} {{getv "/no" "d"}}', zero)).toBe('[] 1 d');
@@ -23,12 +23,12 @@ describe('missing_key = "zero"', () => {
     );
   });
 
-  it('is opt-in: by default a missing key is an error, as in confd', async () => {
+  test('is opt-in: by default a missing key is an error, as in confd', async () => {
     expect(await renderError('{{getv "/no"}}')).toContain('key does not exist: /no');
     await expect(renderGo('{{getv "/no"}}', {})).rejects.toThrow('key does not exist: /no');
   });
 
-  it('still records the missing key as a dependency', async () => {
+  test('still records the missing key as a dependency', async () => {
     const template = await new HandlebarsEngine(readOnlyDisk({ 't.hbs': '{{getv "/no"}}' })).compile(
       't.hbs',
       'templates',
@@ -40,14 +40,14 @@ describe('missing_key = "zero"', () => {
 });
 
 describe('the item of a for_each', () => {
-  it('is @item and @name', async () => {
+  test('is @item and @name', async () => {
     const item = { key: '/sites/a', name: 'a' };
     expect(
       await render('{{@name}} {{getv (printf "%s/x" @item)}}', { item, keys: { '/sites/a/x': '1' } }),
     ).toBe('a 1');
   });
 
-  it('is an error without a for_each', async () => {
+  test('is an error without a for_each', async () => {
     expect(await renderError('x {{@item}}')).toContain('t.hbs:1:5: @item is absent');
   });
 });

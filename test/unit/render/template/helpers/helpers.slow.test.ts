@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../../../src/main/adapters/render-deps.js';
@@ -54,19 +54,19 @@ describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
     return outcome(name, deadlineMs);
   };
 
-  it('the example of the documentation works', async () => {
+  test('the example of the documentation works', async () => {
     const page = readFileSync('docs/reference/helpers.md', 'utf8');
     for (const [, path = '', text = ''] of page.matchAll(/```\w+ (\S+)\n(.*?)```/gs)) put(path, text);
     expect(await outcome(name.replace('t', 'cache.conf'))).toBe('max_size 150m;\n');
   });
 
-  it('a helper gets and returns plain data', async () => {
+  test('a helper gets and returns plain data', async () => {
     const code = 'exports.f = (o, pairs) => ({ n: o.n * 2, half: o.list[0] / 2, last: pairs.at(-1).value })';
     const text = `{{toJson (f (json (toJson (dict "n" 4 "list" (list 1)))) (gets "/s/*"))}}`;
     expect(await run(code, text)).toBe('{"half":0.5,"last":"2","n":8}');
   });
 
-  it.each([
+  test.each([
     ['throws', 'exports.f = () => {\n  throw new Error("no");\n};', 'helpers/h.js:2: Error: no'],
     ['throws a text', '\nexports.f = () => { throw "no"; };', "helpers/h.js:2: it threw 'no'"],
     ['recurses', '\nexports.f = function f() { return f() + 1; };', 'helpers/h.js:2: RangeError'],
@@ -90,24 +90,24 @@ describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
     expect(await run(code)).toContain(message);
   });
 
-  it('a helper that loops is stopped, and the template can be rendered again', async () => {
+  test('a helper that loops is stopped, and the template can be rendered again', async () => {
     const code = 'let calls = 0;\nexports.f = () => { while (calls++ === 0) for (;;); return "ok"; };';
     expect(await run(code, '{{f 1}}', 400)).toMatch(/^helpers\/h.js:2: .* deadline in the helper f/);
     expect(await outcome(name)).toBe('ok');
   });
 
-  it('a built-in name is an error, also where the template means the built-in function', async () => {
+  test('a built-in name is an error, also where the template means the built-in function', async () => {
     expect(await run('\nexports.upper = () => "";', '{{upper "a"}}')).toMatch(
       /^helpers\/h.js:2: .* built-in/,
     );
   });
 
-  it('a broken file doesn’t affect the templates that call none of its helpers', async () => {
+  test('a broken file doesn’t affect the templates that call none of its helpers', async () => {
     put('helpers/g.cjs', 'module.exports = () => require("node:path").basename("/a/b");');
     expect(await run('exports.f = (text) => text.trim(', '{{trim (g 1)}}')).toBe('b');
   });
 
-  it('a template follows its helper as that comes, changes and goes', async () => {
+  test('a template follows its helper as that comes, changes and goes', async () => {
     put(`templates/${name}`, '{{f 1}}');
     expect(await outcome(name)).toMatch(/unknown|not defined/);
     expect(await run('exports.f = () => "one";')).toBe('one');
@@ -122,12 +122,12 @@ describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
     expect(await outcome(name)).toMatch(/unknown|not defined/);
   });
 
-  it('only a template that calls a helper depends on its file', async () => {
+  test('only a template that calls a helper depends on its file', async () => {
     await run('exports.f = () => 1;', 'f {{upper "a"}}');
     expect((await templates.compile(specOf(name))).template?.files).toEqual([specOf(name).srcPath]);
   });
 
-  it('a restart that finds a broken helper has its last valid version', async () => {
+  test('a restart that finds a broken helper has its last valid version', async () => {
     await run('exports.f = () => "saved";');
     const copies = await templates.copies(clock);
     put('helpers/h.js', 'exports.f = (');
@@ -139,33 +139,33 @@ describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
   });
 });
 
-it('a file that loops while it is loaded is stopped', async () => {
+test('a file that loops while it is loaded is stopped', async () => {
   put('helpers/h.js', 'for (;;);');
   const helpers = await templates.helpers({ renderTimeoutMs: 20 });
   expect(helpers?.errors[0]?.message).toContain('h.js:1: loading the file exceeded the render timeout');
 });
 
-it('pairs keep their fields in Go, and a helper can’t change its arguments', async () => {
+test('pairs keep their fields in Go, and a helper can’t change its arguments', async () => {
   put('helpers/h.js', 'exports.f = (pairs) => pairs.reverse();');
   put('templates/t.tmpl', '{{$p := gets "/s/*"}}{{range f $p}}{{.Key}}{{end}} {{range $p}}{{.Key}}{{end}}');
   expect(await outcome('t.tmpl')).toBe('/s/b/s/a /s/a/s/b');
 });
 
-it('a file that is included by a computed name may call helpers', async () => {
+test('a file that is included by a computed name may call helpers', async () => {
   put('helpers/h.js', 'exports.f = () => { for (;;); };');
   put('templates/1', '{{f}}');
   put('templates/t.tmpl', '{{include (getv "/s/a")}}');
   expect(await outcome('t.tmpl', 100)).toContain('exceeded its deadline');
 });
 
-it('the library takes a directory of helpers', async () => {
+test('the library takes a directory of helpers', async () => {
   put('helpers/h.js', 'exports.f = (n) => n + 1;');
   const options = { text: '{{f 1}}', language: 'go' } as const;
   expect(await render({ ...options, helpers: join(confdir, 'helpers') })).toBe('2');
   await expect(render({ ...options, helpers: confdir })).rejects.toThrow(TypeError);
 });
 
-it('validate reports an unused broken helper, and destinations that would be loaded as code', async () => {
+test('validate reports an unused broken helper, and destinations that would be loaded as code', async () => {
   put('helpers/h.js', '\nexports.f = ;');
   put('out/linked.js', 'exports.g = () => 1;');
   symlinkSync('../out/linked.js', join(confdir, 'helpers/linked.js'));
@@ -190,7 +190,7 @@ describe('as in the guide of Handlebars', () => {
     exports.never = () => undefined;
     exports.swallow = function ({ fn }) { try { return fn(this); } catch { return 'wrong'; } };`;
 
-  it.each([
+  test.each([
     ['{{keysOf s}} {{size}}', 'falsea,b 200'],
     ['{{wrap s.a left="<" right=s}}', '<11'],
     ['{{#each s}}{{#bold}}{{this}}{{@key}}{{../s.b}}{{/bold}}{{/each}}', '*1a2**2b2*'],

@@ -1,5 +1,5 @@
 import { type ClientDuplexStream, Metadata, type ServiceError, status as Status } from '@grpc/grpc-js';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   AlarmRequest,
   AlarmType,
@@ -37,7 +37,7 @@ describe('Lease', () => {
   const grant = (ID: bigint, TTL: number) =>
     harness.call(LeaseService.leaseGrant, { ...LeaseGrantRequest.fromPartial({}), ID, TTL });
 
-  it('grants, lists and describes leases; a missing one has TTL -1', async () => {
+  test('grants, lists and describes leases; a missing one has TTL -1', async () => {
     expect(await grant(7n, 20)).toMatchObject({
       ID: 7n,
       TTL: 20,
@@ -56,7 +56,7 @@ describe('Lease', () => {
     expect(missing).toMatchObject({ ID: 8n, TTL: -1, grantedTTL: 0, header: { revision: 1 } });
   });
 
-  it('responds to keep-alives in order, with bounded concurrency, and with TTL 0 for a missing lease', async () => {
+  test('responds to keep-alives in order, with bounded concurrency, and with TTL 0 for a missing lease', async () => {
     await grant(1n, 30);
     let open = () => {};
     harness.member.gate = new Promise((resolve) => {
@@ -78,7 +78,7 @@ describe('Lease', () => {
     expect(harness.member.maxKeepAlives).toBe(4);
   });
 
-  it('ends the stream with the error of a failed renewal', async () => {
+  test('ends the stream with the error of a failed renewal', async () => {
     harness.member.failures.set('leaseKeepAlive', new TypeError('broken'));
     const call = keepAlive();
     const failed = new Promise<ServiceError>((resolve) => call.on('error', resolve));
@@ -87,7 +87,7 @@ describe('Lease', () => {
     expect((await failed).code).toBe(Status.INTERNAL);
   });
 
-  it('ends a keep-alive stream that requires a leader when there is none', async () => {
+  test('ends a keep-alive stream that requires a leader when there is none', async () => {
     const metadata = new Metadata();
     metadata.set('hasleader', 'true');
     const call = keepAlive(metadata);
@@ -101,7 +101,7 @@ describe('Lease', () => {
 });
 
 describe('Cluster and Maintenance', () => {
-  it('lists members under a header without revision', async () => {
+  test('lists members under a header without revision', async () => {
     const { header, members } = await harness.call(
       ClusterService.memberList,
       MemberListRequest.fromPartial({}),
@@ -117,7 +117,7 @@ describe('Cluster and Maintenance', () => {
     ]);
   });
 
-  it('shows the status of the member, its alarms, and that no leader is known', async () => {
+  test('shows the status of the member, its alarms, and that no leader is known', async () => {
     const status = await harness.call(MaintenanceService.status, StatusRequest.fromPartial({}));
     expect(status).toMatchObject({
       version: '3.4.23',
@@ -141,7 +141,7 @@ describe('Cluster and Maintenance', () => {
     expect(errors).toEqual(['etcdserver: no leader', 'memberID:9 alarm:NOSPACE ']);
   });
 
-  it('responds with UNIMPLEMENTED for snapshots and Render if they are not configured', async () => {
+  test('responds with UNIMPLEMENTED for snapshots and Render if they are not configured', async () => {
     const { path, requestSerialize, responseDeserialize } = MaintenanceService.snapshot;
     const stream = harness.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, {});
     const snapshot = await new Promise((resolve) => {
@@ -157,7 +157,7 @@ describe('Cluster and Maintenance', () => {
 });
 
 describe('Render', () => {
-  it('forwards the responses of the renderer, and bounds how long a call waits', async () => {
+  test('forwards the responses of the renderer, and bounds how long a call waits', async () => {
     const waits: [number, number][] = [];
     const other = await Harness.start({
       render: {

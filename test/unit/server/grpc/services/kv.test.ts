@@ -1,5 +1,5 @@
 import { Metadata, status as Status } from '@grpc/grpc-js';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import {
   CompactionRequest,
@@ -44,7 +44,7 @@ describe('KV through a real client', () => {
   });
   afterAll(() => harness.stop());
 
-  it('puts, ranges and deletes, with complete headers', async () => {
+  test('puts, ranges and deletes, with complete headers', async () => {
     const stored = await harness.call(KVService.put, put({ key: key('foo'), value: key('bar') }));
     expect(stored.header).toEqual({
       clusterId: 14841639068965178418n,
@@ -67,7 +67,7 @@ describe('KV through a real client', () => {
     expect(deleted.deleted).toBe(1);
   });
 
-  it("leaves a transaction's inner headers as the member made them", async () => {
+  test("leaves a transaction's inner headers as the member made them", async () => {
     const response = await harness.call(KVService.txn, txn([putOp('inner')]));
     const inner = response.responses[0]?.response;
     expect(response.header?.memberId).toBe(harness.member.identity.memberId);
@@ -79,7 +79,7 @@ describe('KV through a real client', () => {
     });
   });
 
-  it.each<[string, PutRequest, string]>([
+  test.each<[string, PutRequest, string]>([
     ['an empty key', put({ value: key('v') }), 'key is not provided'],
     [
       'a value with ignore_value',
@@ -104,7 +104,7 @@ describe('KV through a real client', () => {
     expect(harness.member.revision).toBe(before);
   });
 
-  it('rejects ranges and deletes without a key, and unknown sort options', async () => {
+  test('rejects ranges and deletes without a key, and unknown sort options', async () => {
     expect(await harness.callError(KVService.range, RangeRequest.fromPartial({}))).toEqual(
       invalid('key is not provided'),
     );
@@ -121,7 +121,7 @@ describe('KV through a real client', () => {
     );
   });
 
-  it('forwards the errors of the member with their codes', async () => {
+  test('forwards the errors of the member with their codes', async () => {
     const future = RangeRequest.fromPartial({ key: key('k'), revision: 999 });
     expect(await harness.callError(KVService.range, future)).toEqual({
       code: Status.OUT_OF_RANGE,
@@ -143,7 +143,7 @@ describe('KV through a real client', () => {
     ).toEqual({ code: Status.OUT_OF_RANGE, details: 'etcdserver: too large lease TTL' });
   });
 
-  it.each([
+  test.each([
     ['unknown', Status.UNKNOWN, 'etcdserver: too many requests'],
     ['resource_exhausted', Status.RESOURCE_EXHAUSTED, 'etcdserver: mvcc: database space exceeded'],
     ['data_loss', Status.DATA_LOSS, 'etcdserver: corrupt cluster'],
@@ -164,7 +164,7 @@ describe('KV through a real client', () => {
     });
   });
 
-  it('responds to an unexpected error with INTERNAL, hides its details, and logs it once', async () => {
+  test('responds to an unexpected error with INTERNAL, hides its details, and logs it once', async () => {
     const logged: object[] = [];
     const log = { debug() {}, info() {}, warn() {}, error: (fields: object) => void logged.push(fields) };
     const other = await Harness.start({ log });
@@ -178,7 +178,7 @@ describe('KV through a real client', () => {
     expect(logged[0]).toMatchObject({ err: failure });
   });
 
-  it('fails immediately without a leader only if the caller requires one', async () => {
+  test('fails immediately without a leader only if the caller requires one', async () => {
     const metadata = new Metadata();
     metadata.set('hasleader', 'true');
     harness.member.leader = 0n;
@@ -190,7 +190,7 @@ describe('KV through a real client', () => {
     expect(rejected).toEqual({ code: Status.UNAVAILABLE, details: 'etcdserver: no leader' });
   });
 
-  it('rejects a request over 1.5 MiB, and a message over 2 MiB with its size', async () => {
+  test('rejects a request over 1.5 MiB, and a message over 2 MiB with its size', async () => {
     const large = put({ key: key('k'), value: Buffer.alloc(1_572_864) });
     expect(await harness.callError(KVService.put, large)).toEqual(invalid('request is too large'));
     const fits = put({ key: key('k'), value: Buffer.alloc(1_572_864 - 7) });
@@ -211,7 +211,7 @@ describe('KV through a real client', () => {
     );
   });
 
-  it('responds to an unknown method of a known service with UNIMPLEMENTED', async () => {
+  test('responds to an unknown method of a known service with UNIMPLEMENTED', async () => {
     const method = { ...KVService.put, path: '/etcdserverpb.KV/Invented' };
     expect(await harness.callError(method, put({ key: key('k') }))).toMatchObject({
       code: Status.UNIMPLEMENTED,
@@ -219,7 +219,7 @@ describe('KV through a real client', () => {
   });
 
   describe('transactions', () => {
-    it.each<[string, TxnRequest, string]>([
+    test.each<[string, TxnRequest, string]>([
       [
         'a compare without a key',
         { compare: [Compare.fromPartial({})], success: [], failure: [] },
@@ -288,7 +288,7 @@ describe('KV through a real client', () => {
       expect(harness.member.revision).toBe(before);
     });
 
-    it.each<[string, TxnRequest]>([
+    test.each<[string, TxnRequest]>([
       [
         '128 operations in each branch',
         txn(

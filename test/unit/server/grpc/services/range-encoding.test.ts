@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
 import type { EncodedMessage } from '../../../../../src/server/grpc/call.js';
 import { encodeLongRange } from '../../../../../src/server/grpc/services/range-encoding.js';
@@ -20,7 +20,7 @@ function responseWith(valueSizes: readonly number[]): RangeResponse {
 }
 
 describe('the response to a range', () => {
-  it.each([
+  test.each([
     ['large and small values', [4_096, 0, 4_095, 16_384, 16_370, 10, 3_000_000], 0],
     ['many pairs', Array(2_500).fill(100), 2],
     ['a large value at the end of a slice', [...Array(999).fill(1), 5_000], 1],
@@ -35,7 +35,7 @@ describe('the response to a range', () => {
     for (const { value } of response.kvs) expect(parts.includes(value)).toBe(value.length >= 4_096);
   });
 
-  it('is left to the generated encoder if it is short', () => {
+  test('is left to the generated encoder if it is short', () => {
     const response = responseWith([10, 4_095]);
     expect(encodeLongRange(response, { yield: vi.fn() })).toBe(response);
   });

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { type Entry, EntryType } from '../../../../../src/proto/generated/raft.js';
 import { ApplyQueue } from '../../../../../src/store/member/apply/apply-queue.js';
 import type { ApplyResult } from '../../../../../src/store/member/apply/entry-applier.js';
@@ -63,7 +63,7 @@ describe('ApplyQueue', () => {
 
   const upTo = (index: number) => entries(11, index).map((entry) => entry.index);
 
-  it('counts a slow entry, but not the time before its batch', () => {
+  test('counts a slow entry, but not the time before its batch', () => {
     nowMs = 3;
     costMs = 99;
     queue.add(entries(11, 11));
@@ -75,7 +75,7 @@ describe('ApplyQueue', () => {
     expect(queue.slowApplies).toBe(1);
   });
 
-  it('applies entries in order, including those added later', () => {
+  test('applies entries in order, including those added later', () => {
     expect(queue.applyBatch(0)).toBe(false);
     queue.add(entries(11, 13));
     queue.add(entries(14, 15));
@@ -85,7 +85,7 @@ describe('ApplyQueue', () => {
     expect([queue.appliedIndex, queue.length, wakes]).toEqual([15, 0, 0]);
   });
 
-  it('stops when the time budget is spent, and continues in the next batch', () => {
+  test('stops when the time budget is spent, and continues in the next batch', () => {
     costMs = 1;
     queue.add(entries(11, 110));
     expect(queue.applyBatch(0)).toBe(true);
@@ -97,7 +97,7 @@ describe('ApplyQueue', () => {
     expect(applied).toEqual(upTo(queue.appliedIndex));
   });
 
-  it('a member that is catching up pauses between batches, unless clients wait for it', async () => {
+  test('a member that is catching up pauses between batches, unless clients wait for it', async () => {
     costMs = 0.5;
     queue.add(entries(11, 1000));
     queue.applyBatch(0);
@@ -114,7 +114,7 @@ describe('ApplyQueue', () => {
     expect(wakes).toBe(2);
   });
 
-  it('limits the total pause while the backlog stays long', async () => {
+  test('limits the total pause while the backlog stays long', async () => {
     costMs = 0.5;
     const pausedMs = async (): Promise<number> => {
       let ms = 0;
@@ -137,7 +137,7 @@ describe('ApplyQueue', () => {
     expect(await pausedMs()).toBe(2_000);
   });
 
-  it('caps the pause after the process was suspended', async () => {
+  test('caps the pause after the process was suspended', async () => {
     costMs = 10_000;
     queue.add(entries(11, 1000));
     queue.applyBatch(0);
@@ -145,7 +145,7 @@ describe('ApplyQueue', () => {
     expect(wakes).toBe(1);
   });
 
-  it('waits during backpressure', async () => {
+  test('waits during backpressure', async () => {
     let free = (): void => {};
     drained = new Promise((resolve) => (free = resolve));
     queue.add(entries(11, 12));
@@ -159,7 +159,7 @@ describe('ApplyQueue', () => {
     expect(applied).toEqual([11, 12]);
   });
 
-  it('waits for a long entry, and resumes after it', async () => {
+  test('waits for a long entry, and resumes after it', async () => {
     let end = (_applied: ApplyResult | undefined): void => {};
     long.set(12, new Promise((resolve) => (end = resolve)));
     queue.add(entries(11, 14));
@@ -171,7 +171,7 @@ describe('ApplyQueue', () => {
     expect(applied).toEqual(upTo(14));
   });
 
-  it.each([
+  test.each([
     ['abandoned', (queue: ApplyQueue) => expect(queue.length).toBe(2), undefined],
     ['cleared for a snapshot', (queue: ApplyQueue) => queue.clear(), APPLIED],
   ])('a long entry that is %s does not count as applied', async (_what, meanwhile, outcome) => {
@@ -186,7 +186,7 @@ describe('ApplyQueue', () => {
     expect(queue.appliedIndex).toBe(11);
   });
 
-  it('continues from a snapshot', () => {
+  test('continues from a snapshot', () => {
     queue.add(entries(11, 14));
     queue.clear();
     queue.skipTo(20);
@@ -196,7 +196,7 @@ describe('ApplyQueue', () => {
     expect(applied).toEqual([21, 22]);
   });
 
-  it('reports a long entry that failed', async () => {
+  test('reports a long entry that failed', async () => {
     long.set(11, Promise.reject(new Error('broken')));
     queue.add(entries(11, 12));
     queue.applyBatch(0);
@@ -205,7 +205,7 @@ describe('ApplyQueue', () => {
     expect(applied).toEqual([]);
   });
 
-  it('releases applied entries even if it never runs empty', async () => {
+  test('releases applied entries even if it never runs empty', async () => {
     costMs = 1;
     isAwaited = true;
     const add = (added: Entry[]) => {

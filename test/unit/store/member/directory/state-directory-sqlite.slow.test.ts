@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { ConfState } from '../../../../../src/proto/generated/raft.js';
@@ -16,7 +16,7 @@ import { sqliteOptions } from '../../mvcc/backends.js';
 import { entry, openStore, put, query, Recorder } from '../../mvcc/harness.js';
 
 describe('state directory with SQLite', () => {
-  it('replaces the state during reads and watches, and releases the previous one', async () => {
+  test('replaces the state during reads and watches, and releases the previous one', async () => {
     const root = await mkdtemp(join(tmpdir(), 'confetd-state-'));
     const snap = join(root, 'snap');
     await mkdir(snap);

@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.js';
 
 describe('staging a snapshot', () => {
-  it('keeps one staged state: a newer one replaces it, unless the WAL may refer to it', async () => {
+  test('keeps one staged state: a newer one replaces it, unless the WAL may refer to it', async () => {
     const machine = await new Machine(2).setUp();
     const directory = await machine.open();
     const older = await directory.stage(await snapshotAt(20));
@@ -18,7 +18,7 @@ describe('staging a snapshot', () => {
     expect(await machine.disk.list(SNAP)).toEqual(['CURRENT', 'db', 'db-000000000000001e']);
   });
 
-  it('does not replace a state accepted while another is received', async () => {
+  test('does not replace a state accepted while another is received', async () => {
     const machine = await new Machine(2).setUp();
     const directory = await machine.open();
     const staged = await directory.stage(await snapshotAt(20));
@@ -30,7 +30,7 @@ describe('staging a snapshot', () => {
     expect(read(await directory.install(staged))).toBe(20);
   });
 
-  it.each([
+  test.each([
     ['a stream that is cut', 'cut', new Error('cut')],
     ['a damaged copy', 'damaged', { code: 'data_loss' }],
     ['a state without a configuration', 'confState', { code: 'data_loss' }],
@@ -49,7 +49,7 @@ describe('staging a snapshot', () => {
     expect(read(directory.backend)).toBe(30);
   });
 
-  it('leaves nothing when the disk is full, and accepts the next snapshot', async () => {
+  test('leaves nothing when the disk is full, and accepts the next snapshot', async () => {
     const machine = await new Machine(3).setUp();
     const directory = await machine.open();
     machine.disk.setCapacity(machine.disk.used + 10);
@@ -60,7 +60,7 @@ describe('staging a snapshot', () => {
     expect(read(directory.backend)).toBe(20);
   });
 
-  it('accepts the next snapshot even if a failed one could not be removed', async () => {
+  test('accepts the next snapshot even if a failed one could not be removed', async () => {
     const machine = await new Machine(3).setUp();
     const directory = await machine.open();
     machine.disk.failWhen(({ operation, path }) =>

@@ -1,10 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Prng } from '../../../../../src/store/raft/prng.js';
 import { repeats } from '../../../../support/nightly.js';
 import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.js';
 
 describe('state directory', () => {
-  it('installs a snapshot with the metadata that it contains, and keeps this member’s local rows', async () => {
+  test('installs a snapshot with the metadata that it contains, and keeps this member’s local rows', async () => {
     const machine = await new Machine(1).setUp();
     const directory = await machine.open();
     expect(read(directory.backend)).toBe(5);
@@ -23,7 +23,7 @@ describe('state directory', () => {
     expect(read((await machine.open()).backend)).toBe(20);
   });
 
-  it.each(['crashProcess', 'losePower'] as const)(
+  test.each(['crashProcess', 'losePower'] as const)(
     'has a complete state, never older than the WAL’s snapshot record, after any number of crashes (%s)',
     async (crash) => {
       let crashes = 0;
@@ -60,7 +60,7 @@ describe('state directory', () => {
     },
   );
 
-  it('rejects a CURRENT that is malformed or names a missing state', async () => {
+  test('rejects a CURRENT that is malformed or names a missing state', async () => {
     const machine = await new Machine(4).setUp();
     const file = await machine.disk.open(`${SNAP}/CURRENT`, 'create');
     for (const [text, message] of [
@@ -77,7 +77,7 @@ describe('state directory', () => {
     }
   });
 
-  it('rejects a log that continues from a missing snapshot', async () => {
+  test('rejects a log that continues from a missing snapshot', async () => {
     const machine = await new Machine(4).setUp();
     await machine.record(machine.disk, 77);
     await expect(machine.open()).rejects.toMatchObject({
@@ -88,7 +88,7 @@ describe('state directory', () => {
     });
   });
 
-  it('removes uncommitted snapshots and temporary files, but no foreign files', async () => {
+  test('removes uncommitted snapshots and temporary files, but no foreign files', async () => {
     const machine = await new Machine(5).setUp();
     const directory = await machine.open();
     await directory.stage(await snapshotAt(20));
@@ -99,7 +99,7 @@ describe('state directory', () => {
     expect(await machine.disk.list(SNAP)).toEqual(['db', 'notes.txt']);
   });
 
-  it('defragments repeatedly, but never while a snapshot is being received', async () => {
+  test('defragments repeatedly, but never while a snapshot is being received', async () => {
     const machine = await new Machine(6).setUp();
     const directory = await machine.open();
     for (const name of ['db-0000000000000005', 'db', 'db-0000000000000005']) {
@@ -116,7 +116,7 @@ describe('state directory', () => {
     expect(read(directory.backend)).toBe(20);
   });
 
-  it('reports when it is uncertain which state is live', async () => {
+  test('reports when it is uncertain which state is live', async () => {
     const machine = await new Machine(6).setUp();
     const directory = await machine.open();
     machine.disk.failWhen(({ operation, path }) =>

@@ -1,11 +1,11 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { ANONYMOUS } from '../../../../../src/store/auth/types.js';
 import { decodeRequest, encodeRequest } from '../../../../../src/store/member/log/entry-codec.js';
 
 const ID = { member: 2n ** 64n - 1n, boot: 2, sequence: 2 ** 40 };
 const ORIGIN = { timeMs: 5, user: '', certificate: '', authRevision: 0, byMember: false };
 
-it('a decoded request refers to the data of its entry', () => {
+test('a decoded request refers to the data of its entry', () => {
   const value = {
     key: Buffer.from('key'),
     value: Buffer.from('value'),
@@ -26,7 +26,7 @@ it('a decoded request refers to the data of its entry', () => {
   expect(decoded.kind).toMatchObject({ value: { value: Buffer.from('other') } });
 });
 
-it("doesn't take over a time that the principal has", () => {
+test("doesn't take over a time that the principal has", () => {
   const principal = { ...ANONYMOUS, timeMs: 7 };
   const data = encodeRequest(ID, { $case: 'leaseRevoke', value: { ID: 7n } }, principal, 5);
   expect(decodeRequest(data).origin).toEqual(ORIGIN);

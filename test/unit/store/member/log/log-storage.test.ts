@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../../../src/proto/generated/raft.js';
 import { RaftLogStorage } from '../../../../../src/store/member/log/log-storage.js';
 import { ENTRY_OVERHEAD_BYTES } from '../../../../../src/store/raft/memory-storage.js';
@@ -69,7 +69,7 @@ async function fetch(
 }
 
 describe('RaftLogStorage', () => {
-  it('keeps the newest entries in memory up to its limit, and reads the rest from disk', async () => {
+  test('keeps the newest entries in memory up to its limit, and reads the rest from disk', async () => {
     const { log, events } = await filledLog(100);
     expect(log.bytes).toBeLessThanOrEqual(10 * ENTRY_BYTES);
     expect([log.firstIndex(), log.lastIndex(), log.term(0), log.term(1), log.term(100)]).toEqual([
@@ -82,7 +82,7 @@ describe('RaftLogStorage', () => {
     expect(events.failures).toEqual([]);
   });
 
-  it('keeps unapplied entries in memory, however large', async () => {
+  test('keeps unapplied entries in memory, however large', async () => {
     const { log } = await filledLog(0);
     log.append(entries(1, 100));
     log.trim(30);
@@ -90,7 +90,7 @@ describe('RaftLogStorage', () => {
     expect(log.bytes).toBe(70 * ENTRY_BYTES);
   });
 
-  it('returns fetched entries within the requested bounds', async () => {
+  test('returns fetched entries within the requested bounds', async () => {
     const { log, events } = await filledLog(100);
     await fetch(log, events, 5, 80);
     expect(log.entries(6, 9, ALL)).toEqual(entries(6, 8));
@@ -98,7 +98,7 @@ describe('RaftLogStorage', () => {
     expect(log.entries(6, 80, 1)).toEqual(entries(6, 6));
   });
 
-  it('reads a lagging follower through the whole log, page by page, in bounded memory', async () => {
+  test('reads a lagging follower through the whole log, page by page, in bounded memory', async () => {
     const { log, events } = await filledLog(2000);
     const found: Entry[] = [];
     let requests = 0;
@@ -111,7 +111,7 @@ describe('RaftLogStorage', () => {
     expect(events.fetched).toBeLessThan(requests / 10);
   });
 
-  it('has at most two reads in progress, and no duplicates', async () => {
+  test('has at most two reads in progress, and no duplicates', async () => {
     const { wal } = await filledLog(100);
     const requested: number[] = [];
     const ends: (() => void)[] = [];
@@ -135,7 +135,7 @@ describe('RaftLogStorage', () => {
     expect(requested).toEqual([1, 20, 40]);
   });
 
-  it('after a restart reaches back to what the log on disk retains, not to what was applied', async () => {
+  test('after a restart reaches back to what the log on disk retains, not to what was applied', async () => {
     const { disk, wal } = await filledLog(200);
     await wal.close();
     const { wal: again, contents } = await openLog(disk, 190);
@@ -145,7 +145,7 @@ describe('RaftLogStorage', () => {
     expect(found).toEqual(entries(3, 2 + found.length));
   });
 
-  it('after a restart behind released segments begins at an entry whose predecessor has a known term', async () => {
+  test('after a restart behind released segments begins at an entry whose predecessor has a known term', async () => {
     const { disk, wal } = await filledLog(200);
     await wal.release(150);
     await wal.close();
@@ -158,7 +158,7 @@ describe('RaftLogStorage', () => {
     expect((await fetch(log, events, first, 201))[0]).toEqual(entry(first));
   });
 
-  it('entries that the WAL releases are unavailable, unless they are in memory', async () => {
+  test('entries that the WAL releases are unavailable, unless they are in memory', async () => {
     const { wal, log } = await filledLog(200);
     await wal.release(150);
     expect(log.firstIndex()).toBe(wal.firstIndex);
@@ -169,7 +169,7 @@ describe('RaftLogStorage', () => {
     expect(log.entries(191, 201, ALL)).toEqual(entries(191, 200));
   });
 
-  it('restarts after a snapshot; a late read of the earlier log does no harm', async () => {
+  test('restarts after a snapshot; a late read of the earlier log does no harm', async () => {
     const { wal, log, events } = await filledLog(100);
     expect(log.entries(5, 101, ALL)).toBe('on disk');
     await wal.saveSnapshot({ index: 300, term: 4, confState: undefined });
@@ -187,7 +187,7 @@ describe('RaftLogStorage', () => {
     expect(log.entries(301, 303, ALL)).toEqual(entries(301, 302, 4));
   });
 
-  it('a failed read is reported, and retried at raft’s next request', async () => {
+  test('a failed read is reported, and retried at raft’s next request', async () => {
     const { wal } = await filledLog(100);
     let broken = true;
     const flaky = {
@@ -203,7 +203,7 @@ describe('RaftLogStorage', () => {
     expect((await fetch(log, events, 5, 101))[0]).toEqual(entry(5));
   });
 
-  it('a read that is cancelled by closing the WAL is not a failure', async () => {
+  test('a read that is cancelled by closing the WAL is not a failure', async () => {
     const { wal, log, events } = await filledLog(100);
     await wal.close();
     expect(log.entries(5, 101, ALL)).toBe('on disk');
@@ -211,12 +211,12 @@ describe('RaftLogStorage', () => {
     expect(events).toEqual({ fetched: 0, failures: [] });
   });
 
-  it('rejects a state whose history differs from the log’s', async () => {
+  test('rejects a state whose history differs from the log’s', async () => {
     const { wal } = await filledLog(10);
     expect(() => createStorage(wal, { index: 7, term: 9 }, [])).toThrow('not from the same data directory');
   });
 
-  it('matches a model under random appends, trims, releases and restarts', async () => {
+  test('matches a model under random appends, trims, releases and restarts', async () => {
     const step = fc.oneof(
       fc.record({
         kind: fc.constant('append' as const),

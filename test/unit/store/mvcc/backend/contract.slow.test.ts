@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import type { Backend, BackendCopy, Write } from '../../../../../src/store/mvcc/backend/backend.js';
 import { BACKENDS, createTempDir, removeTempDir, type TempDir } from '../backends.js';
@@ -30,7 +30,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
   const keys = (range: Parameters<Backend['range']>[1]): string[] =>
     backend.range('latest', range).map(({ key }) => key);
 
-  it('reads what a resolved write has put, and nothing else', async () => {
+  test('reads what a resolved write has put, and nothing else', async () => {
     await backend.write([put('a', '1'), put('b', '')]);
     expect(backend.get('latest', 'a')?.toString()).toBe('1');
     expect(backend.get('latest', 'b')).toEqual(Buffer.alloc(0));
@@ -38,18 +38,18 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expect(backend.get('past', 'a')).toBeUndefined();
   });
 
-  it('removes rows, also ones that are not there', async () => {
+  test('removes rows, also ones that are not there', async () => {
     await backend.write([put('a'), put('b')]);
     await backend.write([remove('a'), remove('nothing')]);
     expect(keys(all)).toEqual(['b']);
   });
 
-  it('applies a batch in its order', async () => {
+  test('applies a batch in its order', async () => {
     await backend.write([put('a', '1'), remove('a'), put('a', '2'), put('b'), remove('b')]);
     expect(backend.range('latest', all)).toEqual([{ key: 'a', value: Buffer.from('2') }]);
   });
 
-  it('stores values of every size intact', async () => {
+  test('stores values of every size intact', async () => {
     const sizes = [1, 33, 4_000, 40_000, 1_500_000];
     await backend.write(sizes.map((size) => put(`v${size}`, Buffer.alloc(size, size % 251))));
     for (const size of sizes) {
@@ -60,7 +60,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     }
   });
 
-  it('returns every byte of keys and values that are not text, among empty and large values', async () => {
+  test('returns every byte of keys and values that are not text, among empty and large values', async () => {
     // Zeros, invalid UTF-8, a surrogate, byte order marks, and what SQL could take for a number or a separator.
     const texts = [
       '\0',
@@ -91,7 +91,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     }
   });
 
-  it('returns long ranges completely, in both directions and with any limit', async () => {
+  test('returns long ranges completely, in both directions and with any limit', async () => {
     const rows = Array.from({ length: 5_000 }, (_, at) => ({
       key: String(at).padStart(4, '0'),
       value: Buffer.alloc(at % 7 === 0 ? 0 : at % 1_500, at),
@@ -106,7 +106,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expect(backend.range('latest', { ...all, start: '0100', end: '4100' })).toEqual(rows.slice(100, 4_100));
   });
 
-  it('shows each batch as soon as it has resolved, although reads never pause', async () => {
+  test('shows each batch as soon as it has resolved, although reads never pause', async () => {
     for (let batch = 0; batch < 200; batch++) {
       let isWritten = false;
       const written = backend.write([put('a', `${batch}`)]).then(() => {
@@ -118,7 +118,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     }
   });
 
-  it('consumes a long batch over several event loop iterations, and makes it visible atomically', async () => {
+  test('consumes a long batch over several event loop iterations, and makes it visible atomically', async () => {
     await backend.write([put('old', '1'), put('other', '1')]);
     const count = 20_000;
     function* many(): Generator<Write> {
@@ -160,7 +160,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expect(backend.get('latest', 'k019999')?.toString()).toBe('v19999');
   });
 
-  it('returns values that later reads do not overwrite', async () => {
+  test('returns values that later reads do not overwrite', async () => {
     await backend.write([put('a', 'aaaa'), put('b', 'bbbb')]);
     const a = backend.get('latest', 'a');
     const rows = backend.range('latest', all);
@@ -169,7 +169,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expect(rows.map(({ value }) => value.toString())).toEqual(['aaaa', 'bbbb']);
   });
 
-  it('stores the longest composite keys, and sorts by bytes', async () => {
+  test('stores the longest composite keys, and sorts by bytes', async () => {
     const long = 'k'.repeat(1_910);
     const every = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte));
     await backend.write([put(long), ...every.map((key) => put(key)), put('\0\0'), put('k\u00ff')]);
@@ -179,7 +179,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expect(keys({ start: 'k', end: '\u00ff'.repeat(1_950), limit: 2 })).toEqual(['k', long]);
   });
 
-  it.each([1_970, 100_000])('reads with a key or bound of %i bytes, which no row has', async (bytes) => {
+  test.each([1_970, 100_000])('reads with a key or bound of %i bytes, which no row has', async (bytes) => {
     const [stored, long] = ['k'.repeat(1_910), 'k'.repeat(bytes)];
     await backend.write([put('a'), put(stored), put('z')]);
     expect(backend.get('latest', long)).toBeUndefined();
@@ -191,7 +191,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     }
   });
 
-  it('returns the same ranges as a sorted list', async () => {
+  test('returns the same ranges as a sorted list', async () => {
     const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\u00ff'), minLength: 1, maxLength: 4 });
     const bound = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\u00ff'), maxLength: 4 });
     const stored = [
@@ -228,14 +228,14 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     );
   });
 
-  it('keeps all rows across a restart', async () => {
+  test('keeps all rows across a restart', async () => {
     await backend.write([put('a', '1'), { table: 'meta', key: 'applied', value: Buffer.from('7') }]);
     backend = await kind.reopen(tempDir, backend);
     expect(backend.get('latest', 'a')?.toString()).toBe('1');
     expect(backend.get('meta', 'applied')?.toString()).toBe('7');
   });
 
-  it('copies a consistent state, and opens the copy', async () => {
+  test('copies a consistent state, and opens the copy', async () => {
     const rows = Array.from({ length: 3_000 }, (_, at) => put(`key${at}`, `value${at}`.repeat(20)));
     await backend.write(rows);
     const copy = await backend.copy();
@@ -250,7 +250,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     await restored.close();
   });
 
-  it('waits for copies in progress before it closes', async () => {
+  test('waits for copies in progress before it closes', async () => {
     const rows = Array.from({ length: 3_000 }, (_, at) => put(`key${at}`, 'x'.repeat(1_000)));
     await backend.write(rows);
     const copies = Promise.allSettled([1, 2, 3].map(() => backend.copy()));
@@ -266,7 +266,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expect(keys(all)).toHaveLength(3_000);
   });
 
-  it('rejects a truncated copy', async () => {
+  test('rejects a truncated copy', async () => {
     const damaged = {
       bytes: 5,
       async *chunks() {
@@ -279,7 +279,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     );
   });
 
-  it('counts the history, also across a restart and in a copy', async () => {
+  test('counts the history, also across a restart and in a copy', async () => {
     const past = (value: Buffer | undefined): Write[] =>
       Array.from({ length: 500 }, (_, at) => ({ table: 'past', key: `key${at}`, value }));
     const expectHistory = (from: Backend, bytes: number) => {
@@ -301,7 +301,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
     expectHistory(backend, 0);
   });
 
-  it('reports its size', async () => {
+  test('reports its size', async () => {
     const before = backend.size();
     await backend.write(Array.from({ length: 500 }, (_, at) => put(`key${at}`, 'x'.repeat(1_000))));
     const after = backend.size();

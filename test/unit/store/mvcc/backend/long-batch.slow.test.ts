@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Write } from '../../../../../src/store/mvcc/backend/backend.js';
 import { ALL, createDatabase, rowsOf } from './databases.js';
 
@@ -10,7 +10,7 @@ const row = (at: number, bytes = 5): Write => ({
   value: Buffer.alloc(bytes),
 });
 
-it.each([
+test.each([
   { rows: 20_000, bytes: 5, most: 1_100 },
   { rows: 100, bytes: 200_000, most: 10 },
 ])('a batch of $rows rows of $bytes bytes is consumed in small slices', async ({ rows, bytes, most }) => {
@@ -33,7 +33,7 @@ it.each([
   expect(backend.range('latest', { ...ALL, keysOnly: true })).toHaveLength(rows);
 });
 
-it('nothing of a long batch is written if iterating over it fails', async () => {
+test('nothing of a long batch is written if iterating over it fails', async () => {
   const { open } = await createDatabase([row(1)]);
   const backend = await open();
   function* broken(): Generator<Write> {
@@ -48,7 +48,7 @@ it('nothing of a long batch is written if iterating over it fails', async () => 
   expect((await open()).range('latest', ALL).map(({ key }) => key)).toEqual(['k1']);
 });
 
-it('a long batch leaves no long write-ahead log behind', async () => {
+test('a long batch leaves no long write-ahead log behind', async () => {
   const { open, path } = await createDatabase();
   await (await open()).write(rowsOf(2_000, 10_000));
   expect(statSync(`${path}-wal`).size).toBeLessThan(5_000_000);

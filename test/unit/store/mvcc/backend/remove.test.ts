@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import type { Disk, DiskFile } from '../../../../../src/lib/io/disk.js';
 import { removeDatabase } from '../../../../../src/store/mvcc/backend/remove-database.js';
@@ -47,7 +47,7 @@ describe('removing a database', () => {
     disk.truncations.length = 0;
   }
 
-  it('truncates the file in steps, so that no concurrent sync waits for all of it', async () => {
+  test('truncates the file in steps, so that no concurrent sync waits for all of it', async () => {
     await createDatabase(35 * MiB);
     let pauses = 0;
     await removeDatabase(disk, directory, 'state.db', async () => {
@@ -58,14 +58,14 @@ describe('removing a database', () => {
     expect(await disk.exists(directory)).toBe(false);
   });
 
-  it.each([0, 8 * MiB])('removes a file of %i bytes without truncating it', async (bytes) => {
+  test.each([0, 8 * MiB])('removes a file of %i bytes without truncating it', async (bytes) => {
     await createDatabase(bytes);
     await removeDatabase(disk, directory, 'state.db');
     expect(disk.truncations).toEqual([]);
     expect(await disk.exists(directory)).toBe(false);
   });
 
-  it('succeeds if the directory or the file is missing', async () => {
+  test('succeeds if the directory or the file is missing', async () => {
     await removeDatabase(disk, directory, 'state.db');
     await disk.makeDirectory(directory);
     await removeDatabase(disk, directory, 'state.db');

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { RevisionScan } from '../../../../../src/store/mvcc/read/revision-scan.js';
 import { decodeRecord } from '../../../../../src/store/mvcc/record.js';
 import { openStore, put, query, remove, show } from '../harness.js';
@@ -9,7 +9,7 @@ const key = fc.constantFrom('a', 'a\0', 'a\0\u00ff', 'b', 'c', '\0', '\u00ff');
 /** No puts delete the key; many fill its runs. */
 const change = fc.record({ key, puts: fc.constantFrom(0, 0, 1, 1, 1, 15, 35) });
 
-it('returns the keys of a revision once and in order, in slices of any size, despite concurrent writes', () => {
+test('returns the keys of a revision once and in order, in slices of any size, despite concurrent writes', () => {
   fc.assert(
     fc.property(
       fc.array(change, { minLength: 1, maxLength: 30, size: 'max' }),

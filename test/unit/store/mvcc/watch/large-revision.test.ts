@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Store } from '../../../../../src/store/mvcc/store.js';
 import type { WatchBatch, Watcher, WatchSpec } from '../../../../../src/store/mvcc/types.js';
 import { MemoryBackend } from '../../../../support/memory-backend.js';
@@ -30,7 +30,7 @@ async function yieldTimes(count: number): Promise<void> {
 }
 
 describe('a revision of very many events', () => {
-  it('is processed in slices and delivered once, completely, with its commit time', async () => {
+  test('is processed in slices and delivered once, completely, with its commit time', async () => {
     const store = open();
     const sink = new Recorder();
     const watcher = store.watch(spec(), sink);
@@ -44,7 +44,7 @@ describe('a revision of very many events', () => {
     expect([watcher.synced, watcher.position]).toEqual([true, 3]);
   });
 
-  it('is delivered before later revisions, and nothing is delivered twice', async () => {
+  test('is delivered before later revisions, and nothing is delivered twice', async () => {
     const store = open();
     const [wide, narrow] = [new Recorder(), new Recorder()];
     store.watch(spec(), wide);
@@ -73,7 +73,7 @@ describe('a revision of very many events', () => {
     expect(wide.batches).toHaveLength(5);
   });
 
-  it('reaches watchers that are created meanwhile, according to their start revision', async () => {
+  test('reaches watchers that are created meanwhile, according to their start revision', async () => {
     const store = open();
     store.watch(spec(), new Recorder());
     commitLarge(store);
@@ -92,7 +92,7 @@ describe('a revision of very many events', () => {
     expect(sinks.every(({ sink }) => sink.revisions.at(-1) === 5)).toBe(true);
   });
 
-  it('is not delivered to watchers that are cancelled meanwhile', async () => {
+  test('is not delivered to watchers that are cancelled meanwhile', async () => {
     const store = open();
     const [cancelled, replaying, stays] = [new Recorder(), new Recorder(), new Recorder()];
     const first = store.watch(spec(), cancelled);
@@ -107,7 +107,7 @@ describe('a revision of very many events', () => {
     expect([cancelled.batches, replaying.batches]).toEqual([[], []]);
   });
 
-  it('pauses a watcher that signals backpressure, which later resumes at its position', async () => {
+  test('pauses a watcher that signals backpressure, which later resumes at its position', async () => {
     const store = open();
     const sink = new Recorder(1);
     const watcher = store.watch(spec(), sink);
@@ -122,7 +122,7 @@ describe('a revision of very many events', () => {
     expect(sink.revisions).toEqual([2, 3]);
   });
 
-  it('is delivered to synced watchers even if it is compacted meanwhile', async () => {
+  test('is delivered to synced watchers even if it is compacted meanwhile', async () => {
     const store = open();
     const [sink, old] = [new Recorder(), new Recorder()];
     store.watch(spec(), sink);
@@ -144,7 +144,7 @@ describe('a revision of very many events', () => {
     expect(store.tables.range('past', { start: '', end: undefined, limit: 1_000 })).toEqual([]);
   });
 
-  it('is delivered from the new state’s history if a snapshot replaces the state meanwhile', async () => {
+  test('is delivered from the new state’s history if a snapshot replaces the state meanwhile', async () => {
     const leader = openStore();
     commitLarge(leader);
     put(leader, 'k11', 'second');
@@ -172,7 +172,7 @@ describe('a revision of very many events', () => {
     expect(later.batches.map(({ revision, events }) => [revision, events.length])).toEqual([[4, 1]]);
   });
 
-  it('is not delivered after the store has halted', async () => {
+  test('is not delivered after the store has halted', async () => {
     const store = open();
     const [sink, replaying] = [new Recorder(), new Recorder()];
     store.watch(spec(), sink);

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { runToCompletion } from '../../../../../src/lib/sliced.js';
 import type { WatchSpec } from '../../../../../src/store/mvcc/types.js';
 import { entry, openStore, put, Recorder, remove, show } from '../harness.js';
@@ -14,7 +14,7 @@ const spec = (key: string, end = '', options: Partial<WatchSpec> = {}): WatchSpe
 });
 
 describe('watch hub', () => {
-  it('delivers to a synced watcher synchronously, with the commit time', () => {
+  test('delivers to a synced watcher synchronously, with the commit time', () => {
     const store = openStore();
     const sink = new Recorder();
     store.watch(spec('a'), sink);
@@ -24,7 +24,7 @@ describe('watch hub', () => {
     expect(sink.batches[0]?.committedAtMs).toBeTypeOf('number');
   });
 
-  it('delivers all events of one revision together, in order', () => {
+  test('delivers all events of one revision together, in order', () => {
     const store = openStore();
     const sink = new Recorder();
     store.watch(spec('', '\0'), sink);
@@ -38,7 +38,7 @@ describe('watch hub', () => {
     expect(sink.events).toEqual(['put a=1 2/2/1', 'delete b 2']);
   });
 
-  it('finds watchers by key, prefix and range, and no others', () => {
+  test('finds watchers by key, prefix and range, and no others', () => {
     const store = openStore();
     const sinks = new Map(
       [
@@ -78,7 +78,7 @@ describe('watch hub', () => {
     });
   });
 
-  it('filters puts and deletes', async () => {
+  test('filters puts and deletes', async () => {
     const store = openStore();
     const live = [new Recorder(), new Recorder()] as const;
     store.watch(spec('a', '', { noPut: true }), live[0]);
@@ -95,7 +95,7 @@ describe('watch hub', () => {
     }
   });
 
-  it('provides the previous pair, live and from history, unless it is compacted', async () => {
+  test('provides the previous pair, live and from history, unless it is compacted', async () => {
     const store = openStore();
     const live = new Recorder();
     store.watch(spec('a'), live);
@@ -120,7 +120,7 @@ describe('watch hub', () => {
     expect(replaced(past)).toEqual([undefined, undefined, 'a=2 2/3/2', undefined]);
   });
 
-  it('delivers nothing before watch() has returned', async () => {
+  test('delivers nothing before watch() has returned', async () => {
     const store = openStore();
     put(store, 'a');
     await entry(store, (txn) => txn.compact(2));
@@ -137,7 +137,7 @@ describe('watch hub', () => {
     expect(compacted.batches).toEqual([]);
   });
 
-  it('ends a watcher whose position is compacted, and delivers nothing afterwards', async () => {
+  test('ends a watcher whose position is compacted, and delivers nothing afterwards', async () => {
     const store = openStore();
     const sink = new Recorder(1);
     const watcher = store.watch(spec('a'), sink);
@@ -155,7 +155,7 @@ describe('watch hub', () => {
     expect(watcher.synced).toBe(false);
   });
 
-  it('delivers nothing after a cancellation, even in the middle of a commit', async () => {
+  test('delivers nothing after a cancellation, even in the middle of a commit', async () => {
     const store = openStore();
     const second = new Recorder();
     const first = new Recorder();
@@ -177,7 +177,7 @@ describe('watch hub', () => {
     expect(replaying.batches).toEqual([]);
   });
 
-  it('shares one batch among all watchers of a key', () => {
+  test('shares one batch among all watchers of a key', () => {
     const store = openStore();
     const sinks = Array.from({ length: 500 }, () => new Recorder());
     for (const sink of sinks) store.watch(spec('a'), sink);
@@ -185,7 +185,7 @@ describe('watch hub', () => {
     for (const sink of sinks) expect(sink.batches[0]).toBe(sinks[0]?.batches[0]);
   });
 
-  it('is fair: a long replay does not keep a short one waiting', async () => {
+  test('is fair: a long replay does not keep a short one waiting', async () => {
     const store = openStore();
     for (let at = 0; at < 20_000; at++) put(store, 'a', '');
     const long = new Recorder();
@@ -198,7 +198,7 @@ describe('watch hub', () => {
     expect(long.revisions).toEqual(Array.from({ length: 20_000 }, (_, at) => at + 2));
   });
 
-  it('delivers a revision that is larger than a slice as one batch', async () => {
+  test('delivers a revision that is larger than a slice as one batch', async () => {
     const store = openStore();
     put(store, 'before');
     entry(store, (txn) => {

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeClock } from '../../../../../../src/lib/node/clock.js';
 import type { OperatingSystem } from '../../../../../../src/render/service/os/operating-system.js';
 import { type Run, RunningCommand } from '../../../../../support/confetctl.js';
@@ -52,7 +52,7 @@ function service(...argv: readonly string[]): Promise<Run> {
 }
 
 describe('service list and show', () => {
-  it('know the recipes of the package and of the host, and say which are broken', async () => {
+  test('know the recipes of the package and of the host, and say which are broken', async () => {
     await writeFile(join(confdir, 'services/broken.toml'), 'proof = 1');
     const { exitCode, stdout, stderr } = await service('list');
     expect(exitCode).toBe(0);
@@ -63,7 +63,7 @@ describe('service list and show', () => {
     expect(json).toContainEqual({ name: 'web', title: 'Web', tested: ['web 1.2'] });
   });
 
-  it('print the files of a recipe', async () => {
+  test('print the files of a recipe', async () => {
     await writeFile(join(confdir, 'services/nginx.toml'), '[settings]\nconfig = "/srv/nginx.conf"\n');
     const { stdout } = await service('show', 'nginx');
     expect(stdout).toMatch(
@@ -77,7 +77,7 @@ describe('service list and show', () => {
 });
 
 describe('service try', () => {
-  it('finds a service that confetd can handle, and changes nothing', async () => {
+  test('finds a service that confetd can handle, and changes nothing', async () => {
     const main = host.start('web');
     host.start('web', { parent: main.pid, title: 'web: worker' });
     // An instance with its main file in another directory has its PID file there too.
@@ -101,7 +101,7 @@ describe('service try', () => {
     expect(host.ran).toEqual(['web -v', 'web -t /srv/w.conf']);
   });
 
-  it('says what is missing, and exits with 1', async () => {
+  test('says what is missing, and exits with 1', async () => {
     host.start('web');
     host.commands.set('web -t /etc/web.conf', () => ({
       ok: false,
@@ -118,7 +118,7 @@ describe('service try', () => {
     expect(stdout).toContain('\nservice = "web"\n');
   });
 
-  it.each([
+  test.each([
     [0, 'ok      comparison     it runs with /etc/app.conf'],
     [1, 'FAILED  comparison     /etc/app.conf is not in effect: port 80'],
     [2, "FAILED  comparison     /etc/app.conf can't be compared: port 80"],
@@ -143,7 +143,7 @@ settings = { config = "/etc/app.conf" }`,
     expect(exitCode).toBe(code === 0 ? 0 : 1);
   });
 
-  it('says that nothing is running', async () => {
+  test('says that nothing is running', async () => {
     const { stdout } = await service('try', 'web', '-w', 'json');
     expect(JSON.parse(stdout)).toMatchObject({
       ok: false,
@@ -158,7 +158,7 @@ settings = { config = "/etc/app.conf" }`,
     });
   });
 
-  it.each([
+  test.each([
     [['try'], 'expected the name of a service'],
     [['try', 'web', 'x'], 'too many arguments'],
     [['try', 'web', '--set', 'port'], '--set port: expected KEY=VALUE'],

@@ -1,4 +1,4 @@
-import { describe, expect, it, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { StopRequests } from '../../../../../../src/cli/confetctl/commands/service/register.js';
 import { VirtualClock } from '../../../../../sim/clock.js';
 import { confetctl } from '../../../../../support/confetctl.js';
@@ -43,7 +43,7 @@ describe('stop requests', () => {
     return { seen, send, stops };
   }
 
-  it('are intercepted twice and then forwarded; a repetition by npx counts once', async () => {
+  test('are intercepted twice and then forwarded; a repetition by npx counts once', async () => {
     const { seen, send } = requests(true);
     await send('SIGUSR1');
     await send('SIGINT');
@@ -53,7 +53,7 @@ describe('stop requests', () => {
     expect(seen).toEqual(['forwarded SIGUSR1', 'first SIGINT', 'second SIGINT', 'forwarded SIGTERM']);
   });
 
-  it('reach the service immediately after forwardAll()', async () => {
+  test('reach the service immediately after forwardAll()', async () => {
     const { seen, send, stops } = requests(true);
     await send('SIGINT');
     stops.forwardAll();
@@ -61,7 +61,7 @@ describe('stop requests', () => {
     expect(seen).toEqual(['first SIGINT', 'forwarded SIGINT']);
   });
 
-  it('include SIGHUP if the terminal was closed; otherwise the service gets it', async () => {
+  test('include SIGHUP if the terminal was closed; otherwise the service gets it', async () => {
     const [terminal, service] = [requests(true), requests(false)];
     await terminal.send('SIGHUP');
     await service.send('SIGHUP');

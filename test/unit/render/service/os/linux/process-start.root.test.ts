@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { chmodSync, chownSync, copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { readProcessStart } from '../../../../../../src/render/service/os/linux/process-start.js';
 
 const NOBODY = { uid: 65_534, gid: 65_534 };
@@ -24,7 +24,7 @@ async function startOf([program = '', ...args]: readonly string[], options: Spaw
   return readProcessStart(child.pid ?? 0);
 }
 
-it('reads the variables, the arguments and the directory of a process', async () => {
+test('reads the variables, the arguments and the directory of a process', async () => {
   expect(await startOf(['/bin/cat', '-u'], { env: { A: 'b' }, cwd: '/usr' })).toMatchObject({
     uid: process.getuid?.(),
     hasChangedUser: false,
@@ -34,7 +34,7 @@ it('reads the variables, the arguments and the directory of a process', async ()
   });
 });
 
-it('takes nothing from a process that becomes root while it is examined', () => {
+test('takes nothing from a process that becomes root while it is examined', () => {
   const startIfUidBecomes = (laterUid: number) => {
     let uid = 99;
     return readProcessStart(process.pid, (name) => {
@@ -47,7 +47,7 @@ it('takes nothing from a process that becomes root while it is examined', () => 
 });
 
 describe.runIf(canInspectOtherAccounts())('processes of other accounts', () => {
-  it('tells one that was started by its user from one that has dropped its privileges', async () => {
+  test('tells one that was started by its user from one that has dropped its privileges', async () => {
     expect(await startOf(['/bin/cat'], NOBODY)).toMatchObject({ ...NOBODY, hasChangedUser: false });
     const script = 'process.setuid(65534); process.stdin.pipe(process.stdout)';
     expect(await startOf([process.execPath, '-e', script])).toMatchObject({
@@ -56,7 +56,7 @@ describe.runIf(canInspectOtherAccounts())('processes of other accounts', () => {
     });
   });
 
-  it('takes nothing from a set-user-ID program', async () => {
+  test('takes nothing from a set-user-ID program', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'process-start-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     chmodSync(directory, 0o755);

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../../../../src/main/adapters/render-deps.js';
@@ -16,7 +16,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-it('a template with a computed include is recompiled when a file below the directory is changed, added or removed', async () => {
+test('a template with a computed include is recompiled when a file below the directory is changed, added or removed', async () => {
   const put = (name: string, text: string): void => writeFileSync(join(directory, name), text);
   put('t.tmpl', '{{include (getv "/n")}}');
   put('plain.tmpl', '{{include "parts/a"}}');

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { toBytes } from '../../../../../../src/lib/bytes.js';
 import { type Event, Event_EventType as EventType } from '../../../../../../src/proto/generated/etcd_kv.js';
 import { type ResponseHeader, WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
@@ -69,7 +69,7 @@ function encodeHeader({ clusterId, memberId, revision, raftTerm }: ResponseHeade
 }
 
 describe('watch responses that are assembled from encoded fields', () => {
-  it('are byte for byte equal to those of the generated encoder', () => {
+  test('are byte for byte equal to those of the generated encoder', () => {
     fc.assert(
       fc.property(
         fc.record({ clusterId: uint64, memberId: uint64, revision: count, raftTerm: count }),
@@ -94,7 +94,7 @@ describe('watch responses that are assembled from encoded fields', () => {
     );
   });
 
-  it('encode each event once, in a bounded cache', () => {
+  test('encode each event once, in a bounded cache', () => {
     const cache = new EventCache();
     const kv: KeyValue = {
       key: 'k',
@@ -111,7 +111,7 @@ describe('watch responses that are assembled from encoded fields', () => {
     expect(cache.encode(event, false)).not.toBe(first);
   });
 
-  it('are shared by all watchers that get the same batch', () => {
+  test('are shared by all watchers that get the same batch', () => {
     const cache = new EventCache();
     const kv = {
       key: 'k',
@@ -138,7 +138,7 @@ describe('watch responses that are assembled from encoded fields', () => {
   });
 });
 
-it('encodes the ID of a watcher into memory of its own', () => {
+test('encodes the ID of a watcher into memory of its own', () => {
   const id = encodeWatchId(7n);
   expect(id.buffer.byteLength).toBe(id.length);
 });

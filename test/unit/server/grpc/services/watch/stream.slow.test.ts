@@ -1,5 +1,5 @@
 import { type ClientDuplexStream, Metadata, type ServiceError, status as Status } from '@grpc/grpc-js';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -71,7 +71,7 @@ describe('Watch through a real client', () => {
     await harness.stop();
   });
 
-  it('never calls status(), which takes 50 µs to measure the disk', async () => {
+  test('never calls status(), which takes 50 µs to measure the disk', async () => {
     const status = vi.spyOn(harness.member, 'status');
     stream.create({ key: bytes('a') });
     await stream.next();
@@ -80,7 +80,7 @@ describe('Watch through a real client', () => {
     expect(status).not.toHaveBeenCalled();
   });
 
-  it('sends created, with a complete header, before historical events', async () => {
+  test('sends created, with a complete header, before historical events', async () => {
     put('a', '1');
     put('a', '2');
     stream.create({ key: bytes('a'), startRevision: 1 });
@@ -106,7 +106,7 @@ describe('Watch through a real client', () => {
     expect(live.header?.revision).toBe(4);
   });
 
-  it('keeps all events of one revision in one response', async () => {
+  test('keeps all events of one revision in one response', async () => {
     stream.create({ key: bytes('k'), rangeEnd: bytes('l') });
     await stream.next();
     harness.member.putAll(Array.from({ length: 50 }, (_, i) => [`k${i}`, bytes('v')] as const));
@@ -115,7 +115,7 @@ describe('Watch through a real client', () => {
     expect(response.events).toHaveLength(50);
   });
 
-  it('sends a delete with only key and revision, and with prev_kv if requested', async () => {
+  test('sends a delete with only key and revision, and with prev_kv if requested', async () => {
     stream.create({ key: bytes('k'), prevKv: true });
     stream.create({ key: bytes('k') });
     await stream.next();
@@ -141,7 +141,7 @@ describe('Watch through a real client', () => {
     expect(without.events[0]?.prevKv).toBeUndefined();
   });
 
-  it('assigns watch IDs, skipping those that the client chose', async () => {
+  test('assigns watch IDs, skipping those that the client chose', async () => {
     stream.create({ key: bytes('a') });
     stream.create({ key: bytes('a'), watchId: 1n });
     stream.create({ key: bytes('a') });
@@ -155,7 +155,7 @@ describe('Watch through a real client', () => {
     expect(notified).toEqual(new Set(ids));
   });
 
-  it('rejects empty ranges and duplicate IDs with created and canceled', async () => {
+  test('rejects empty ranges and duplicate IDs with created and canceled', async () => {
     stream.create({ key: bytes('b'), rangeEnd: bytes('a') });
     expect(await stream.next()).toMatchObject({
       watchId: -1n,
@@ -177,14 +177,14 @@ describe('Watch through a real client', () => {
     expect(keys(await stream.next())).toEqual(['b']);
   });
 
-  it('watches every key for an empty key and the end "\\0"', async () => {
+  test('watches every key for an empty key and the end "\\0"', async () => {
     stream.create({ rangeEnd: bytes('\0') });
     await stream.next();
     put('anything');
     expect(keys(await stream.next())).toEqual(['anything']);
   });
 
-  it('responds to a compacted start revision with created, then canceled and the compact revision', async () => {
+  test('responds to a compacted start revision with created, then canceled and the compact revision', async () => {
     for (let i = 0; i < 5; i++) put('a');
     await harness.member.compact(CompactionRequest.fromPartial({ revision: 4 }));
     stream.create({ key: bytes('a'), startRevision: 2, watchId: 3n });
@@ -208,7 +208,7 @@ describe('Watch through a real client', () => {
     expect(revisions(await stream.next())).toEqual([5, 6]);
   });
 
-  it('cancels a watcher once, and ignores the cancellation of an unknown one', async () => {
+  test('cancels a watcher once, and ignores the cancellation of an unknown one', async () => {
     stream.create({ key: bytes('a') });
     await stream.next();
     stream.cancel(99n);
@@ -226,7 +226,7 @@ describe('Watch through a real client', () => {
     expect(await stream.next()).toMatchObject({ watchId: 1n, created: true });
   });
 
-  it('filters puts and deletes', async () => {
+  test('filters puts and deletes', async () => {
     stream.create({ key: bytes('a'), filters: [Filter.Noput] });
     stream.create({ key: bytes('a'), filters: [Filter.Nodelete] });
     await stream.next();
@@ -237,7 +237,7 @@ describe('Watch through a real client', () => {
     expect(await stream.next()).toMatchObject({ watchId: 0n, events: [{ type: 1 }] });
   });
 
-  it('responds to a progress request only when every watcher has caught up', async () => {
+  test('responds to a progress request only when every watcher has caught up', async () => {
     stream.create({ key: bytes('a') });
     await stream.next();
     const [watcher] = harness.member.watchers;
@@ -253,7 +253,7 @@ describe('Watch through a real client', () => {
     expect(progress).toMatchObject({ watchId: -1n, events: [], header: { revision: 2 } });
   });
 
-  it('sends progress notifications to idle watchers that requested them', async () => {
+  test('sends progress notifications to idle watchers that requested them', async () => {
     stream.create({ key: bytes('a'), watchId: 1n });
     stream.create({ key: bytes('b'), watchId: 2n, progressNotify: true });
     await stream.next();
@@ -268,7 +268,7 @@ describe('Watch through a real client', () => {
     expect(await stream.next()).toMatchObject({ watchId: 2n, events: [] });
   });
 
-  it('fragments a large revision only for watchers that allow it', async () => {
+  test('fragments a large revision only for watchers that allow it', async () => {
     const value = Buffer.alloc(900_000, 120);
     stream.create({ key: bytes('k'), rangeEnd: bytes('l'), fragment: true, watchId: 1n });
     stream.create({ key: bytes('k'), rangeEnd: bytes('l'), watchId: 2n });
@@ -287,7 +287,7 @@ describe('Watch through a real client', () => {
     expect(keys(whole)).toEqual(['k0', 'k1', 'k2', 'k3', 'k4']);
   });
 
-  it('buffers a bounded amount for a client that stops reading, and loses nothing', async () => {
+  test('buffers a bounded amount for a client that stops reading, and loses nothing', async () => {
     await harness.stop();
     harness = await Harness.start({ limits: { watchBufferBytes: 256 * 1024 } });
     stream = new WatchClient(harness);
@@ -312,7 +312,7 @@ describe('Watch through a real client', () => {
     expect(watcher.resumed).toBeGreaterThan(0);
   });
 
-  it('resumes after events that filled the buffer but were sent without queuing', async () => {
+  test('resumes after events that filled the buffer but were sent without queuing', async () => {
     await harness.stop();
     harness = await Harness.start({ limits: { watchBufferBytes: 3_000 } });
     stream = new WatchClient(harness);
@@ -323,7 +323,7 @@ describe('Watch through a real client', () => {
     expect(seen).toEqual([2, 3, 4, 5, 6]);
   });
 
-  it('serves 500 watchers on one stream from one put', async () => {
+  test('serves 500 watchers on one stream from one put', async () => {
     for (let i = 0; i < 500; i++) stream.create({ key: bytes('a') });
     for (let i = 0; i < 500; i++) await stream.next();
     put('a', 'news');
@@ -336,13 +336,13 @@ describe('Watch through a real client', () => {
     expect(notified.size).toBe(500);
   });
 
-  it('bounds the watchers of a stream', async () => {
+  test('bounds the watchers of a stream', async () => {
     for (let i = 0; i <= 600; i++) stream.create({ key: bytes('a') });
     for (let i = 0; i < 600; i++) expect((await stream.next()).canceled).toBe(false);
     expect(await stream.next()).toMatchObject({ canceled: true, watchId: -1n });
   });
 
-  it('counts compacted watchers toward that bound until the client cancels them', async () => {
+  test('counts compacted watchers toward that bound until the client cancels them', async () => {
     for (let i = 0; i < 3; i++) put('a');
     await harness.member.compact(CompactionRequest.fromPartial({ revision: 4 }));
     for (let i = 0; i < 600; i++) stream.create({ key: bytes('a'), startRevision: 2 });
@@ -351,7 +351,7 @@ describe('Watch through a real client', () => {
     expect((await stream.next()).cancelReason).toContain('too many watchers');
   });
 
-  it('keeps its watchers when the client half-closes, and cancels them when it cancels', async () => {
+  test('keeps its watchers when the client half-closes, and cancels them when it cancels', async () => {
     stream.create({ key: bytes('a'), progressNotify: true });
     stream.call.end();
     await stream.next();
@@ -361,7 +361,7 @@ describe('Watch through a real client', () => {
     await expect.poll(() => harness.member.watchers.size).toBe(0);
   });
 
-  it('ends a stream that requires a leader after three leaderless election timeouts, and no other', async () => {
+  test('ends a stream that requires a leader after three leaderless election timeouts, and no other', async () => {
     const metadata = new Metadata();
     metadata.set('hasleader', 'true');
     const strict = new WatchClient(harness, metadata);
@@ -377,7 +377,7 @@ describe('Watch through a real client', () => {
     expect(keys(await stream.next())).toEqual(['a']);
   });
 
-  it('ends streams at shutdown without waiting for the grace time', async () => {
+  test('ends streams at shutdown without waiting for the grace time', async () => {
     const server = await Harness.start({ listener: { graceMs: 600_000 } });
     const watching = new WatchClient(server);
     watching.create({ key: bytes('a') });

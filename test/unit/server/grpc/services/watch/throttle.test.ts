@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../../../src/lib/io/log.js';
 import { WatchRequest, WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
 import type { StreamCall, StreamHandler } from '../../../../../../src/server/grpc/call.js';
@@ -77,7 +77,7 @@ describe('the throttling of watch responses', () => {
     await new Promise(setImmediate);
   }
 
-  it('merges the revisions that soon follow a response to many watchers', async () => {
+  test('merges the revisions that soon follow a response to many watchers', async () => {
     const { received } = watchMany(500, 'a');
     for (let count = 0; count < 3; count++) put('a');
     await advance(PAUSE_MS - 1);
@@ -91,7 +91,7 @@ describe('the throttling of watch responses', () => {
     expect(received).toEqual([[2], [3, 4], [5], [6]]);
   });
 
-  it('delays no event by more than 10 ms', async () => {
+  test('delays no event by more than 10 ms', async () => {
     const { received } = watchMany(2_000, 'a');
     put('a');
     put('a');
@@ -99,7 +99,7 @@ describe('the throttling of watch responses', () => {
     expect(received).toEqual([[2], [3]]);
   });
 
-  it('delays a revision by only one pause if it is delivered long after its commit, as a large one is', async () => {
+  test('delays a revision by only one pause if it is delivered long after its commit, as a large one is', async () => {
     const { received } = watchMany(500, 'a');
     put('a');
     put('a');
@@ -110,14 +110,14 @@ describe('the throttling of watch responses', () => {
     expect(received).toEqual([[2], [3], [4]]);
   });
 
-  it('does not delay the events of a key with few watchers', () => {
+  test('does not delay the events of a key with few watchers', () => {
     watchMany(500, 'a');
     const { received } = watchMany(49, 'b');
     for (const key of ['a', 'b', 'a', 'b']) put(key);
     expect(received).toEqual([[3], [5]]);
   });
 
-  it.each([
+  test.each([
     ['progress', { $case: 'progressRequest', value: {} }],
     ['a cancellation', { $case: 'cancelRequest', value: { watchId: 0n } }],
   ] as const)('sends deferred events before it confirms %s', async (_name, requestUnion) => {

@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
 // A recipe's check sees what the service sees under its own unit, and leaves nothing behind that harms it.
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { wholeFiles } from '../../../e2e/debian/whole-files.js';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../../support/booted-host.js';
 import { portUsedBy } from '../../../support/messages.js';
@@ -26,7 +26,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
     await host.sh(`systemctl daemon-reload; systemctl restart ${unit}`);
   };
 
-  it('Caddy has its variables, and its check leaves nothing that belongs to root', async () => {
+  test('Caddy has its variables, and its check leaves nothing that belongs to root', async () => {
     await host.write('/etc/caddy/Caddyfile', ':8300\n');
     await setVariable('caddy', 'GREETING=hello');
     const text =
@@ -45,7 +45,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
     expect(await put('caddy', `${text}\n# started`)).toBe('');
   });
 
-  it('Apache has the variables of its unit and of envvars, and gets no address that the host lacks', async () => {
+  test('Apache has the variables of its unit and of envvars, and gets no address that the host lacks', async () => {
     await host.write('/etc/apache2/ports.conf', 'Listen 8400\n');
     await host.sh('echo "export SECOND=8402" >>/etc/apache2/envvars');
     await setVariable('apache2', 'FIRST=8401');
