@@ -5,13 +5,26 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: '17 2 * * *'
+    - cron: "17 2 * * *"
   workflow_dispatch:
     inputs:
       script:
         description: The script in .ci/ to run
         type: choice
-        options: [run, nightly, parts/benchmark, parts/timing, parts/nodes, parts/packaging, parts/image, parts/examples, parts/trials, parts/long-run, parts/seeds]
+        options:
+          [
+            run,
+            nightly,
+            parts/benchmark,
+            parts/timing,
+            parts/nodes,
+            parts/packaging,
+            parts/image,
+            parts/examples,
+            parts/peers,
+            parts/long-run,
+            parts/seeds,
+          ]
 
 permissions:
   contents: read
@@ -26,7 +39,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ['20.19', '26']
+        node: ["20.19", "26"]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -50,7 +63,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: '26'
+          node-version: "26"
           cache: npm
       - run: npm ci
       - run: npm run build
@@ -64,7 +77,7 @@ jobs:
       matrix:
         script: >-
           ${{ fromJSON((github.event_name == 'schedule' || inputs.script == 'nightly')
-          && '["parts/benchmark", "parts/timing", "parts/nodes", "parts/packaging", "parts/image", "parts/examples", "parts/trials", "parts/long-run", "parts/seeds"]'
+          && '["parts/benchmark", "parts/timing", "parts/nodes", "parts/packaging", "parts/image", "parts/examples", "parts/peers", "parts/long-run", "parts/seeds"]'
           || format('["{0}"]', inputs.script || 'run')) }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.script == 'run' && 120 || 360 }}
@@ -86,7 +99,7 @@ jobs:
         with:
           go-version-file: test/support/peers/go.mod
           cache-dependency-path: test/support/peers/**/go.sum
-      - if: contains(fromJSON('["run", "parts/timing", "parts/packaging", "parts/examples", "parts/trials"]'), matrix.script)
+      - if: contains(fromJSON('["run", "parts/timing", "parts/packaging", "parts/examples", "parts/peers"]'), matrix.script)
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -16,10 +16,7 @@ export type Metric =
 
 /** A distribution, the empty Node.js of one, or whichever of confd, etcd and etcdctl does the same work. */
 export type Subject =
-  | 'executable'
-  | 'npm package'
-  | `Node.js of the ${'executable' | 'npm package'}`
-  | 'peer';
+  'executable' | 'npm package' | `Node.js of the ${'executable' | 'npm package'}` | 'peer';
 
 /** One value for each round, by metric and subject. */
 export class Samples {

@@ -61,8 +61,7 @@ export type Result = { readonly dest: string } & (
 
 /** What rendering a file and comparing it with its destination has found. */
 export type EvaluatedFile<Change extends ChangeFacts = ChangeFacts> =
-  | Change
-  | ((Unchecked | Result) & Pick<ChangeFacts, 'changeset'>);
+  Change | ((Unchecked | Result) & Pick<ChangeFacts, 'changeset'>);
 
 /** How and when a reload group reloads. */
 export interface ReloadSettings {

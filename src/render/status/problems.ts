@@ -4,8 +4,7 @@ import { encodeReason, encodeState } from './encode.js';
 
 /** Something that a caller who waits for a change should know. `dest` is '' for conf.d and templates. */
 export type Notice =
-  | { readonly dest: string; readonly reason: Reason }
-  | { readonly dest: string; readonly warning: Warning };
+  { readonly dest: string; readonly reason: Reason } | { readonly dest: string; readonly warning: Warning };
 
 const MAX_NOTICES = 100;
 

@@ -113,10 +113,7 @@ export interface RaftConfig {
 
 /** Why a proposal was rejected; no part of it is in the log. */
 export type ProposalRejection =
-  | 'no leader'
-  | 'uncommitted log is full'
-  | 'leadership is being transferred'
-  | 'not a voter';
+  'no leader' | 'uncommitted log is full' | 'leadership is being transferred' | 'not a voter';
 
 /** Why a configuration change was rejected. */
 export type ConfChangeRejection =

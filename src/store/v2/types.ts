@@ -21,14 +21,7 @@ export interface V2Node {
 }
 
 export type V2Action =
-  | 'get'
-  | 'create'
-  | 'set'
-  | 'update'
-  | 'delete'
-  | 'compareAndSwap'
-  | 'compareAndDelete'
-  | 'expire';
+  'get' | 'create' | 'set' | 'update' | 'delete' | 'compareAndSwap' | 'compareAndDelete' | 'expire';
 
 /** How often each action succeeded and failed. */
 export type V2ActionCounts = ReadonlyMap<V2Action, { readonly succeeded: number; readonly failed: number }>;

@@ -21,8 +21,7 @@ import type { KeyChange } from '../keys/plan.js';
 import { unreadText } from '../wait/change.js';
 
 export type CheckOutcome =
-  | { readonly type: 'checked'; readonly response: RenderPreviewResponse }
-  | SkippedCheck;
+  { readonly type: 'checked'; readonly response: RenderPreviewResponse } | SkippedCheck;
 
 /** `disabled`: the user doesn't want one. */
 export interface SkippedCheck {

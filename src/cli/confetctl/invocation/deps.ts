@@ -9,9 +9,7 @@ import type { StatusStream } from '../../progress.js';
 
 /** The exit code of a child process, the signal that killed it, or the reason why it couldn't start. */
 export type CommandExit =
-  | { readonly exitCode: number }
-  | { readonly signal: string }
-  | { readonly failure: string };
+  { readonly exitCode: number } | { readonly signal: string } | { readonly failure: string };
 
 /** Describes a failed command as Go's os/exec does. */
 export function describeExit(exit: CommandExit): string {

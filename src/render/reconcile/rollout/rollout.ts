@@ -35,8 +35,7 @@ export interface GroupRolloutDeps extends EarlierKeysDeps {
 
 /** The Clock.monotonicMs() by which the swap must begin, or why the change has to wait. */
 export type Admission =
-  | { readonly deadlineMs: number }
-  | { readonly reason: Reason; readonly retryInMs: number };
+  { readonly deadlineMs: number } | { readonly reason: Reason; readonly retryInMs: number };
 
 /**
  * The part that the running reconcile has in the rollout. The usual way is `None` → `Asking` → `Changing` (it has a

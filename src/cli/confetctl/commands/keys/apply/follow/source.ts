@@ -16,8 +16,7 @@ const MAX_NAMED_ENTRIES = 3;
 
 /** A source works from a list until its next failure. Silence is no failure, nor is a command's exit with 0 after a list. */
 export type SourceState =
-  | { readonly list: List; readonly failure?: never }
-  | { readonly list?: never; readonly failure: string };
+  { readonly list: List; readonly failure?: never } | { readonly list?: never; readonly failure: string };
 
 export interface SourceDeps {
   readonly clock: Clock;
