@@ -55,8 +55,8 @@ export interface MetricsListener {
 }
 
 /**
- * Listens on --metrics-addr, unless it is empty, and on --listen-metrics-urls, with `tls` on https:// URLs. Fails as
- * {@link openMetricsListener} does, and then listens on none of them.
+ * Listens on --metrics-addr, unless it is empty, and on --listen-metrics-urls, with `tls` on https:// URLs. Fails with
+ * `usage` for a bad address, with `unavailable` or with `port_in_use`, and then listens on none of them.
  */
 export async function openMetricsListeners(
   address: string,
@@ -66,9 +66,14 @@ export async function openMetricsListeners(
 ): Promise<readonly MetricsListener[]> {
   const opened: MetricsListener[] = [];
   try {
-    if (address !== '') opened.push(await openMetricsListener(address, options));
+    if (address !== '') {
+      const wanted = { ...parseMetricsAddress(address), tls: false };
+      opened.push(await listen('--metrics-addr', wanted, confdRoutes(options), options));
+    }
     for (const url of urls)
-      opened.push(await openMetricsListener(url, options, '--listen-metrics-urls', tls));
+      opened.push(
+        await listen('--listen-metrics-urls', parseMetricsUrl(url), etcdRoutes(options), options, tls),
+      );
     return opened;
   } catch (error) {
     await Promise.all(opened.map((listener) => listener.close()));
@@ -76,21 +81,17 @@ export async function openMetricsListeners(
   }
 }
 
-/** Fails with `usage` for a bad address, with `unavailable` or with `port_in_use`; `flag` is named in the message. */
-export async function openMetricsListener(
-  configured: string,
-  options: MetricsListenerOptions,
-  flag = '--metrics-addr',
+/** Serves the routes on one address. `flag` is only for error messages. */
+async function listen(
+  flag: string,
+  wanted: ListenAddress,
+  routes: readonly Route[],
+  { clock, log }: MetricsListenerOptions,
   tls?: () => Promise<ListenerTls>,
 ): Promise<MetricsListener> {
-  const { clock, log } = options;
-  const wanted: ListenAddress =
-    flag === '--metrics-addr'
-      ? { ...parseMetricsAddress(configured), tls: false }
-      : parseMetricsUrl(configured);
   // No HTTP/2: a metrics port is often open to all, and a client can crash an old Node.js through that parser.
   const listener = new Listener({
-    http: httpRouter(createRoutes(options, flag), { maxBodyBytes: MAX_BODY_BYTES, log }),
+    http: httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log }),
     limits: LIMITS,
     clock,
     log,
@@ -138,11 +139,16 @@ const FORMATTERS: PathFormatters<MetricsPathResults> = {
   '/readyz/render': PATH_FORMATTERS['/readyz/render'],
 };
 
+/** The routes of --metrics-addr. */
+function confdRoutes(options: MetricsListenerOptions): Route[] {
+  return pathRoutes(createMethods(options), FORMATTERS);
+}
+
 /** As in etcd, --listen-metrics-urls also serves the probes that say whether the member serves reads and writes. */
-function createRoutes(options: MetricsListenerOptions, flag: string): Route[] {
-  const routes = pathRoutes(createMethods(options), FORMATTERS);
+function etcdRoutes(options: MetricsListenerOptions): Route[] {
+  const routes = confdRoutes(options);
   const { member, clock } = options;
-  if (flag === '--metrics-addr' || member === undefined) return routes;
+  if (member === undefined) return routes;
   const health = pathRoutes(
     { '/health': memberHealth(member, clock, options.registry), ...checkPaths(member, clock) },
     PATH_FORMATTERS,

@@ -5,11 +5,7 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
 import type { RenderControl } from '../../../../src/server/methods/render-control.js';
 import { parseMetricsAddress } from '../../../../src/server/metrics/addresses.js';
-import {
-  type MetricsListener,
-  openMetricsListener,
-  openMetricsListeners,
-} from '../../../../src/server/metrics/listener.js';
+import { type MetricsListener, openMetricsListeners } from '../../../../src/server/metrics/listener.js';
 import { Registry } from '../../../../src/server/metrics/registry.js';
 import { briefOf } from '../../../support/brief-status.js';
 import { failed, pending, upToDate } from '../../../support/file-status.js';
@@ -42,14 +38,14 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
 }
 
 async function open(render: RenderControl | undefined, registry?: Registry, hasStoreCredentials = false) {
-  listener = await openMetricsListener('127.0.0.1:0', {
+  [listener] = await openMetricsListeners('127.0.0.1:0', [], {
     render,
     registry,
     clock,
     log: silentLog,
     hasStoreCredentials,
   });
-  const url = `http://${listener.address}`;
+  const url = `http://${listener?.address}`;
   return async (path: string) => {
     const response = await fetch(url + path);
     return [response.status, await response.text()] as const;
@@ -147,11 +143,13 @@ describe('--metrics-addr', () => {
       log: silentLog,
       hasStoreCredentials: false,
     };
-    await expect(openMetricsListener(`127.0.0.1:${port}`, options)).rejects.toMatchObject({
+    await expect(openMetricsListeners(`127.0.0.1:${port}`, [], options)).rejects.toMatchObject({
       code: 'port_in_use',
       message: `--metrics-addr 127.0.0.1:${port}: ${PORT_IN_USE}: choose another port, or stop the process that uses it`,
     });
-    await expect(openMetricsListener('192.0.2.1:1', options)).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(openMetricsListeners('192.0.2.1:1', [], options)).rejects.toMatchObject({
+      code: 'unavailable',
+    });
     other.close();
   });
 
@@ -159,7 +157,7 @@ describe('--metrics-addr', () => {
     const member = new FakeMember();
     const resources = [ResourceStatus.fromPartial({ dest: '/a', status: failed('secret') })];
     const render = renderer(async () => ({ ...healthy, resources }));
-    listener = await openMetricsListener('127.0.0.1:0', {
+    [listener] = await openMetricsListeners('127.0.0.1:0', [], {
       render,
       registry: undefined,
       member,
@@ -214,7 +212,7 @@ describe('--metrics-addr', () => {
       '--listen-metrics-urls ftp://a:1: expected http://HOST:PORT or https://HOST:PORT',
     );
     // The first one was closed again.
-    listener = await openMetricsListener(free, options);
+    [listener] = await openMetricsListeners(free, [], options);
     await opened[1]?.close();
   });
 });
