@@ -6,8 +6,11 @@ import type { Lookup, LookupCache } from './lookups.js';
 /** What the first argument of a function that reads the store names. */
 export type KeyArgument = 'key' | 'glob' | 'directory';
 
-/** The keys that a template sees, at one revision and without the prefix. Every lookup is recorded as a dependency. */
-export interface KeyView {
+/**
+ * The keys that a template sees, at one revision and without the prefix. Every lookup is recorded as a dependency, except
+ * for those of {@link KeyDiagnostics}.
+ */
+export interface KeyView extends KeyDiagnostics {
   readonly revision: number;
   /** The prefix that is stripped from the backend's keys: '', or a path without a trailing slash. */
   readonly prefix: string;
@@ -37,22 +40,29 @@ export interface KeyView {
   entry(directory: string, name: string): KeyEntry;
   /** Returns everything that is directly in a directory, sorted by name. */
   entries(directory: string): readonly KeyEntry[];
-  /** Returns the names of those entries. It is only for messages, so it isn't recorded. */
-  names(directory: string): readonly string[];
-  /** Whether a key or directory exists. It is only for messages, so it isn't recorded. */
-  has(path: string): boolean;
   /** Whether only environment variables make up a directory, as `APP_DB_URL` does for `/app/db`. */
   isVariableGroup(directory: string): boolean;
   /** The variables that were read by a name such as `APP_PORT`, although another layer decides the value of their key. */
   bypassedKeys?(): readonly { readonly variable: string; readonly key: string }[];
   /** Whether the template would see a key that matches the path, if one existed. It isn't recorded. */
   canExist(path: string, kind: KeyArgument): boolean;
+}
+
+/**
+ * Lookups for the text of errors and warnings. They aren't recorded as dependencies, so a template's output must never
+ * depend on them: it wouldn't be rendered again when their results change.
+ */
+export interface KeyDiagnostics {
+  /** Returns the sorted names of everything that is directly in a directory. */
+  names(directory: string): readonly string[];
+  /** Whether a key or directory exists. */
+  has(path: string): boolean;
   /**
    * Returns the revision of the last put of a key or, for a path with a trailing slash, of any key below it; 0 if there
-   * is none. It is only for messages, so it isn't recorded.
+   * is none.
    */
   modRevision(path: string): number;
-  /** Returns the keys that have been read so far and have this value. It is only for messages too. */
+  /** Returns the keys that have been read so far and have this value. */
   keysWithValue(value: string): readonly string[];
 }
 
