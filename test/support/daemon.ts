@@ -193,7 +193,7 @@ export interface WaitOptions {
  * The delay grows with the duration of an attempt, so that polling doesn't starve the process under test of CPU.
  */
 export async function eventually<T>(attempt: () => T | Promise<T>, options: WaitOptions = {}): Promise<T> {
-  const { timeoutMs = WAIT_MS, what = () => '' } = options;
+  const { timeoutMs = WAIT_MS, what } = options;
   const deadline = Date.now() + timeoutMs;
   for (;;) {
     const startMs = performance.now();
@@ -201,7 +201,9 @@ export async function eventually<T>(attempt: () => T | Promise<T>, options: Wait
       return await attempt();
     } catch (error) {
       if (error instanceof PermanentError) throw error;
-      if (Date.now() > deadline) throw new Error(`not in ${timeoutMs} ms: ${what()}`, { cause: error });
+      // The summary of a CI run shows only the message, not the cause.
+      if (Date.now() > deadline)
+        throw new Error(`not in ${timeoutMs} ms: ${what?.() ?? String(error)}`, { cause: error });
     }
     const elapsedMs = performance.now() - startMs;
     await new Promise((resolve) => setTimeout(resolve, Math.min(10 + 3 * elapsedMs, 100)));

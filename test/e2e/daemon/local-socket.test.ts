@@ -121,11 +121,11 @@ test('the socket of a member serves no keys, and requires a user from all but ro
   const args = ['--confdir', '.', '--snapshot-dir', join(host.cwd, 'missing')];
   const member = await startMember({ args, cwd: host.cwd, env: host.env });
   await enableAuth(member, 'put /a two');
+  expect(await host.ctl('wait --local --user root:pw')).toMatchObject({ exitCode: 0 });
+  expect(host.content()).toBe('two');
   const isRoot = process.geteuid?.() === 0;
   expect(await host.ctl('status --local')).toMatchObject(isRoot ? upToDate : failsWith('user name is empty'));
   if (isRoot) expect((await host.ctl('status --local')).stdout).toContain('no snapshot was saved');
-  expect(await host.ctl('wait --local --user root:pw')).toMatchObject({ exitCode: 0 });
-  expect(host.content()).toBe('two');
   const path = join(host.env.CONFETD_RUNTIME_DIR, `confetd-${process.geteuid?.()}`, ...host.sockets());
   for (const user of ['', ' --user root:pw'])
     expect(await host.ctl(`get /a --endpoints unix://${path}${user}`)).toMatchObject(

@@ -125,9 +125,13 @@ export class Lan {
 
   /** Retries a script until it succeeds and its output matches. */
   async expectOutput(host: string, script: string, expected: string | RegExp): Promise<void> {
-    await eventually(async () => expect(await this.run(host, script)).toMatch(expected), {
-      timeoutMs: COMMAND_TIMEOUT_MS,
-    });
+    try {
+      await eventually(async () => expect(await this.run(host, script)).toMatch(expected), {
+        timeoutMs: COMMAND_TIMEOUT_MS,
+      });
+    } catch (cause) {
+      throw new Error(`on ${host}: ${script}\n${String(cause)}\n${await this.log(host)}`, { cause });
+    }
   }
 
   log(host: string): Promise<string> {
