@@ -64,6 +64,11 @@ interface FailedRuns {
  * intake and the gate each have a checkpoint for what they have passed on. The worker's own checkpoint covers what has
  * been delivered, and is the only one that is saved: a restart continues from there.
  *
+ * A checkpoint is a position in the store's history, and holds no events. If that history has been compacted by the
+ * time of a restart, the hook gets a *gap*: a put with the present value of each key that has changed since, and a
+ * notice that changes may be missing (without `batch`, in a last run of its own). Deletions and the values in between
+ * are lost. A compaction doesn't affect the events that a running worker has already read.
+ *
  * **States.** One loop, `#main`, starts all runs. `#activity` says what the loop is doing:
  *
  * - `Starting` lasts until the source's first snapshot has arrived, and the checkpoint has been saved.
@@ -76,7 +81,7 @@ interface FailedRuns {
  *
  * Two conditions are independent of the activity. `#failure` lasts from a failed run until a run succeeds, an operator
  * skips its events, or another host delivers them. `#pause` keeps new runs from starting. The state that users see
- * isn't stored: `#state()` derives it from these three and from the stages.
+ * isn't stored: `#state()` derives it from the activity, these two conditions and the stages.
  *
  * **Invariants.**
  *
@@ -85,6 +90,10 @@ interface FailedRuns {
  * - No event overtakes one that has failed. A later change of the same key doesn't replace it either.
  * - A run that is terminated, by a shutdown or the loss of the lock, is no failure. Its events stay in the backlog.
  * - A pause or a failure stops only the runs. The intake keeps reading, so that waits and the status stay exact.
+ *
+ * **Waits.** A wait for a change with events for the hook succeeds when the checkpoint has passed it. It fails when a
+ * run fails that began after the change had arrived. If the last failure is older, the wait ends the backoff. A wait
+ * for a change of other keys causes no retry, and gets the hook's failure only as a notice.
  *
  * **Example.** A hook has `keys = ["/web"]`, runs once for each change, and is at checkpoint 6.
  *

@@ -102,8 +102,7 @@ type State =
  *
  * ## States
  * - `idle` → `busy`: a reconcile begins. Files that become dirty from now on wait for the next one.
- * - `busy` → `idle`: the batch has been applied, rolled back or deferred. A failed change doesn't hold up the group:
- *   `rules/retries.ts` keeps it out of later batches, and says when it is tried again.
+ * - `busy` → `idle`: the batch has been applied, has failed, or is deferred.
  * - `busy` → `stalled`: the journal of the batch can't be finished, for example because the disk is full. The step that
  *   has failed is the rollback, the recovery after a crash, or saving the records and deleting the journal.
  * - `stalled` → `busy`: a backoff of 1 s to 1 min has passed, or a file has become dirty. This reconcile renders
@@ -111,7 +110,18 @@ type State =
  *   `confetctl accept FILE` gives up a stalled rollback, and has the new files recovered as after a crash.
  *
  * A group begins as `idle`, or as `stalled` in the step `recover` if an earlier process has left a journal for it.
- * Recovery verifies and loads the new files if all of them were swapped, and otherwise restores the previous ones.
+ * Recovery verifies and loads the new files if all of them were swapped. Otherwise it restores the previous ones, and
+ * reloads those, because the service may have read the others meanwhile. Newer keys follow in the next reconcile.
+ *
+ * ## Failures
+ * - If the verification (the test of the whole configuration, after the swap) fails, or the service rejects the
+ *   reload, the whole batch is rolled back, and each of its files gets the result `failedInBatch`.
+ * - `rules/retries.ts` keeps these files out of the batches of new changes, and retries parts of the failed batch until
+ *   the good files are applied. Only a `[[group]]` or a key pair stays together, not the files of one transaction.
+ * - Content that fails alone, while the previous files pass, is known to be at fault. No backoff repeats it, but it is
+ *   tried again after another file of the group has changed, and after a restart of confetd.
+ * - A failed `reload_cmd` rolls nothing back, unless `rollback_on_reload_failure` is set. The files count as `written`,
+ *   but their waits fail. The reload stays due, and only the command is repeated, with a backoff.
  *
  * ## Invariants
  * - One reconcile runs at a time, within {@link exclusively}. Health checks and polls run beside it, and drop what they
@@ -119,7 +129,7 @@ type State =
  * - All files of a reconcile are rendered from one revision. That is the newest, so revisions in between are skipped.
  *   The exception is a new host in a rollout, which may render the last good revision (`rollout/rollout.ts`).
  * - No batch begins while the journal of another exists. A second change would replace files that the first may still
- *   have to restore. A journal is only left behind when confetd stops or crashes.
+ *   have to restore. So an `idle` group has no journal, unless confetd is stopping.
  * - Files may join at any time, but leave or get a new definition only while the group is `idle`.
  * - Each file that a reconcile takes gets exactly one result. A `deferred` file stays dirty and joins the next
  *   reconcile, and its callers go on waiting.
@@ -134,12 +144,13 @@ type State =
  * 3. `a.conf` gets the result `written`, and the next reconcile renders `b.conf` at revision 9. No file ever has the
  *    value of 8. `nginx -t` fails, so the `b.conf` of revision 6 is restored. Its result is `failedInBatch`, and the
  *    group is `idle`. No timer repeats content that is known to be at fault.
- * 4. At revision 10, `/web/a` is put, and `a.conf` is applied alone. That may be what `b.conf` has lacked, so a retry
- *    of `b.conf` follows. It fails again, and this time the disk refuses the rollback. The group is `stalled`.
+ * 4. At revision 10, `/web/a` is put, and `a.conf` is applied alone. `b.conf` may be valid beside the new `a.conf`, so
+ *    it is retried. It fails again, and this time the disk refuses the rollback. The group is `stalled`.
  * 5. At revision 11, `/web/a` is put. The reconcile only repeats the rollback, in vain. `a.conf` stays at 10 with the
  *    reason `GroupBlocked`, so `put --wait` fails at once and names `b.conf`.
  * 6. The disk is repaired, and the next repetition restores `b.conf`. The group is `idle`, queues `a.conf` again, and
- *    applies it at revision 11. `b.conf` stays failed until `/web/b` is corrected.
+ *    applies it at revision 11. That causes another retry of `b.conf`, a minute later because the last one was in
+ *    vain. `b.conf` stays failed until `/web/b` is corrected.
  */
 export class ReloadGroup {
   /** See `groupKeyOf`. The key also names the group's journal, which is how the next process finds it. */

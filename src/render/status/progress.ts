@@ -84,8 +84,9 @@ function isPastEvent({ code }: Warning): boolean {
 
 /**
  * Follows how far a daemon's files have got, and answers those who ask for the status or wait for a revision.
- * `Progress` changes no file, and keeps no results: each answer is derived from the present state of the feed, the
- * loader and the files. The daemon calls `update` whenever one of them may have advanced.
+ * `Progress` changes no file, and keeps no results: each answer is derived from the present state of the feed (which
+ * keeps the *mirror*, the copy of the keys), the loader (which turns conf.d into files) and the files. The daemon calls
+ * `update` whenever one of them may have advanced, and so after each reconcile.
  *
  * **States.** A revision passes three stages:
  *
@@ -93,12 +94,12 @@ function isPastEvent({ code }: Warning): boolean {
  *   every revision counts as received, because no keys have to arrive.
  * - *Expanded:* the loader has added and removed the files of the `for_each` items that the revision has changed. Only
  *   now is it known which files the revision concerns.
- * - *Processed:* no file has yet to be reconciled for it, or for an earlier revision. A file that has failed is done
- *   too, so a processed revision isn't necessarily in effect.
+ * - *Processed:* no file has yet to be reconciled for it, or for an earlier revision. A file that has failed or is
+ *   blocked is done too, so a processed revision isn't necessarily in effect.
  *
  * The daemon as a whole is either pending or not. A change of keys sets `#pendingRevision`, and emits `pending`.
  * Further changes only raise that revision. Once it is processed, `processed` is emitted. `Milestones` emits the two
- * events of the start, `ready` and `complete`.
+ * events of the start: `ready` when every file has been tried, and `complete` when every file is usable.
  *
  * **Invariants.**
  *
@@ -106,8 +107,10 @@ function isPastEvent({ code }: Warning): boolean {
  * - A wait succeeds only after its revision is expanded. Before that, it would overlook a file that doesn't exist yet.
  * - A wait doesn't need its revision to be processed, only the files that it concerns (`concern.ts`) to be done, with
  *   their reloads. `Waits` decides when that is, and `#respond` what the caller is told.
+ * - A wait doesn't outlast a block or a failure, even one that will be retried. The exception is a file that has failed
+ *   in a batch with files that the wait doesn't concern: the wait goes on until the retries show which is at fault.
  * - What keeps the caller's own change from taking effect is a *problem*, and fails the wait. What is wrong with other
- *   files is a *notice*. With `includesEarlier`, every file counts as the caller's.
+ *   files is a *notice*. With `includesEarlier`, as in a wait for all files, every file counts as the caller's.
  *
  * **Example.** A `for_each` writes one file for each directory in `/sites`, and `web.conf` reads only `/web`. Revision
  * 6 is processed.
