@@ -378,6 +378,8 @@ export class ReloadGroup {
       await file.record.load();
       if (digest !== undefined) return this.#records.write([{ dest, type: 'ContentAccepted', digest }]);
       this.#records.write([{ dest, type: 'Accepted' }]);
+      // After a store has been replaced, a file whose text stays the same would otherwise keep the old store's
+      // revision, in `@revision` and in its record, as if that were a revision of the accepted store.
       file.renderer.clearStamp();
       if (keepsNewFiles && this.isStalledOn(file)) this.#wake = 'accepted';
     });

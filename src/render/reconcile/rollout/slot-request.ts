@@ -205,6 +205,9 @@ function previousContent(
     const isNewItem = applied === undefined && finished === undefined && from > keys.since;
     // This process has seen the item being added, so the revision before that lacks it.
     if (isNewItem) return from - 1;
+    // After a restart, `matched` may be 0, and the revision of the file's own version may long be compacted. So the
+    // group's newest version stands in. But another file may have been written after this file's keys have changed, so
+    // the result stays below that change. Otherwise a new host would load the change as the last good content.
     return Math.max(
       matched,
       newest > (applied?.revision ?? 0) ? Math.min(lastApplied, newest - 1) : lastApplied,

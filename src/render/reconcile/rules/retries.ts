@@ -143,6 +143,9 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   const failed = withFailed(known.failed, attempt, mayGuess ? failure : { ...failure, likelyCauses: [] });
 
   const jitter = { float: () => at.random };
+  // An attempt that has put files in place in vain is followed by a pause in proportion to its duration. A failed
+  // command gets only the backoff: a check has swapped nothing, and a `reload_cmd` may have failed for any reason.
+  // After a timeout of one minute, the change would otherwise wait for ten, even if the command works again.
   const restMs = cause === 'command' ? 0 : REST_FACTOR * attempt.durationMs;
   const after = (backoff: Backoff): number =>
     at.nowMs + Math.max(restMs, backoffMs(failures, backoff, jitter));
@@ -160,6 +163,9 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   const reconsideredMs = batch?.isReconsidered ? RECONSIDER_REST_MS * Math.min(tried.size, 2) : 0;
   // Only a retry from the queue delays other retries. A new change, and the combined attempt that follows it, don't.
   const isPaced = !known.isCombinedDue && batch !== undefined;
+  // After a failed retry, changes of other files cause no retry for a while, or a file that stays broken would cost a
+  // check for each of them. A failed `reload_cmd` or a conflict doesn't show that the content is broken, and another
+  // file's change may be the remedy, as when it frees a port. So these two causes don't delay such a retry.
   const rests = isPaced && (cause !== 'command' || failure.reason.code === 'CheckFailed');
   const restsUntilMs = rests ? Math.max(after(RETRY_BACKOFF), at.nowMs + reconsideredMs) : 0;
   const rejectedRestUntilMs = cause === 'rejection' ? at.nowMs + backoffMs(failures, REJECTION_BACKOFF) : 0;

@@ -281,6 +281,9 @@ async function describeInPlace(
   const { dest, resource, record } = file;
   const { applied, notInEffect } = record.value;
   const change = batch.all.get(dest);
+  // A file that isn't in effect keeps the role that it was judged in, because its content may no longer show that role,
+  // as after its removal. As a fragment, it would be loaded and compared in another way, and could count as in effect.
+  // A file that this batch has rolled back has the role of its change instead.
   const recordedRole = change === undefined ? notInEffect?.role : undefined;
   // A `reload_cmd` doesn't get the contents. An unreadable file doesn't hold up the reload, since the service may be down.
   const found = spec && (await readDestination(dest, disk.files).catch(() => 'unreadable' as const));
