@@ -1,18 +1,19 @@
 // docs/reference/metrics.md, from the registry.
+
+import { CallCounts } from '../../src/server/grpc/call-counts.js';
+import { healthCounter } from '../../src/server/methods/health-counter.js';
 import { registerCertificateMetrics } from '../../src/server/metrics/certificates.js';
 import { registerClusterMetrics } from '../../src/server/metrics/cluster.js';
-import { CallCounts } from '../../src/server/metrics/grpc-calls.js';
-import { healthCounter } from '../../src/server/metrics/health.js';
 import {
   registerMemberCounts,
   registerMetrics,
   registerSnapshotMetrics,
 } from '../../src/server/metrics/member.js';
-import type { Metric } from '../../src/server/metrics/metric.js';
 import { registerProxyMetrics } from '../../src/server/metrics/proxy.js';
-import { Registry } from '../../src/server/metrics/registry.js';
 import { registerRenderMetrics } from '../../src/server/metrics/render.js';
 import { registerClientTraffic, registerPeerTraffic } from '../../src/server/metrics/traffic.js';
+import type { Metric } from '../../src/server/metrics-registry/metric.js';
+import { Registry } from '../../src/server/metrics-registry/registry.js';
 
 /** Every metric, by name. Nothing is scraped, so the sources of the values aren't used. */
 export function metricDefinitions(): readonly Metric[] {

@@ -8,8 +8,8 @@
  *
  * Start with `runConfetctl` in confetctl/run.ts. confetctl/registry.ts lists the commands, which are in confetctl/commands/;
  * the other directories there have what they share. `submitChange` in confetctl/change/submit.ts has the steps of all that
- * change keys. etcdctl-v2/ has the commands of API 2, and output/ the formats of --write-out. The daemon uses only the
- * status line (progress.ts), shell completion and the versions.
+ * change keys. confetctl/etcdctl-v2/ has the commands of API 2, and output/ the formats of --write-out. The daemon uses
+ * only the status line (progress.ts), shell completion and the versions.
  */
 
 export { complete, completionInstructions, completionScript, SHELLS } from './completion.js';

@@ -37,12 +37,22 @@ export {
   isSkipped,
   isUnconfirmed,
 } from './hosts/details.js';
+export {
+  hostMatcher,
+  isHostPattern,
+  listedHosts,
+  patternFor,
+  unmatchedGlobs,
+  withoutHosts,
+} from './hosts/host-pattern.js';
 export { type Host, listHosts } from './hosts/list.js';
 export {
   type ClusterView,
   describeDownMembers,
   describeLostMajority,
   downMembers,
+  isHostOf,
+  removedMembers,
   withPresence,
 } from './hosts/members.js';
 export {
@@ -101,15 +111,6 @@ export { describeFailedRemoval, describeRegistration, roleAdvice } from './regis
 export { type AskOptions, askHosts, GRACE_MS, type Replies } from './requests/ask.js';
 export { applyControl, type Control, type Controls } from './requests/control.js';
 export { ControlAnswerSchema } from './requests/control-answer.js';
-export { isHostOf, removedMembers } from './requests/counted.js';
-export {
-  hostMatcher,
-  isHostPattern,
-  listedHosts,
-  patternFor,
-  unmatchedGlobs,
-  withoutHosts,
-} from './requests/host-pattern.js';
 export { answerPrefix, requestPrefix } from './requests/keys.js';
 export {
   type FleetAnswer,

@@ -1,8 +1,10 @@
 import type { Log } from '../lib/io/index.js';
+import { AdminGroupGate } from './admin-group-gate.js';
 import type { AdminGroup } from './authorization/admin-group.js';
-import { AdminGroupGate } from './authorization/admin-group-gate.js';
 import type { ConnectionAccounts } from './authorization/connection-accounts.js';
+import { RequestBudget } from './connection/request-budget.js';
 import type { StreamContext } from './grpc/call.js';
+import { CallCounts } from './grpc/call-counts.js';
 import { grpcServer } from './grpc/server.js';
 import { grpcServices } from './grpc/services/handlers.js';
 import { reflection } from './grpc/services/reflection.js';
@@ -15,12 +17,10 @@ import { Http2Server } from './http2/server.js';
 import type { ServeStream } from './http2/stream.js';
 import { gatewayRoutes } from './json-gateway/routes.js';
 import { Listener, type ListenerLimits } from './listener/listener.js';
-import { RequestBudget } from './listener/request-budget.js';
 import { RequestQueue } from './listener/request-queue.js';
 import type { ListenerTls } from './listener/tls-files.js';
 import { maxReceiveBytes } from './methods/limits.js';
 import { createMethodTable, type MethodTable, type MethodTableDeps } from './methods/table.js';
-import { CallCounts } from './metrics/grpc-calls.js';
 import { registerClientTraffic } from './metrics/traffic.js';
 import { v2Routes } from './v2-http/routes.js';
 

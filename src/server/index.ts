@@ -5,6 +5,8 @@
  * protocols `grpc/`, `json-gateway/` and `v2-http/`. The protocols never call the member or the renderer. They call the
  * method table, `methods/table.ts`, in which each method states the permission that it requires; `authorization/`
  * checks it before the handler runs. `peers/` receives Raft traffic, and `proxy/` forwards requests to a cluster.
+ * `connection/` has what all protocols share: a client's address, and the memory budget for requests. Each part counts
+ * in `metrics-registry/`; `metrics/` adds the state of the member and the renderer, and serves the metrics port.
  *
  * Unfinished requests and unsent responses are bounded in memory, so a slow client gets backpressure or is
  * disconnected. An unexpected error is logged, and its details are not sent to the client.
@@ -38,9 +40,9 @@ export {
   registerMetrics,
   registerSnapshotMetrics,
 } from './metrics/member.js';
-export { Registry } from './metrics/registry.js';
 export { registerRenderMetrics } from './metrics/render.js';
 export { registerPeerTraffic } from './metrics/traffic.js';
+export { Registry } from './metrics-registry/registry.js';
 export { PeerApi } from './peer-api.js';
 export { GrpcNetwork } from './peers/grpc-network.js';
 export { checkPeerIdentity, peerListenerAccess } from './peers/peer-identity.js';

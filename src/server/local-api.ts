@@ -5,13 +5,13 @@ import { type Clock, type Log, withTimeout } from '../lib/io/index.js';
 import { type ConnectionOwner, importSocketOwner } from '../lib/linux/index.js';
 import type { AdminGroup } from './authorization/admin-group.js';
 import { localRootConnections } from './authorization/connection-accounts.js';
+import { RequestBudget } from './connection/request-budget.js';
+import { markAsUnix } from './connection/unix-socket.js';
 import { endWithError } from './grpc/response.js';
 import { toGrpcStatus } from './grpc/status.js';
 import { DEFAULT_HTTP2_LIMITS } from './http2/limits.js';
 import { Http2Server } from './http2/server.js';
 import type { Http2Stream, ServeStream } from './http2/stream.js';
-import { RequestBudget } from './listener/request-budget.js';
-import { markAsUnix } from './listener/unix-socket.js';
 
 const SERVED_METHODS = /^\/(?:confetdpb\.(?:Render|ClusterView)\/\w+|etcdserverpb\.Auth\/Authenticate)$/;
 /** The renderer has stopped by the time the socket closes, so only its last responses remain to be sent. */

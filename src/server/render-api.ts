@@ -1,9 +1,9 @@
 import { etcdError } from '../lib/index.js';
 import type { Clock, Log } from '../lib/io/index.js';
 import { RenderService } from '../proto/generated/render.js';
+import { AdminGroupGate } from './admin-group-gate.js';
 import type { AdminGroup } from './authorization/admin-group.js';
-import { AdminGroupGate } from './authorization/admin-group-gate.js';
-import { localRenderAuthorizer } from './authorization/render-authorizer.js';
+import { RequestBudget } from './connection/request-budget.js';
 import { endWithError } from './grpc/response.js';
 import { grpcServer } from './grpc/server.js';
 import { Status, toGrpcStatus } from './grpc/status.js';
@@ -15,13 +15,13 @@ import { DEFAULT_HTTP2_LIMITS } from './http2/limits.js';
 import { Http2Server } from './http2/server.js';
 import type { ServeStream } from './http2/stream.js';
 import { Listener } from './listener/listener.js';
-import { RequestBudget } from './listener/request-budget.js';
 import type { ListenerTls } from './listener/tls-files.js';
 import { renderPaths } from './methods/http-paths.js';
 import { renderMethods } from './methods/render.js';
+import { localRenderAuthorizer } from './methods/render-authorizer.js';
 import type { RenderControl } from './methods/render-control.js';
-import { Registry } from './metrics/registry.js';
 import { registerRenderMetrics } from './metrics/render.js';
+import { Registry } from './metrics-registry/registry.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
 const LOGIN_METHOD = '/etcdserverpb.Auth/Authenticate';

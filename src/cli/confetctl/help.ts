@@ -10,9 +10,9 @@ import {
 import { ConfetdError } from '../../lib/index.js';
 import { closestMatch } from '../../lib/text/index.js';
 import { commandUsage, hasCommandOrGroup, summaryLines, summaryRows, withAdvice } from '../command-set.js';
-import { API_2 } from '../etcdctl-v2/registry.js';
 import { EXIT, ExitError, onlyInEtcdctl } from '../exit-error.js';
 import { API_VERSION, versionText } from '../version.js';
+import { API_2 } from './etcdctl-v2/registry.js';
 import { GLOBAL_FLAGS } from './invocation/globals.js';
 import { API_3, COMMANDS, COMMANDS_BY_HEADING } from './registry.js';
 

@@ -2,9 +2,9 @@ import { type FlagSet, type GivenFlags, parseFlags, resolveSettings } from '../.
 import { messageOf } from '../../lib/index.js';
 import { printable } from '../../lib/text/index.js';
 import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../command-set.js';
-import { API_2 } from '../etcdctl-v2/registry.js';
 import { EXIT, exitCodeOf, failure, NoRendererError, onlyInEtcdctl } from '../exit-error.js';
 import { srvConflicts } from '../srv-discovery.js';
+import { API_2 } from './etcdctl-v2/registry.js';
 import { Invocation } from './invocation/command.js';
 import type { CliDeps } from './invocation/deps.js';
 import { GLOBAL_FLAGS, resolveEndpoints } from './invocation/globals.js';
@@ -26,7 +26,7 @@ export async function runConfetctl(argv: readonly string[], rawDeps: CliDeps): P
   const deps = withPrintableMessages({ ...rawDeps, stderr: withLoginAdvice((text) => rawDeps.stderr(text)) });
   try {
     if (isForApi2(argv, deps.env) || (await hasFlagOfApi2(argv)))
-      return await (await import('../etcdctl-v2/run.js')).runApi2(argv, deps);
+      return await (await import('./etcdctl-v2/run.js')).runApi2(argv, deps);
     await run(argv, deps);
     return EXIT.ok;
   } catch (error) {

@@ -8,12 +8,12 @@ import { MAX_WAIT_KEYS, putOp } from '../../proto/index.js';
 import type { AwaitedHosts, HookCoordinator, HostsQuestion, HostsVerdict } from '../../render/hooks/index.js';
 import { type Entry, isUnreachable, singleKey } from '../api.js';
 import type { Host } from '../hosts/list.js';
+import { isHostOf, removedMembers } from '../hosts/members.js';
 import { readFleet } from '../hosts/read.js';
 import { HOOK_AWAITED_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import { type AskDeps, askHosts, type Replies } from '../requests/ask.js';
-import { isHostOf, removedMembers } from '../requests/counted.js';
 import { type PositionRecord, parsePosition } from './position.js';
 
 /** How long one request stays open. A longer wait repeats it. */

@@ -3,8 +3,8 @@
 import { groupBy, groupsOf } from '../../lib/index.js';
 import { truncatedList, withoutVolatile } from '../../lib/text/index.js';
 import { isForOwnHost, type Step, warningLabel } from '../../proto/index.js';
-import { patternFor } from '../requests/host-pattern.js';
 import { type ChangeSummary, type HostDetails, NO_DETAILS } from './details.js';
+import { patternFor } from './host-pattern.js';
 import type { ReportedReason } from './reason.js';
 
 const SEVERITIES = ['failed', 'blocked', 'paused', 'warning', 'pending'] as const;

@@ -1,10 +1,28 @@
-// What confetctl and the page learn from a member's connections, which show a crash sooner than the hosts' leases do.
+// Which hosts are members, and what confetctl and the page learn from a member's connections, which show a crash sooner
+// than the hosts' leases do.
 
 import type { ClusterViewResponse, MemberState } from '../../proto/generated/cluster_view.js';
-import { isHostOf } from '../requests/counted.js';
+import type { Member } from '../../proto/generated/etcd_rpc.js';
 import type { Host } from './list.js';
 
 export type ClusterView = Pick<ClusterViewResponse, 'name' | 'members'>;
+
+/**
+ * The IDs of the removed members that still have records. `members` must have been read after `hosts`, or a new member
+ * would look removed. A restore or a replacement gives a member a new ID, so a host also stays a member by its name.
+ */
+export function removedMembers(
+  hosts: readonly Host[],
+  members: readonly Pick<Member, 'ID' | 'name'>[],
+): readonly string[] {
+  return hosts.flatMap((host) =>
+    members.some((member) => isHostOf(member, host)) ? [] : (host.member ?? []),
+  );
+}
+
+export function isHostOf({ ID, name }: Pick<Member, 'ID' | 'name'>, host: Host): boolean {
+  return host.member === ID.toString(16) || host.name === name;
+}
 
 /** The members that have started at some time, and aren't connected now. */
 export function downMembers(view: ClusterView | undefined): readonly MemberState[] {

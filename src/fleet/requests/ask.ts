@@ -3,12 +3,12 @@ import { type Clock, type Random, sleep } from '../../lib/io/index.js';
 import { bytesOf } from '../../lib/text/index.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.js';
+import { hostMatcher } from '../hosts/host-pattern.js';
 import { type Host, listHosts } from '../hosts/list.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, parseRecord } from '../records/parse.js';
 import { awaitsAllMembers, type Uncounted, whyUncounted } from './counted.js';
-import { hostMatcher } from './host-pattern.js';
 import { answerPrefix, requestPrefix } from './keys.js';
 import {
   type FleetAnswer,

@@ -1,6 +1,5 @@
 // Which hosts a request to all hosts waits for.
 
-import type { Member } from '../../proto/generated/etcd_rpc.js';
 import type { Host } from '../hosts/list.js';
 import type { RequestKind } from './records.js';
 
@@ -12,23 +11,6 @@ import type { RequestKind } from './records.js';
  * - `unreported`: it is a member without records.
  */
 export type Uncounted = 'stopped' | 'removed' | 'excluded' | 'unreported';
-
-/**
- * The IDs of the removed members that still have records. `members` must have been read after `hosts`, or a new member
- * would look removed. A restore or a replacement gives a member a new ID, so a host also stays a member by its name.
- */
-export function removedMembers(
-  hosts: readonly Host[],
-  members: readonly Pick<Member, 'ID' | 'name'>[],
-): readonly string[] {
-  return hosts.flatMap((host) =>
-    members.some((member) => isHostOf(member, host)) ? [] : (host.member ?? []),
-  );
-}
-
-export function isHostOf({ ID, name }: Pick<Member, 'ID' | 'name'>, host: Host): boolean {
-  return host.member === ID.toString(16) || host.name === name;
-}
 
 /** Whether a request waits for every member that has managed files, even one that was removed long ago. */
 export function awaitsAllMembers(kind: RequestKind, request: object): boolean {

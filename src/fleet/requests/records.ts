@@ -3,10 +3,10 @@ import { parseServerAddress } from '../../lib/index.js';
 import { MAX_WAIT_KEYS } from '../../proto/index.js';
 import { FINDINGS } from '../../success/index.js';
 import type { Entry } from '../api.js';
+import { isHostPattern } from '../hosts/host-pattern.js';
 import { ReportedReasonSchema } from '../hosts/reason.js';
 import { AuthorSchema, RevisionSchema } from '../records/parse.js';
 import { ControlAnswerSchema } from './control-answer.js';
-import { isHostPattern } from './host-pattern.js';
 
 /**
  * Whether an answer is that of the process which has the host's name now. One from before the `alive` key was written

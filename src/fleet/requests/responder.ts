@@ -3,12 +3,12 @@ import { type Clock, type Log, type Random, rateLimitedLog, sleep } from '../../
 import { bytesOf, printableLine } from '../../lib/text/index.js';
 import { modifiedAt, putOp } from '../../proto/index.js';
 import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.js';
+import { hostMatcher } from '../hosts/host-pattern.js';
 import { ALIVE_PREFIX } from '../keys.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import { readKey } from '../records/single-key.js';
-import { hostMatcher } from './host-pattern.js';
 import { answerPrefix, REQUESTS_PREFIX, requestPrefix } from './keys.js';
 import {
   type FleetAnswer,

@@ -2,8 +2,8 @@ import { coalesced, mapConcurrently } from '../../lib/index.js';
 import { sleep } from '../../lib/io/index.js';
 import { REREAD_GAP_MS } from '../backends/index.js';
 import { asksDns, fetchLookup, isSameOutcome, type Lookup } from '../template/index.js';
+import { type FileRendererDeps, LOOKUP_TIMEOUT_MS } from './file/file-renderer.js';
 import type { ManagedFile } from './file/managed-file.js';
-import { type FileRendererDeps, LOOKUP_TIMEOUT_MS } from './file-renderer.js';
 
 /** Number of lookups at the same time, and of files whose lookups are handled in one iteration of the event loop. */
 const CONCURRENCY = 32;

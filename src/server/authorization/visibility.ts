@@ -1,6 +1,6 @@
 import type { Caller, Principal } from '../../store/auth/index.js';
 import { isPageToken } from './page-token.js';
-import { isRootOrOwnAccount, type RenderAuthorizer } from './render-authorizer.js';
+import { isRootOrOwnAccount, type RenderRules } from './render-rules.js';
 
 /** Who asks about the renderer's files, for the duration of one request. */
 export interface Viewer {
@@ -58,10 +58,7 @@ export function maySee(viewer: Viewer, part: Part, { subtrees, isPrivate = false
 
 /** `pageToken` is that of the daemon, if it has one. */
 export async function viewerOf(
-  {
-    authorizer,
-    pageToken,
-  }: { readonly authorizer: RenderAuthorizer; readonly pageToken: string | undefined },
+  { authorizer, pageToken }: { readonly authorizer: RenderRules; readonly pageToken: string | undefined },
   principal: Principal,
   caller: Caller,
 ): Promise<Viewer> {

@@ -9,9 +9,9 @@ import {
   localRootConnections,
 } from '../authorization/connection-accounts.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
+import { clientAddress } from '../connection/unix-socket.js';
 import { peerCommonName } from '../http/caller.js';
 import type { Http2Stream } from '../http2/stream.js';
-import { clientAddress } from '../listener/unix-socket.js';
 
 /** The client of a gRPC call. */
 export class GrpcCaller implements Caller {

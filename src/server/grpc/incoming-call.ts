@@ -4,7 +4,6 @@ import type { Clock, Log, Timer } from '../../lib/io/index.js';
 import { framedParts, MessageReader, tooLarge } from '../../proto/index.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
 import type { RequestQueue } from '../listener/request-queue.js';
-import type { MethodCounts } from '../metrics/grpc-calls.js';
 import {
   type Definition,
   EncodedMessage,
@@ -12,6 +11,7 @@ import {
   type StreamCall,
   type StreamHandler,
 } from './call.js';
+import type { MethodCounts } from './call-counts.js';
 import { GrpcCaller } from './caller.js';
 import { endWithError, endWithOk, sendHeaders } from './response.js';
 import { type GrpcStatus, Status, toGrpcStatus } from './status.js';

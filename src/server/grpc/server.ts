@@ -1,6 +1,5 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { Http2Stream, ServeStream } from '../http2/stream.js';
-import type { CallCounts } from '../metrics/grpc-calls.js';
 import {
   type Definition,
   type GrpcService,
@@ -9,6 +8,7 @@ import {
   type ResponseEncoder,
   type UnaryHandler,
 } from './call.js';
+import type { CallCounts } from './call-counts.js';
 import { type CallDeps, IncomingCall, type ServedMethod } from './incoming-call.js';
 import { endWithError, rejectNonGrpc } from './response.js';
 import { toGrpcStatus } from './status.js';

@@ -1,5 +1,5 @@
 import { ConfetdError, GRPC_STATUS } from '../../lib/index.js';
-import type { RequestBudget } from '../listener/request-budget.js';
+import type { RequestBudget } from '../connection/request-budget.js';
 import type { IncomingRequest, OutgoingResponse } from './messages.js';
 import { addPresetHeaders, json, send } from './response.js';
 

@@ -5,7 +5,7 @@ import { USER_HEADER } from '../../lib/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import { accountNameOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
-import { clientAddress } from '../listener/unix-socket.js';
+import { clientAddress } from '../connection/unix-socket.js';
 import type { HttpRequest } from './router.js';
 
 /** The client of an HTTP request. */

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { type ByteString, ConfetdError } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import type { RequestBudget } from '../listener/request-budget.js';
+import type { RequestBudget } from '../connection/request-budget.js';
 import { RequestBody } from './body.js';
 import type { HttpHandler, IncomingRequest, OutgoingResponse } from './messages.js';
 import { cleanPath, escapePath, parseTarget } from './request-target.js';

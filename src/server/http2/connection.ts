@@ -6,7 +6,7 @@ import {
 } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { type Clock, KeepAlive, type Log, type Timer } from '../../lib/io/index.js';
-import type { RequestBudget } from '../listener/request-budget.js';
+import type { RequestBudget } from '../connection/request-budget.js';
 import { Backlog } from './backlog.js';
 import { type Http2Limits, type MemoryBudget, type Rate, TokenBucket } from './limits.js';
 import { RequestHeaders } from './request-headers.js';

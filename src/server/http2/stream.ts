@@ -1,7 +1,7 @@
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Duplex } from 'node:stream';
+import type { RequestBudget } from '../connection/request-budget.js';
 import { CHUNK_OVERHEAD_BYTES } from '../http/body.js';
-import type { RequestBudget } from '../listener/request-budget.js';
 import type { Backlog, WaitingStream } from './backlog.js';
 import type { RequestHeaders } from './request-headers.js';
 

@@ -8,6 +8,7 @@ import {
   type StreamContext,
   type UnaryHandler,
 } from '../grpc/call.js';
+import type { CallCounts, MethodCounts } from '../grpc/call-counts.js';
 import type { GrpcServices } from '../grpc/services/handlers.js';
 import { Status, toGrpcStatus } from '../grpc/status.js';
 import { Batcher } from '../http/batcher.js';
@@ -16,7 +17,6 @@ import { type Reply, sendChunked } from '../http/response.js';
 import type { HttpRequest, Route, Verb } from '../http/router.js';
 import { maxReceiveBytes } from '../methods/limits.js';
 import type { ApiVersions } from '../methods/versions.js';
-import type { CallCounts, MethodCounts } from '../metrics/grpc-calls.js';
 import { GatewayErrors } from './errors.js';
 import { type Json, JsonReader } from './json-reader.js';
 import { JsonStream } from './json-stream.js';

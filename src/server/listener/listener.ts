@@ -5,6 +5,7 @@ import { TLSSocket, type Server as TlsServer } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { assert, ConfetdError, codeOf, formatServerAddress, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
+import { markAsUnix, prepareSocketFile } from '../connection/unix-socket.js';
 import type { HttpHandler } from '../http/messages.js';
 import type { InterceptStream } from '../http2/server.js';
 import { httpOverHttp2 } from './http-over-http2.js';
@@ -20,7 +21,6 @@ import { queueHttp, type RequestQueue } from './request-queue.js';
 import { sniff, sniffTls } from './sniff.js';
 import type { ListenerTls } from './tls-files.js';
 import { createHandshaker, HandshakeErrorLog } from './tls-server.js';
-import { markAsUnix, prepareSocketFile } from './unix-socket.js';
 
 /** Timeouts and size limits for clients. */
 export interface ListenerLimits {

@@ -9,8 +9,8 @@ import {
 import { alarmName } from '../../proto/index.js';
 import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
-import { healthCounter } from '../metrics/health.js';
-import type { Registry } from '../metrics/registry.js';
+import type { Registry } from '../metrics-registry/registry.js';
+import { healthCounter } from './health-counter.js';
 import {
   type MemberGate,
   type Method,

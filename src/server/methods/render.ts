@@ -9,9 +9,9 @@ import {
 } from '../../proto/generated/render.js';
 import { type BriefStatus, MAX_WAIT_KEYS } from '../../proto/index.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
-import type { RenderAuthorizer } from '../authorization/render-authorizer.js';
 import { maySee, type Viewer, viewerOf, WHOLE_HOST } from '../authorization/visibility.js';
 import type { ServiceMethods } from './method.js';
+import type { RenderAuthorizer } from './render-authorizer.js';
 import type { RenderControl } from './render-control.js';
 import { Redactor, redactPreview } from './render-redaction.js';
 

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { ListenerTls } from '../listener/tls-files.js';
-import type { Sample } from './metric.js';
-import type { Registry } from './registry.js';
+import type { Sample } from '../metrics-registry/metric.js';
+import type { Registry } from '../metrics-registry/registry.js';
 
 type TlsSource = (() => Promise<ListenerTls>) | undefined;
 

@@ -2,7 +2,7 @@ import { isStarted } from '../../store/cluster/index.js';
 import type { Member } from '../../store/index.js';
 import type { Transport } from '../../store/transport/index.js';
 import type { ApiVersions } from '../methods/versions.js';
-import type { Registry } from './registry.js';
+import type { Registry } from '../metrics-registry/registry.js';
 
 /** Registers who this member is, and which others it knows and reaches. As in etcd, the labels carry the information. */
 export function registerClusterMetrics(

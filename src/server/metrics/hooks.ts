@@ -1,7 +1,7 @@
 import type { HookStatus } from '../../proto/generated/render.js';
 import { stateName } from '../../proto/index.js';
 import type { StatusPoller } from '../methods/render-status.js';
-import type { Registry } from './registry.js';
+import type { Registry } from '../metrics-registry/registry.js';
 
 /** Registers the metrics of each hook. Counters restart with the renderer. */
 export function registerHookMetrics(registry: Registry, poller: StatusPoller): void {

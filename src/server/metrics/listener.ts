@@ -19,8 +19,8 @@ import {
 } from '../methods/http-paths.js';
 import { method } from '../methods/method.js';
 import type { RenderControl } from '../methods/render-control.js';
+import { Registry } from '../metrics-registry/registry.js';
 import { parseMetricsAddress, parseMetricsUrl } from './addresses.js';
-import { Registry } from './registry.js';
 import { registerRenderMetrics } from './render.js';
 
 /** The components whose health and metrics the listener serves. */

@@ -10,8 +10,8 @@ import {
 } from '../../proto/index.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { StatusPoller } from '../methods/render-status.js';
+import type { Registry } from '../metrics-registry/registry.js';
 import { registerHookMetrics } from './hooks.js';
-import type { Registry } from './registry.js';
 
 /**
  * Registers metrics of the renderer and its source (the backend that the keys come from). They are requested from the

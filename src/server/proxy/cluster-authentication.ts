@@ -3,7 +3,7 @@ import { etcdMessage, messageOf } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import { KVService, RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { ANONYMOUS_CALLER } from '../../store/auth/index.js';
-import type { Authentication } from '../authorization/admin-group-gate.js';
+import type { Authentication } from '../admin-group-gate.js';
 import type { MemberCalls } from './member-calls.js';
 
 const POLL_MS = 1_000;

@@ -1,9 +1,9 @@
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { GoJson } from '../../lib/text/index.js';
 import { RenderService } from '../../proto/generated/render.js';
+import { AdminGroupGate, type Authentication } from '../admin-group-gate.js';
 import type { AdminGroup } from '../authorization/admin-group.js';
-import { AdminGroupGate, type Authentication } from '../authorization/admin-group-gate.js';
-import type { RenderAuthorizer } from '../authorization/render-authorizer.js';
+import { RequestBudget } from '../connection/request-budget.js';
 import { grpcServer } from '../grpc/server.js';
 import type { GrpcServices } from '../grpc/services/handlers.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from '../http/browser-policy.js';
@@ -18,14 +18,14 @@ import { Http2Server } from '../http2/server.js';
 import type { ServeStream } from '../http2/stream.js';
 import { gatewayRoutes } from '../json-gateway/routes.js';
 import { Listener } from '../listener/listener.js';
-import { RequestBudget } from '../listener/request-budget.js';
 import type { ListenerTls } from '../listener/tls-files.js';
 import { livez, metrics, renderReadiness } from '../methods/http-paths.js';
 import { type ApiLimits, maxReceiveBytes } from '../methods/limits.js';
 import { renderMethods } from '../methods/render.js';
+import type { RenderAuthorizer } from '../methods/render-authorizer.js';
 import type { RenderControl } from '../methods/render-control.js';
 import type { ApiVersions } from '../methods/versions.js';
-import type { Registry } from '../metrics/registry.js';
+import type { Registry } from '../metrics-registry/registry.js';
 import type { GrpcForwarder } from './grpc-forwarder.js';
 
 const MAX_BODY_BYTES = 64 * 1024;

@@ -17,13 +17,12 @@ import { ANONYMOUS, type Caller, KeyPermissions, type Principal, ROOT } from '..
 import {
   isOverLoopback,
   isRootOrOwnAccount,
-  localRenderAuthorizer,
-  type RenderAuthorizer,
   type RenderRules,
   userRules,
-} from '../authorization/render-authorizer.js';
+} from '../authorization/render-rules.js';
 import { denyIfRestricted } from '../authorization/restricted-callers.js';
 import { method } from '../methods/method.js';
+import { localRenderAuthorizer, type RenderAuthorizer } from '../methods/render-authorizer.js';
 import { probeAuthentication } from './cluster-authentication.js';
 import type { MemberCalls } from './member-calls.js';
 

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keys, type Language } from '../../../docs/generator/examples.js';
 import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
-import { LOOKUP_TIMEOUT_MS } from '../../../src/render/desired/file-renderer.js';
+import { LOOKUP_TIMEOUT_MS } from '../../../src/render/desired/file/file-renderer.js';
 import { peer } from '../../support/peers.js';
 import { files, fixture, markdown, render, renderSetup } from './template-page-render.js';
 

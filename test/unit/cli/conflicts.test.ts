@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { nodeDns } from '../../../src/lib/net/dns.js';
 import { confetctl, RunningCommand } from '../../support/confetctl.js';
 import { REPEATED_FLAG } from '../../support/messages.js';
-import { event, serveV2 } from './etcdctl-v2/fake-server.js';
+import { event, serveV2 } from './confetctl/etcdctl-v2/fake-server.js';
 
 test('a flag that is given twice, or that contradicts its variable, gets a warning', async () => {
   const env = { ETCDCTL_ENDPOINTS: 'a:1' };

@@ -2,9 +2,9 @@ import type { Clock, Log } from '../../../lib/io/index.js';
 import { type Resource, type TemplateSpec, templateId } from '../../confdir/index.js';
 import type { Backups, Records } from '../../disk/index.js';
 import type { RenderEvent } from '../../model/index.js';
-import { type Definition, fingerprint } from '../file/definition.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { type ConfigError, ConfigErrorList } from './config-errors.js';
+import { type Definition, fingerprint } from './definition.js';
 import type { Templates, Usable } from './templates.js';
 
 /** Number of files that are set up in one turn of the event loop. */

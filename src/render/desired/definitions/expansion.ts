@@ -3,9 +3,9 @@ import { messageOf } from '../../../lib/index.js';
 import type { Mirror, Subtree } from '../../backends/index.js';
 import { type Item, instantiate, type ReservedDirectory, type Resource } from '../../confdir/index.js';
 import type { RenderFiles } from '../../disk/index.js';
-import { scopeOf } from '../file/definition.js';
 import { Claims } from './claims.js';
 import type { ConfigError } from './config-errors.js';
+import { scopeOf } from './definition.js';
 import { ItemSet, type SkipWarning } from './items.js';
 
 /** Maximum number of items of one `for_each`. More are probably a mistake in its glob, so no new one gets a file. */

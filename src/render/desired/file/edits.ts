@@ -1,7 +1,7 @@
 // Tells confetd's own content at a destination from what others have written there.
 
 import { isEdited, type ReadSet } from '../../model/index.js';
-import { scopeOf } from './definition.js';
+import { scopeOf } from '../definitions/definition.js';
 import type { ManagedFile } from './managed-file.js';
 
 /** What a daemon knows about the file at a destination, and a preview can't find out by itself. */

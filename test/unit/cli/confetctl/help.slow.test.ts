@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { commandUsage, findCommand } from '../../../../src/cli/command-set.js';
+import { API_2 } from '../../../../src/cli/confetctl/etcdctl-v2/registry.js';
 import { GLOBAL_FLAGS } from '../../../../src/cli/confetctl/invocation/globals.js';
 import { API_3, COMMANDS, isConfetctlCommand } from '../../../../src/cli/confetctl/registry.js';
-import { API_2 } from '../../../../src/cli/etcdctl-v2/registry.js';
 import { findFlag, parseFlags } from '../../../../src/lib/flags/parse.js';
 import { confetctl } from '../../../support/confetctl.js';
 import { expectOneScreen, expectWrapped, flagsIn, termsUnder } from '../../../support/help-text.js';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { groupByCause, headingOf, type Occurrence } from '../../../../src/fleet/hosts/causes.js';
-import { hostMatcher } from '../../../../src/fleet/requests/host-pattern.js';
+import { hostMatcher } from '../../../../src/fleet/hosts/host-pattern.js';
 
 const problem = (
   host: string,

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { unmatchedGlobs } from '../../../../src/fleet/hosts/host-pattern.js';
 import { type Control, controlHandler } from '../../../../src/fleet/requests/control.js';
-import { unmatchedGlobs } from '../../../../src/fleet/requests/host-pattern.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { RenderStatusResponse, RenderWaitResponse } from '../../../../src/proto/generated/render.js';
 

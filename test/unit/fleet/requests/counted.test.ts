@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { listHosts } from '../../../../src/fleet/hosts/list.js';
-import { removedMembers, whyUncounted } from '../../../../src/fleet/requests/counted.js';
+import { removedMembers } from '../../../../src/fleet/hosts/members.js';
+import { whyUncounted } from '../../../../src/fleet/requests/counted.js';
 
 const SUMMARY = { state: 'up_to_date', revision: 1, version: '1', digest: 'd' };
 const MEMBERS = [{ ID: 0xan, name: 'lb1' }];

@@ -6,7 +6,7 @@ import {
   PutRequest,
 } from '../../../../src/proto/generated/etcd_rpc.js';
 import { registerMetrics } from '../../../../src/server/metrics/member.js';
-import { Registry } from '../../../../src/server/metrics/registry.js';
+import { Registry } from '../../../../src/server/metrics-registry/registry.js';
 import type { FakeMember } from '../fake-member.js';
 import { Harness } from '../harness.js';
 

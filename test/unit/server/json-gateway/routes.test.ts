@@ -3,7 +3,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { Registry } from '../../../../src/server/metrics/registry.js';
+import { Registry } from '../../../../src/server/metrics-registry/registry.js';
 import { BODY_TOO_LONG } from '../../../support/messages.js';
 import { until } from '../../../support/until.js';
 import { Harness } from '../harness.js';

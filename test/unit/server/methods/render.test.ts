@@ -10,13 +10,13 @@ import {
   RenderWhyResponse,
   ResourceStatus,
 } from '../../../../src/proto/generated/render.js';
-import {
-  localRenderAuthorizer,
-  memberRenderAuthorizer,
-} from '../../../../src/server/authorization/render-authorizer.js';
 import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
 import { MemberGate } from '../../../../src/server/methods/method.js';
 import { type RenderMethods, renderMethods } from '../../../../src/server/methods/render.js';
+import {
+  localRenderAuthorizer,
+  memberRenderAuthorizer,
+} from '../../../../src/server/methods/render-authorizer.js';
 import type { RenderControl } from '../../../../src/server/methods/render-control.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../../src/store/auth/types.js';
 import { briefOf } from '../../../support/brief-status.js';

@@ -13,7 +13,7 @@ import { RenderService } from '../../../../src/proto/generated/render.js';
 import { ClientApi } from '../../../../src/server/client-api.js';
 import { PATHS, PREFIXES } from '../../../../src/server/json-gateway/paths.js';
 import { createMethodTable, type MethodTable } from '../../../../src/server/methods/table.js';
-import { Registry } from '../../../../src/server/metrics/registry.js';
+import { Registry } from '../../../../src/server/metrics-registry/registry.js';
 import { v2Routes } from '../../../../src/server/v2-http/routes.js';
 import { FakeMember } from '../fake-member.js';
 

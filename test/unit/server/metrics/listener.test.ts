@@ -6,7 +6,7 @@ import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/gene
 import type { RenderControl } from '../../../../src/server/methods/render-control.js';
 import { parseMetricsAddress } from '../../../../src/server/metrics/addresses.js';
 import { type MetricsListener, openMetricsListeners } from '../../../../src/server/metrics/listener.js';
-import { Registry } from '../../../../src/server/metrics/registry.js';
+import { Registry } from '../../../../src/server/metrics-registry/registry.js';
 import { briefOf } from '../../../support/brief-status.js';
 import { failed, pending, upToDate } from '../../../support/file-status.js';
 import { KEYS_NOT_LOADED, PORT_IN_USE } from '../../../support/messages.js';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../src/proto/generated/render.js';
-import { Registry } from '../../../../src/server/metrics/registry.js';
 import { registerRenderMetrics } from '../../../../src/server/metrics/render.js';
+import { Registry } from '../../../../src/server/metrics-registry/registry.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { blocked, UNVERIFIED, upToDate } from '../../../support/file-status.js';
 

@@ -1,8 +1,8 @@
 import { byteText, plural } from '../../../../lib/text/index.js';
-import { printKeysFile } from '../../../output/keys-file.js';
 import { textOrJson } from '../../../output/printer.js';
 import { badArguments, command } from '../../invocation/command.js';
 import { explainPrefixDenial, rangesUnder, readRanges } from '../../keys/bulk.js';
+import { printKeysFile } from '../../keys/keys-file.js';
 
 export const exportKeys = command({
   synopsis: '[PREFIX]',

@@ -1,0 +1,100 @@
+import { messageOf } from '../../../lib/index.js';
+import { retryFor } from '../../../lib/io/index.js';
+import { type Command as CommandFor, commandsFor } from '../../command-set.js';
+import { failure } from '../../exit-error.js';
+import { srvEndpoints } from '../../srv-discovery.js';
+import type { CliDeps } from '../invocation/deps.js';
+import { loadTlsOptions } from '../invocation/globals.js';
+import { lineReader } from '../invocation/lines.js';
+import { promptPassword } from '../invocation/password.js';
+import { V2Client } from './client.js';
+import { badArguments, EXIT, RequestError } from './errors.js';
+import type { Globals } from './globals.js';
+import type { KeysResponse } from './keys-api.js';
+import { listMembers } from './members-api.js';
+import { formatResponse } from './output.js';
+
+/** One run of one command. */
+export class Invocation {
+  readonly args: readonly string[];
+  readonly globals: Globals;
+  readonly deps: CliDeps;
+  /** Reads the next line of standard input. */
+  readonly readLine: () => Promise<string>;
+  #credentials: Promise<string | undefined> | undefined;
+
+  constructor(args: readonly string[], globals: Globals, deps: CliDeps) {
+    this.args = args;
+    this.globals = globals;
+    this.deps = deps;
+    this.readLine = lineReader(deps.stdin);
+  }
+
+  /** Creates the client. Unless --no-sync is set, it also learns the endpoints that the members publish. */
+  async client(): Promise<V2Client> {
+    const client = await this.clientWithoutSync();
+    const trace = this.#trace;
+    if (!this.globals['no-sync']) {
+      await trace?.(`start to sync cluster using endpoints(${client.endpoints.join(',')})\n`);
+      try {
+        const members = await listMembers(client);
+        client.addEndpoints(members.flatMap(({ clientURLs }) => clientURLs));
+      } catch (error) {
+        if (!(error instanceof RequestError)) throw error;
+        // Other errors are ignored: a server has responded, so the command's own request may still succeed.
+        if (error.info.unreachable === true) throw error.toExitError(EXIT.badConnection);
+      }
+      await trace?.(`got endpoints(${client.endpoints.join(',')}) after sync\n`);
+    }
+    await trace?.(`Cluster-Endpoints: ${client.endpoints.join(', ')}\n`);
+    return client;
+  }
+
+  async clientWithoutSync(): Promise<V2Client> {
+    const { globals, deps } = this;
+    const { 'ca-file': cacert, 'cert-file': cert, 'key-file': key, 'discovery-srv': domain } = globals;
+    this.#credentials ??= this.#readCredentials();
+    const tlsFlags = { cacert: 'ca-file', cert: 'cert-file', key: 'key-file' };
+    const fail = (error: unknown): never => {
+      throw failure(messageOf(error));
+    };
+    const dialTimeoutMs = globals['dial-timeout'];
+    const discover = () => retryFor(deps.clock, dialTimeoutMs, () => srvEndpoints(globals, deps.dns));
+    const client = new V2Client({
+      endpoints: domain === '' ? globals.endpoints : await discover().catch(fail),
+      clock: deps.clock,
+      timeoutMs: globals.timeout,
+      totalTimeoutMs: globals['total-timeout'],
+      tls: await loadTlsOptions({ cacert, cert, key }, deps, tlsFlags).catch(fail),
+      hasCertificates: cacert !== '' || cert !== '',
+      credentials: await this.#credentials,
+      trace: this.#trace,
+    });
+    if (dialTimeoutMs > 0) await client.waitForEndpoint(dialTimeoutMs);
+    return client;
+  }
+
+  /** Prints a response in the format of --output. */
+  print(response: KeysResponse): Promise<void> {
+    return this.deps.stdout(Buffer.from(formatResponse(response, this.globals.output)));
+  }
+
+  /** Returns `user:password` from --username, and prompts for the password if it is missing. */
+  async #readCredentials(): Promise<string | undefined> {
+    const { username } = this.globals;
+    if (username === '' || username.includes(':')) return username || undefined;
+    return `${username}:${await promptPassword(this, 'Password: ')}`;
+  }
+
+  get #trace() {
+    return this.globals.debug ? (line: string) => this.deps.stderr(line) : undefined;
+  }
+}
+
+export type Command = CommandFor<Invocation>;
+export const command = commandsFor<Invocation>();
+
+export function keyArgument({ args: [key] }: Invocation): string {
+  if (key === undefined) throw badArguments('key required');
+  return key;
+}

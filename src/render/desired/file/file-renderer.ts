@@ -1,0 +1,298 @@
+import { bytesOf } from '../../../lib/text/index.js';
+import type { Mirror } from '../../backends/index.js';
+import type { Resource } from '../../confdir/index.js';
+import { sha256 } from '../../disk/index.js';
+import { hasHistory } from '../../guards/index.js';
+import type { FileVersion, Warning } from '../../model/index.js';
+import {
+  type Dependencies,
+  type LastAnswers,
+  type Lookup,
+  LookupCache,
+  MissingLookups,
+  type RenderContext,
+  type RenderResult,
+  renderWithLookups,
+  type Template,
+  type Unanswered,
+} from '../../template/index.js';
+import type { DesiredDeps } from '../deps.js';
+import { Inputs } from '../inputs.js';
+import { MirrorView } from '../keys/view.js';
+import type { Sensitivity } from '../sensitive/sensitivity.js';
+import { markOverwrites, type ValidatedKeys } from './skipped.js';
+
+export const LOOKUP_TIMEOUT_MS = 5_000;
+/** The longest pause before a lookup that DNS hasn't answered is repeated. */
+export const LOOKUP_RETRY_MS = 3_000;
+const NONE_SKIPPED: ValidatedKeys['skipped'] = new Map();
+
+/** The revision and the time that a template has seen, and the digest of its text. */
+export type Stamp = Pick<FileVersion, 'revision' | 'nowMs' | 'sha256'>;
+
+export interface Rendered extends Omit<RenderResult, 'text'> {
+  readonly content: Buffer;
+  readonly stamp: Stamp;
+}
+
+/** The input of one render. Its keys must not change meanwhile, because a render with lookups is asynchronous. */
+export interface RenderInput {
+  readonly resource: Resource;
+  readonly template: Template;
+  readonly keys: Mirror;
+}
+
+export interface FileRendererDeps extends Pick<DesiredDeps, 'clock' | 'memory' | 'resolver' | 'env'> {
+  readonly sensitivity: Pick<Sensitivity, 'redactError' | 'isSensitive'>;
+  /** Shared by all files. */
+  readonly lastAnswers: LastAnswers;
+  /** Ends lookups. */
+  readonly stopping: AbortSignal;
+  /** Called with the duration of each run of a template, including its lookups. */
+  readonly onRendered: (durationMs: number) => void;
+}
+
+/** Renders the template of one file, and remembers what it has read. Errors are redacted if the file is sensitive. */
+export class FileRenderer {
+  readonly #deps: FileRendererDeps;
+  readonly lookups = new LookupCache();
+  /** Where the last render that didn't fail has found mistakes in a Go template. */
+  mistakePositions: RenderResult['mistakePositions'];
+  #dependencies: Dependencies | undefined;
+  /**
+   * The lookups of the last render that didn't fail, and its template. A failed render stops early, so these show which
+   * keys the template reads after that point.
+   */
+  #complete: { readonly lookups: Dependencies; readonly template: Template } | undefined;
+  #inputs = new Inputs();
+  /** What the last successful render has seen as the revision and the time. See {@link render}. */
+  #stamp: Stamp | undefined;
+  #lacksKey = false;
+  #skipped = NONE_SKIPPED;
+  /** The keys that the last successful render has accepted, to notice when an invalid value overwrites a valid one. */
+  #validated: ValidatedKeys | undefined;
+  #unanswered: readonly Unanswered[] = [];
+  /**
+   * Renders in a row whose text was new although neither a key nor the definition had changed, and no poll had
+   * announced a new result of a lookup. See {@link nondeterminism}.
+   */
+  #unstable = 0;
+  #areLookupsExpired = false;
+  /** The error of a render that ran into its timeout. It is rethrown until the inputs change, since the render would time out again. */
+  #timeout: { readonly error: unknown } | undefined;
+
+  constructor(deps: FileRendererDeps) {
+    this.#deps = deps;
+  }
+
+  /** The keys that the last render looked up, even if it failed; undefined before the first. */
+  get dependencies(): Dependencies | undefined {
+    return this.#dependencies;
+  }
+
+  /** What the last render looked up. If it failed, also what its template looked up when it last ran to its end. */
+  get recentLookups(): ReadonlySet<Dependencies> {
+    return new Set([this.#dependencies, this.#complete?.lookups].filter((lookups) => lookups !== undefined));
+  }
+
+  /** Whether its template has ever run to its end. */
+  get hasCompleted(): boolean {
+    return this.#complete !== undefined;
+  }
+
+  /** The keys that the last render has left out; none if it failed. */
+  get skipped(): ValidatedKeys['skipped'] {
+    return this.#skipped;
+  }
+
+  /** The lookups of the last render that DNS hasn't answered, even if the render failed. */
+  get unanswered(): readonly Unanswered[] {
+    return this.#unanswered;
+  }
+
+  /** What the last render read apart from keys. */
+  get inputs(): Inputs {
+    return this.#inputs;
+  }
+
+  /** Whether the last render has failed because a key doesn't exist. */
+  get lacksKey(): boolean {
+    return this.#lacksKey;
+  }
+
+  get hasTimedOut(): boolean {
+    return this.#timeout !== undefined;
+  }
+
+  /** Lets a template that has timed out run again. */
+  clearTimeout(): void {
+    this.#timeout = undefined;
+  }
+
+  /** Makes the next render repeat its lookups. A render that is running keeps its results. */
+  expireLookups(): void {
+    this.#areLookupsExpired = true;
+  }
+
+  /** Makes the next render use the current revision and time. */
+  clearStamp(): void {
+    this.#stamp = { revision: 0, nowMs: 0, sha256: '' };
+  }
+
+  /**
+   * `@revision` and `datetime` change only if a key has changed or the text differs anyway, so that neither they nor a
+   * restart change a file by themselves. The first render takes both from `applied`.
+   */
+  async render(
+    input: RenderInput,
+    applied: Stamp | undefined,
+    { hasKeyChange, wasRedefined }: { readonly hasKeyChange: boolean; readonly wasRedefined: boolean },
+  ): Promise<Rendered> {
+    // Don't repeat a render that has timed out: it blocks the thread, and would delay all other files by the whole timeout.
+    if (this.#timeout !== undefined) throw this.#timeout.error;
+    const expectsChange = this.#areLookupsExpired;
+    this.#areLookupsExpired = false;
+    if (hasKeyChange || expectsChange) this.lookups.clear();
+    const stamp = this.#stamp ?? applied;
+    // A revision that the store has yet to reach is one of an earlier store. Keeping it would block the file as too new.
+    const isAhead = hasHistory(input.keys.origin) && (stamp?.revision ?? 0) > input.keys.revision;
+    // Try the previous revision and time first. If the text differs even so, it is rendered again with the present
+    // ones.
+    if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '' && !isAhead) {
+      const rendered = await this.#renderAt(input, stamp);
+      const isSame = rendered.stamp.sha256 === stamp.sha256;
+      if (isSame || wasRedefined) this.#unstable = 0;
+      else if (!expectsChange) this.#unstable++;
+      if (isSame) return rendered;
+    }
+    return this.#renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });
+  }
+
+  /** Returns what {@link recentLookups} would be after a render with other keys. Changes nothing, and asks no DNS. */
+  tryKeys(input: RenderInput): ReadonlySet<Dependencies> {
+    if (this.hasTimedOut) return this.recentLookups;
+    const { resource, template, keys } = input;
+    const view = new MirrorView(keys, resource);
+    try {
+      template.render(this.#contextOf(input, view, this.#deps.clock.wallMs(), new Inputs()));
+    } catch {
+      if (this.#complete?.template === template) return new Set([view.dependencies, this.#complete.lookups]);
+    }
+    return new Set([view.dependencies]);
+  }
+
+  /** Renders with the given revision and time. */
+  async #renderAt(input: RenderInput, { revision, nowMs }: Omit<Stamp, 'sha256'>): Promise<Rendered> {
+    const { clock, resolver, lastAnswers, sensitivity, stopping: signal, onRendered } = this.#deps;
+    const { resource, template, keys } = input;
+    const view = new MirrorView(keys, resource, revision);
+    this.#dependencies = view.dependencies;
+    if (this.#complete?.template !== template) this.#complete = undefined;
+    this.#inputs = new Inputs(keys.layers.length > 1);
+    const inputs = this.#inputs;
+    let hasTimedOut = false;
+    // Only the last run counts: an earlier one had placeholders for results, and may have taken other branches.
+    let lookupsOfRun: Lookup[] = [];
+    const timed: Template = {
+      files: template.files,
+      render(context) {
+        lookupsOfRun = [];
+        try {
+          return template.render({ ...context, onLookup: (lookup) => lookupsOfRun.push(lookup) });
+        } finally {
+          for (const lookup of lookupsOfRun) inputs.onLookup(lookup);
+          hasTimedOut = context.monotonicMs() > context.deadlineMs;
+        }
+      },
+    };
+    const beganAtMs = clock.monotonicMs();
+    try {
+      let result: RenderResult;
+      try {
+        result = timed.render(this.#contextOf(input, view, nowMs));
+      } catch (error) {
+        // Most templates need no lookup that isn't cached, and are rendered synchronously. The others run again with
+        // the results.
+        if (!(error instanceof MissingLookups)) throw error;
+        const limits = {
+          timeoutMs: LOOKUP_TIMEOUT_MS,
+          clock,
+          lookupCache: this.lookups,
+          lastAnswers,
+          signal,
+        };
+        result = await renderWithLookups(timed, this.#contextOf(input, view, nowMs), resolver, limits);
+      }
+      const content = bytesOf(result.text);
+      this.#stamp = { revision, nowMs, sha256: sha256(content) };
+      this.#complete = { lookups: view.dependencies, template };
+      this.#skipped = markOverwrites(result.skipped ?? NONE_SKIPPED, this.#validated, keys, resource.prefix);
+      this.#validated = { revision: keys.revision, valid: view.validKeys, skipped: this.#skipped };
+      this.mistakePositions = result.mistakePositions;
+      return { ...result, content, stamp: this.#stamp };
+    } catch (thrown) {
+      this.#skipped = NONE_SKIPPED;
+      const error = sensitivity.redactError(resource, thrown);
+      if (hasTimedOut) this.#timeout = { error };
+      throw error;
+    } finally {
+      this.#unanswered = this.lookups.unanswered(lookupsOfRun);
+      this.#lacksKey = view.lacksKey;
+      onRendered(clock.monotonicMs() - beganAtMs);
+    }
+  }
+
+  /** Warns of a template that makes different texts from the same keys. A lookup may well change once. */
+  nondeterminism({ src }: Resource): Warning | undefined {
+    const { lookups, time } = this.#inputs;
+    if (this.#unstable > 1 && lookups.length > 0)
+      return { code: 'Nondeterministic', src, lookups: [...new Set(lookups.map(({ type }) => type))] };
+    return time === '' ? undefined : { code: 'Nondeterministic', src, clock: time };
+  }
+
+  #contextOf(
+    { resource }: RenderInput,
+    keys: MirrorView,
+    nowMs: number,
+    inputs = this.#inputs,
+  ): RenderContext {
+    const { clock, memory, env, sensitivity } = this.#deps;
+    const { src, dest, item, renderTimeoutMs, maxOutputBytes } = resource;
+    return {
+      keys,
+      env: inputs.watch(environmentOf(resource, env)),
+      src,
+      dest,
+      ...(item === undefined ? {} : { item }),
+      isSensitive: sensitivity.isSensitive(resource),
+      nowMs,
+      deadlineMs: clock.monotonicMs() + renderTimeoutMs,
+      maxBytes: maxOutputBytes,
+      monotonicMs: () => clock.monotonicMs(),
+      memory,
+      lookupCache: this.lookups,
+      onTimeRead: (name) => (inputs.time = name),
+    };
+  }
+}
+
+/** Templates in both languages find the item of a for_each in their environment. */
+export function environmentOf(
+  { item }: Pick<Resource, 'item'>,
+  env: RenderContext['env'],
+): RenderContext['env'] {
+  if (item === undefined) return env;
+  const added: RenderContext['env'] = { CONFETD_ITEM: item.key, CONFETD_NAME: item.name };
+  const holderOf = (name: string | symbol) => (Object.hasOwn(added, name) ? added : env);
+  // A copy for each file would cost more than a small render: a container may have thousands of variables.
+  return new Proxy(added, {
+    get: (_, name) => Reflect.get(holderOf(name), name),
+    has: (_, name) => name in holderOf(name),
+    getOwnPropertyDescriptor: (_, name) => {
+      const descriptor = Reflect.getOwnPropertyDescriptor(holderOf(name), name);
+      // A proxy may not report a property as fixed that its target lacks, and `env` may be frozen.
+      return descriptor && { ...descriptor, configurable: true };
+    },
+    ownKeys: () => Object.keys({ ...env, ...added }),
+  });
+}

@@ -1,0 +1,30 @@
+import type { Subtree } from '../../backends/index.js';
+import type { Resource } from '../../confdir/index.js';
+import { type Sensitivity, sharingGroups } from '../sensitive/sensitivity.js';
+import type { ManagedFile } from './managed-file.js';
+
+/** What files are rendered from, and which of them one program reads together. See `FileOrigins` in server/methods/. */
+export function originsOf(
+  files: readonly ManagedFile[],
+  declared: readonly Resource[],
+  sensitivity: Pick<Sensitivity, 'isSensitive'>,
+) {
+  const names = new Set(declared.map(({ name }) => name));
+  // A file may still have an earlier definition. A `for_each` stands for all of its items, because output is kept after
+  // the item that it quotes is gone.
+  const inUse = files.map(({ resource }) => resource).filter(({ item }) => !item || !names.has(item.of));
+  const groups = new Map<string, (readonly Subtree[])[]>();
+  for (const resource of new Set([...declared, ...inUse]))
+    for (const name of sharingGroups(resource)) {
+      const members = groups.get(name) ?? [];
+      groups.set(name, members);
+      members.push(resource.subtrees);
+    }
+  const originOf = ({ resource, history }: ManagedFile) => ({
+    subtrees: resource.subtrees,
+    // What may quote a sensitive file is already redacted.
+    isPrivate: history.isPrivate && !sensitivity.isSensitive(resource),
+    groups: sharingGroups(resource),
+  });
+  return { files: new Map(files.map((file) => [file.dest, originOf(file)])), groups };
+}

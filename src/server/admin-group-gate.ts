@@ -1,0 +1,93 @@
+import type { Socket } from 'node:net';
+import type { AdminGroup } from './authorization/admin-group.js';
+import { restrict, restrictionMessage } from './authorization/restricted-callers.js';
+import { endWithError } from './grpc/response.js';
+import { Status } from './grpc/status.js';
+import type { HttpHandler } from './http/messages.js';
+import { isMonitoring, isPageFile } from './http/public-paths.js';
+import { json, send } from './http/response.js';
+import type { ServeStream } from './http2/stream.js';
+
+/** Whether the cluster requires its clients to log in. */
+export interface Authentication {
+  readonly isEnabled: boolean;
+  /** The listener may also be called if nothing has changed. */
+  onChange(listener: () => void): unknown;
+  /**
+   * For implementations whose `isEnabled` may be stale: resolves when it is current, and keeps it current until the
+   * socket closes.
+   */
+  track?(socket: Socket): Promise<void>;
+}
+
+const HEALTH_METHOD = /^\/grpc\.health\.v1\.Health\/\w+$/;
+
+/**
+ * Enforces `--admin-group` on a client port, in front of all protocols. While authentication is disabled, local Unix
+ * accounts outside that group ("restricted" clients) get only health, metrics and the files of the web page, which
+ * contain no data. A denied request ends its connection, so the client's next attempt is checked anew, when its account
+ * may have joined the group.
+ */
+export class AdminGroupGate {
+  readonly #group: Pick<AdminGroup, 'denial'> | undefined;
+  readonly #authentication: Authentication | undefined;
+  readonly #restricted = new Set<Socket>();
+
+  /** Without a group, every client is served. Without `authentication`, authentication counts as disabled. */
+  constructor(group: Pick<AdminGroup, 'denial'> | undefined, authentication?: Authentication) {
+    this.#group = group;
+    this.#authentication = authentication;
+    if (group === undefined || authentication === undefined) return;
+    let wasEnabled = authentication.isEnabled;
+    authentication.onChange(() => {
+      // The open streams and unfinished requests of these clients were authorized by permissions that are no longer
+      // checked.
+      if (wasEnabled && !authentication.isEnabled) for (const socket of this.#restricted) socket.destroy();
+      wasEnabled = authentication.isEnabled;
+    });
+  }
+
+  /**
+   * Checks the account behind a new connection, and must resolve before any of its requests is served. A denied
+   * connection is marked as restricted, but stays open for health checks.
+   */
+  readonly admit = async (socket: Socket): Promise<boolean> => {
+    const denial = await this.#group?.denial(socket);
+    if (socket.destroyed) return false;
+    if (denial === undefined) return true;
+    restrict(socket, denial);
+    this.#restricted.add(socket);
+    socket.on('close', () => this.#restricted.delete(socket));
+    await this.#authentication?.track?.(socket);
+    return true;
+  };
+
+  grpc(serve: ServeStream): ServeStream {
+    if (this.#group === undefined) return serve;
+    return (stream) => {
+      const details = this.#denial(stream.socket);
+      if (details === undefined || HEALTH_METHOD.test(stream.headers.path)) serve(stream);
+      else {
+        endWithError(stream, { code: Status.PERMISSION_DENIED, details });
+        stream.drainConnection();
+      }
+    };
+  }
+
+  http(serve: HttpHandler): HttpHandler {
+    if (this.#group === undefined) return serve;
+    return (request, response) => {
+      const message = this.#denial(request.socket);
+      if (message === undefined || isMonitoring(request) || isPageFile(request)) {
+        serve(request, response);
+        return;
+      }
+      const reply = json(403, { error: message, message, code: Status.PERMISSION_DENIED });
+      send(response, { ...reply, headers: { Connection: 'close' } });
+    };
+  }
+
+  #denial(socket: object): string | undefined {
+    return this.#authentication?.isEnabled === true ? undefined : restrictionMessage(socket);
+  }
+}
