@@ -12,7 +12,7 @@ import { discardInPreview, sharingGroups } from '../desired/index.js';
 import type { RenderOptions } from '../model/index.js';
 import { checkChange } from './check-change.js';
 import type { Verdict } from './checks.js';
-import { byDest, type Previewer, type PreviewFile, problemOf } from './previewer.js';
+import { byDest, type ChangePreview, type Previewer, type PreviewFile, problemOf } from './previewer.js';
 import {
   comingOrGoing,
   compareFiles,
@@ -43,6 +43,42 @@ export interface CheckProposalDeps {
   readonly options: Partial<Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>>;
 }
 
+/** The proposed keys, and the files that they may concern. */
+interface Proposal {
+  readonly keys: readonly ProposedKey[];
+  /** The revision to which the keys are applied. */
+  readonly revision: number;
+  /** The resources that depend on the keys, and the others of their services, as conf.d declares them. */
+  readonly related: readonly Resource[];
+  /** The files of `related` before or after the change, with one for each item of a `for_each`. */
+  readonly all: readonly Resource[];
+  readonly change: ChangePreview;
+}
+
+/** What the caller may see of `Proposal.all`. */
+interface Visibility {
+  /** The files with keys that the caller may not read. They are never rendered, and only counted in the response. */
+  readonly hidden: readonly Resource[];
+  readonly isShown: (file: Resource) => boolean;
+}
+
+/** The renders of the shown files that the keys concern. */
+interface Rendering {
+  /** Selects those files. */
+  readonly isTouched: (file: Resource) => boolean;
+  /** By destination, the renders without and with the proposed keys. */
+  readonly oldFiles: ReadonlyMap<string, PreviewFile>;
+  readonly newFiles: ReadonlyMap<string, PreviewFile>;
+  /** The destinations that fail for a reason other than the proposed keys. */
+  readonly unrelated: ReadonlySet<string>;
+  /** The files for the response, still without their checks. */
+  readonly listed: readonly PreviewedFile[];
+  /** The destinations among `listed` that need a check. */
+  readonly checkedDests: ReadonlySet<string>;
+  /** The written keys that none of the rendered files reads. */
+  readonly unreadKeys: readonly string[];
+}
+
 /** Groups are ignored, so that each file is reported with its own problem only. */
 const EACH_ALONE = { disk: true, ignoreGroups: true };
 
@@ -51,14 +87,16 @@ const EACH_ALONE = { disk: true, ignoreGroups: true };
  * whose keys the caller may not read isn't rendered, and no output that could quote it is shown.
  */
 export async function checkProposedKeys(
-  { previewer, load, provenance, mayRead, outdated, options }: CheckProposalDeps,
+  deps: CheckProposalDeps,
   declared: readonly Resource[],
   keys: readonly ProposedKey[],
 ): Promise<RenderPreviewResponse> {
-  const dependsOnKeys = ({ subtrees }: Pick<Resource, 'subtrees'>) =>
-    keys.some(({ key }) => inSubtrees(subtrees, key));
-  const affected = declared.filter(dependsOnKeys);
-  const unknown = await reportOutdated(outdated.filter(dependsOnKeys), mayRead);
+  const { mayRead, outdated, options } = deps;
+  const affected = declared.filter((resource) => dependsOn(resource, keys));
+  const unknown = await reportOutdated(
+    outdated.filter((file) => dependsOn(file, keys)),
+    mayRead,
+  );
   const written = writtenNames(keys);
   if (affected.length === 0)
     return {
@@ -69,99 +107,150 @@ export async function checkProposedKeys(
       hidden: unknown.hidden,
       unreadKeys: namesOutside(outdated, written),
     };
-  // The other files of the same services count too, because the change may complete one that was rejected.
+
+  const proposal = await loadProposal(deps, relatedResources(declared, affected), keys);
+  const visibility = await findVisibility(proposal, mayRead);
+  const rendering = await renderShown(deps, proposal, visibility);
+  const verdicts = options.syncOnly ? undefined : await runChecks(deps, proposal, visibility, rendering);
+
+  const listedDests = new Set(rendering.listed.map(({ dest }) => dest));
+  return {
+    ...listFiles([
+      ...withFileChecks(rendering, proposal.all, verdicts),
+      ...unknown.files.filter(({ dest }) => !listedDests.has(dest)),
+    ]),
+    revision: proposal.revision,
+    errors: withSkippedItems(newErrors(proposal.change), affected, written),
+    unreadKeys: namesOutside([...outdated, ...visibility.hidden], rendering.unreadKeys),
+    host: '',
+    hidden: countAffected(visibility.hidden, proposal) + unknown.hidden,
+  };
+}
+
+function dependsOn({ subtrees }: Pick<Resource, 'subtrees'>, keys: readonly ProposedKey[]): boolean {
+  return keys.some(({ key }) => inSubtrees(subtrees, key));
+}
+
+/** Adds the other files of the same services, because the change may complete one that was rejected. */
+function relatedResources(declared: readonly Resource[], affected: readonly Resource[]): readonly Resource[] {
   const groups = new Set(affected.flatMap(sharingGroups));
-  const related = declared.filter((resource) => sharingGroups(resource).some((group) => groups.has(group)));
+  return declared.filter((resource) => sharingGroups(resource).some((group) => groups.has(group)));
+}
+
+async function loadProposal(
+  { previewer, load }: CheckProposalDeps,
+  related: readonly Resource[],
+  keys: readonly ProposedKey[],
+): Promise<Proposal> {
   const snapshot = await load(combinedSubtrees(related));
   const change = await previewer.ofChange(snapshot, withKeys(snapshot, keys), related);
-  const { before, after } = change;
+  const files = new Map(
+    [...change.before.resources, ...change.after.resources].map((one) => [one.dest, one]),
+  );
+  return { keys, revision: snapshot.revision, related, all: [...files.values()], change };
+}
 
-  const all = [...new Map([...before.resources, ...after.resources].map((one) => [one.dest, one])).values()];
-  // An item may come and go by a key that its template doesn't read.
-  const comesOrGoes = new Set(comingOrGoing(before.resources, after.resources).map(({ dest }) => dest));
-  const mayChange = (one: Resource) => dependsOnKeys(one) || comesOrGoes.has(one.dest);
-  const isReadable = await mayRead(all.map(({ subtrees }) => subtrees));
-  const hidden = all.filter((_resource, index) => isReadable[index] !== true);
+async function findVisibility({ all }: Proposal, mayRead: CheckProposalDeps['mayRead']): Promise<Visibility> {
+  const hidden = await findUnreadable(all, mayRead);
   const hiddenDests = new Set(hidden.map(({ dest }) => dest));
-  const isShown = ({ dest }: Resource) => !hiddenDests.has(dest);
+  return { hidden, isShown: ({ dest }) => !hiddenDests.has(dest) };
+}
+
+async function findUnreadable<File extends Pick<Resource, 'subtrees'>>(
+  files: readonly File[],
+  mayRead: CheckProposalDeps['mayRead'],
+): Promise<readonly File[]> {
+  const isReadable = await mayRead(files.map(({ subtrees }) => subtrees));
+  return files.filter((_file, index) => isReadable[index] !== true);
+}
+
+/** Renders the files before and after the change, and compares the results. */
+async function renderShown(
+  { provenance }: CheckProposalDeps,
+  { keys, all, change }: Proposal,
+  { isShown }: Visibility,
+): Promise<Rendering> {
   const isConcerned = concernedBy(keys, change);
   const isTouched = (one: Resource) => isShown(one) && isConcerned(one);
-  const isUntouched = (one: Resource) => isShown(one) && !isTouched(one);
-  const oldFiles = byDest(withoutUnremovedItems(await before.render(isTouched, EACH_ALONE), change));
-  const newFiles = byDest(await after.render(isTouched, EACH_ALONE));
+  const oldFiles = byDest(withoutUnremovedItems(await change.before.render(isTouched, EACH_ALONE), change));
+  const newFiles = byDest(await change.after.render(isTouched, EACH_ALONE));
   const replaced = await findReplacedFiles(oldFiles, newFiles, keys, provenance);
 
+  const written = writtenNames(keys);
   const compared = all.flatMap(
     ({ dest }) => compareFiles(oldFiles.get(dest), newFiles.get(dest), replaced.get(dest), written) ?? [],
   );
   const unrelated = await findUnrelatedFailures(compared, oldFiles, newFiles, keys, provenance);
-  const { listed: changed, unreadKeys } = withoutUnrelated(compared, unrelated, newFiles, written);
-  const changedDests = new Set(changed.map(({ dest }) => dest));
+  const { listed, unreadKeys } = withoutUnrelated(compared, unrelated, newFiles, written);
   // A file that already has its new render is checked too: somebody may have written it by hand, and other files of its
   // service may have waited for it.
   const checkedDests = new Set(
-    changed.flatMap(({ dest, effect }) => (effect !== Effect.UNCHANGED || replaced.has(dest) ? dest : [])),
+    listed.flatMap(({ dest, effect }) => (effect !== Effect.UNCHANGED || replaced.has(dest) ? dest : [])),
   );
+  return { isTouched, oldFiles, newFiles, unrelated, listed, checkedDests, unreadKeys };
+}
+
+/** Returns the verdicts by destination. */
+async function runChecks(
+  deps: CheckProposalDeps,
+  proposal: Proposal,
+  { hidden, isShown }: Visibility,
+  { isTouched, oldFiles, newFiles, unrelated, checkedDests }: Rendering,
+): Promise<ReadonlyMap<string, Verdict>> {
+  const { after, pruned } = proposal.change;
   const removed = [...oldFiles.values()]
-    .filter(({ resource }) => change.pruned.has(resource.dest))
+    .filter(({ resource }) => pruned.has(resource.dest))
     .map((file) => ({ ...file, content: undefined }));
   const files = [...[...newFiles.values()].filter(isInstallable), ...removed];
-  // The file of a deleted item may be kept, and a check then reads it like any other.
-  const remaining = all.filter(({ dest }) => !change.pruned.has(dest));
+  const isUntouched = (one: Resource) => isShown(one) && !isTouched(one);
+  const secret = await findSecretFiles(deps, proposal, hidden);
+  return checkChange(deps.previewer, {
+    files,
+    changed: files.filter(({ resource }) => checkedDests.has(resource.dest)),
+    untouched: remainingFiles(proposal)
+      .filter((one) => isShown(one) && (!newFiles.has(one.dest) || unrelated.has(one.dest)))
+      .map((resource) => ({ resource, isSensitive: after.isSensitive(resource) })),
+    renderUntouched: async () => (await after.render(isUntouched, EACH_ALONE)).filter(isInstallable),
+    secret,
+    redact: discardInPreview,
+    skipsMissingPrograms: deps.options.skipsUnavailable === true,
+    revision: proposal.revision,
+  });
+}
+
+/** Returns the files that the output of a check must not quote. */
+async function findSecretFiles(
+  { mayRead, outdated }: CheckProposalDeps,
+  proposal: Proposal,
+  hidden: readonly Resource[],
+): Promise<readonly Resource[]> {
+  const { related, all, change } = proposal;
   // As in the daemon's status, a `for_each` stands for all of its items: the files of earlier ones may still be on the disk.
-  const isDeclaredReadable = await mayRead(related.map(({ subtrees }) => subtrees));
-  const verdicts = options.syncOnly
-    ? undefined
-    : await checkChange(previewer, {
-        files,
-        changed: files.filter(({ resource }) => checkedDests.has(resource.dest)),
-        untouched: remaining
-          .filter((one) => isShown(one) && (!newFiles.has(one.dest) || unrelated.has(one.dest)))
-          .map((resource) => ({ resource, isSensitive: after.isSensitive(resource) })),
-        renderUntouched: async () => (await after.render(isUntouched, EACH_ALONE)).filter(isInstallable),
-        // Which services read an outdated file is unknown, so any output may quote it.
-        secret: (await hasSecrets(outdated, mayRead))
-          ? all
-          : [
-              ...hidden,
-              ...related.filter((_resource, index) => isDeclaredReadable[index] !== true),
-              ...remaining.filter((one) => after.isSensitive(one)),
-            ],
-        redact: discardInPreview,
-        skipsMissingPrograms: options.skipsUnavailable === true,
-        revision: snapshot.revision,
-      });
-  const withChecks = new Set(
-    all.flatMap(({ dest, checkCmd, verifyCmd }) => ((checkCmd ?? verifyCmd) === undefined ? [] : dest)),
-  );
-  const withBlindChecks = new Set(
-    all.flatMap(({ dest, blindCheckCmd }) => (blindCheckCmd === undefined ? [] : dest)),
-  );
-  const knownErrors = new Set(before.errors);
-  return {
-    ...listFiles([
-      ...changed.map((file) => ({
-        ...file,
-        check: fileCheck(
-          file,
-          checkedDests.has(file.dest),
-          verdicts,
-          withChecks,
-          withBlindChecks.has(file.dest),
-        ),
-      })),
-      ...unknown.files.filter(({ dest }) => !changedDests.has(dest)),
-    ]),
-    revision: snapshot.revision,
-    errors: withSkippedItems(
-      after.errors.filter((error) => !knownErrors.has(error)),
-      affected,
-      written,
-    ),
-    unreadKeys: namesOutside([...outdated, ...hidden], unreadKeys),
-    host: '',
-    hidden: hidden.filter(mayChange).length + unknown.hidden,
-  };
+  const unreadable = await findUnreadable(related, mayRead);
+  // Which services read an outdated file is unknown, so any output may quote it.
+  if (await hasSecrets(outdated, mayRead)) return all;
+  return [
+    ...hidden,
+    ...unreadable,
+    ...remainingFiles(proposal).filter((one) => change.after.isSensitive(one)),
+  ];
+}
+
+/** The files that exist after the change. That of a deleted item may be kept, and a check then reads it like any other. */
+function remainingFiles({ all, change }: Proposal): readonly Resource[] {
+  return all.filter(({ dest }) => !change.pruned.has(dest));
+}
+
+/** Counts those of the files that the proposal may change. */
+function countAffected(files: readonly Resource[], { keys, change: { before, after } }: Proposal): number {
+  // An item may come and go by a key that its template doesn't read.
+  const comesOrGoes = new Set(comingOrGoing(before.resources, after.resources).map(({ dest }) => dest));
+  return files.filter((one) => dependsOn(one, keys) || comesOrGoes.has(one.dest)).length;
+}
+
+function newErrors({ before, after }: ChangePreview): readonly string[] {
+  const known = new Set(before.errors);
+  return after.errors.filter((error) => !known.has(error));
 }
 
 function isInstallable(file: PreviewFile): boolean {
@@ -172,8 +261,8 @@ async function hasSecrets(
   files: readonly OutdatedFile[],
   mayRead: CheckProposalDeps['mayRead'],
 ): Promise<boolean> {
-  const isReadable = await mayRead(files.map(({ subtrees }) => subtrees));
-  return files.some(({ sensitive }, index) => sensitive || isReadable[index] !== true);
+  const unreadable = await findUnreadable(files, mayRead);
+  return unreadable.length > 0 || files.some(({ sensitive }) => sensitive);
 }
 
 async function reportOutdated(
@@ -192,6 +281,24 @@ async function reportOutdated(
       PreviewedFile.fromPartial({ dest, subtrees: [...subtrees], effect: Effect.CHANGED, diff: '', check }),
     );
   return { files, hidden: outdated.length - files.length };
+}
+
+/** Adds the result of its check to each listed file. `verdicts` is undefined if no commands may run. */
+function withFileChecks(
+  { listed, checkedDests }: Rendering,
+  all: readonly Resource[],
+  verdicts: ReadonlyMap<string, Verdict> | undefined,
+): readonly PreviewedFile[] {
+  const withChecks = new Set(
+    all.flatMap(({ dest, checkCmd, verifyCmd }) => ((checkCmd ?? verifyCmd) === undefined ? [] : dest)),
+  );
+  const withBlindChecks = new Set(
+    all.flatMap(({ dest, blindCheckCmd }) => (blindCheckCmd === undefined ? [] : dest)),
+  );
+  return listed.map((file) => ({
+    ...file,
+    check: fileCheck(file, checkedDests.has(file.dest), verdicts, withChecks, withBlindChecks.has(file.dest)),
+  }));
 }
 
 const RESULTS = { passed: Result.PASSED, failed: Result.FAILED, unchecked: Result.UNCHECKED } as const;
