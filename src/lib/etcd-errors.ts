@@ -55,6 +55,9 @@ const ETCD_ERRORS = {
   tooManyRequests: ['unknown', 'too many requests'],
 } as const satisfies Record<string, readonly [ErrorCode, string]>;
 
+/** How etcd's v2 API refuses a request without a sufficient login, word for word. Outside `/v2/keys`, there is no code. */
+export const ETCD_V2_UNAUTHORIZED = 'Insufficient credentials';
+
 export type EtcdErrorName = keyof typeof ETCD_ERRORS;
 
 /** Many of etcd's errors share a code, so each also has the name under which it is listed above. */

@@ -57,6 +57,7 @@ export {
   systemError,
 } from './errors.js';
 export {
+  ETCD_V2_UNAUTHORIZED,
   etcdError,
   etcdErrorName,
   etcdMessage,

@@ -1,4 +1,4 @@
-import { ConfetdError, isEtcdError } from '../../lib/index.js';
+import { ConfetdError, ETCD_V2_UNAUTHORIZED, isEtcdError } from '../../lib/index.js';
 import { goJson } from '../../lib/text/index.js';
 import { V2Error } from '../../store/v2/index.js';
 import { jsonLine, type Reply } from '../http/response.js';
@@ -29,8 +29,6 @@ export class KeyRequestError extends ConfetdError {
   }
 }
 
-const NO_ACCESS = 'Insufficient credentials';
-
 /** Whether the request failed because of missing, wrong or insufficient credentials. */
 export function isUnauthorized(error: ConfetdError): boolean {
   if (error.code === 'unauthenticated' || error.code === 'permission_denied') return true;
@@ -40,7 +38,7 @@ export function isUnauthorized(error: ConfetdError): boolean {
 
 /** The response to an unauthorized request, for all v2 paths except `/v2/keys`. */
 export function unauthorizedReply(): Reply {
-  return messageReply(401, NO_ACCESS);
+  return messageReply(401, ETCD_V2_UNAUTHORIZED);
 }
 
 /** The HTTP status by v2 error code. All other codes have status 400. */
@@ -76,7 +74,7 @@ function toV2ErrorBody(error: ConfetdError): {
     return {
       errorCode: 110,
       message: 'The request requires user authentication',
-      cause: NO_ACCESS,
+      cause: ETCD_V2_UNAUTHORIZED,
       index: 0,
     };
   if (error.code === 'invalid_argument')

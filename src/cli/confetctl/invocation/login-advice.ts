@@ -1,4 +1,4 @@
-import { etcdMessage } from '../../../lib/index.js';
+import { ETCD_V2_UNAUTHORIZED, etcdMessage } from '../../../lib/index.js';
 import type { CliDeps } from './deps.js';
 
 /** The text by which each of etcd's APIs asks for a login, and how to give one to the commands of that API. */
@@ -8,7 +8,7 @@ const ADVICE = [
     'The store requires a login: pass --user NAME, or set ETCDCTL_USER=NAME:PASSWORD.',
   ],
   [
-    'Insufficient credentials',
+    ETCD_V2_UNAUTHORIZED,
     'The store requires a user who may do this: with API 2, pass --username NAME, or set ETCDCTL_USERNAME=NAME:PASSWORD.',
   ],
 ] as const;
