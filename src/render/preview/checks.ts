@@ -221,7 +221,8 @@ async function withContexts(
     const spec = resource.service;
     const dests = inputs.map((file) => file.resource.dest);
     try {
-      const context = spec && user !== undefined ? await services(spec).checkContext?.(user) : undefined;
+      const context =
+        spec && user !== undefined ? await services(spec).configuration?.checkContext(user) : undefined;
       commands.push({ kind, command, dests, revision, timeoutMs, ...(context && { context }) });
     } catch (error) {
       commands.push({ type: 'skipped', reason: messageOf(error) });

@@ -24,7 +24,7 @@ export async function checkConflicts(
         return { dest, role, allowsRestart, before, after, isNew: before === undefined };
       });
     const hasSecrets = secret.some(({ service }) => service?.id === spec.id);
-    for (const [dest, conflict] of (await services(spec).predictRejections?.(changes)) ?? []) {
+    for (const [dest, conflict] of (await services(spec).configuration?.predictRejections(changes)) ?? []) {
       const detail = redactQuotes(conflict, (quote, source = '') =>
         hasSecrets && !shown.has(source) ? redact(quote) : quote,
       );

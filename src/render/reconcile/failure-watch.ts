@@ -143,7 +143,7 @@ export class FailureWatch {
       }),
     );
     for (const attempt of [...new Set(this.#attempts.values())].slice(0, MAX_COMPARED)) {
-      const uses = await service.reloader?.service.findUses?.(attempt.files);
+      const uses = await service.reloader?.service.configuration?.findUses(attempt.files);
       if (attempt.digest === (await this.#digestOf(attempt, uses?.digests?.()))) continue;
       const outdated = [...this.#attempts.keys()].flatMap((dest) => managedFiles.get(dest) ?? []);
       return { supplied: supplied.flat(), outdated };

@@ -16,9 +16,9 @@ export async function findUnused(
   deps: Deps,
   roles: KnownRoles,
 ): Promise<Omit<FileUses, 'readDirectly'> | undefined> {
-  const service = deps.service.reloader?.service;
-  if (!canExamine(managed, deps) || service?.findPossiblyUnused === undefined) return findUses(managed, deps);
-  const dests = await service.findPossiblyUnused(
+  const configuration = deps.service.reloader?.service.configuration;
+  if (!canExamine(managed, deps) || configuration === undefined) return findUses(managed, deps);
+  const dests = await configuration.findPossiblyUnused(
     managed.map(({ dest, resource, destination }) => {
       const known = roles.get(resource);
       return { dest, role: known?.sha256 === destination.disk?.sha256 ? known?.role : undefined };
@@ -54,7 +54,7 @@ export async function findUses(
     if (content !== undefined) roles?.set(resource, { sha256: sha256(content), role });
     files.push({ dest, role, before: content, after: content });
   }
-  return service.reloader?.service.findUses?.(files);
+  return service.reloader?.service.configuration?.findUses(files);
 }
 
 /** The driver of a recipe doesn't know what its service includes. */

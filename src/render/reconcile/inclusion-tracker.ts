@@ -145,8 +145,8 @@ export class InclusionTracker {
   async #findShadowed(files: readonly ManagedFile[]): Promise<ShadowedFiles | undefined> {
     const dests = files.flatMap(({ dest, certificates }) => (certificates.hasSeenPem ? dest : []));
     if (dests.length === 0 || !this.#deps.policy.runsCommands) return new Map();
-    const service = this.#service.reloader?.service;
-    return service?.findShadowed === undefined ? new Map() : service.findShadowed(dests);
+    const configuration = this.#service.reloader?.service.configuration;
+    return configuration === undefined ? new Map() : configuration.findShadowed(dests);
   }
 
   #setShadowed(files: readonly ManagedFile[], shadowed: ShadowedFiles | undefined): void {

@@ -397,9 +397,9 @@ export class ReloadGroup {
     this.wake();
   }
 
-  /** See `Service.runsSupervised`. */
+  /** See `ProcessMonitor.runsSupervised`. */
   async runsSupervised(): Promise<boolean> {
-    return (await this.#service.reloader?.service.runsSupervised?.()) === true;
+    return (await this.#service.reloader?.service.process?.runsSupervised()) === true;
   }
 
   /** Makes the next reconcile check the files in place and reload the service, if that takes no restart. Starts none. */

@@ -51,7 +51,7 @@ export { PROBE_ADDRESSES, probeKey, probesTimeoutMs } from './recipe/probe-setti
 export { findMatches } from './recipe/regex-search.js';
 export { loadingOf } from './recipe/roles.js';
 export { redactNotInEffect, redactQuotes, redactResult } from './report/quotes.js';
-export type { ActivationContext, Preparation, Service, Services } from './service.js';
+export type { ActivationContext, LoadBalancer, Preparation, Service, Services } from './service.js';
 export { createServices } from './services.js';
 export { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from './supervisor/settings.js';
 export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';

@@ -7,7 +7,7 @@ import type {
   DrainObservation,
   DrainRequest,
   DrainState,
-  Service,
+  LoadBalancer,
   Services,
 } from '../service/index.js';
 
@@ -57,10 +57,10 @@ export async function observeDrain(
   for (const group of [...deps.serviceGroups]) {
     const spec = group.managedFiles.resources.find(({ service }) => service !== undefined)?.service;
     if (spec === undefined || deps.syncOnly) continue;
-    const service = deps.services(spec);
-    if (service.balancesLoad !== true) continue;
+    const { loadBalancer } = deps.services(spec);
+    if (loadBalancer === undefined) continue;
     const request = { addresses, since, dests: [...group.managedFiles].map(({ dest }) => dest) };
-    const found = await observeService(group, service, request, earlier?.get(spec.id));
+    const found = await observeService(group, loadBalancer, request, earlier?.get(spec.id));
     if (found === undefined) continue;
     observed.set(spec.id, found.baseline);
     states.push(found.state);
@@ -104,14 +104,14 @@ export async function observeDrain(
  */
 export async function observeService(
   group: Pick<ReloadGroup, 'exclusively' | 'isIdle'>,
-  service: Pick<Service, 'drainState'>,
+  loadBalancer: Pick<LoadBalancer, 'drainState'>,
   request: Omit<DrainRequest, 'identification'>,
   earlier: DrainObservation | undefined,
 ): Promise<
   (Pick<DrainObservation, 'state' | 'health'> & { readonly baseline: DrainObservation }) | undefined
 > {
   const identification = earlier?.identification;
-  const observe = async () => service.drainState?.({ ...request, identification });
+  const observe = () => loadBalancer.drainState({ ...request, identification });
   if (earlier !== undefined && hasRoutes(earlier.state) !== undefined) {
     const { state, health } = (await observe()) ?? {};
     if (state !== undefined && hasRoutes(state) === hasRoutes(earlier.state))

@@ -44,7 +44,9 @@ export async function awaitServers(
   const balancers = new Map(
     [...readersOf(change.keys, files), ...written].flatMap((file) => {
       const spec = file.resource.service;
-      return spec !== undefined && services(spec).balancesLoad ? [[spec.id, { spec, file }] as const] : [];
+      return spec !== undefined && services(spec).loadBalancer !== undefined
+        ? [[spec.id, { spec, file }] as const]
+        : [];
     }),
   );
   if (balancers.size === 0) return [];
@@ -55,7 +57,11 @@ export async function awaitServers(
     const { dest } = file;
     for (;;) {
       const startMs = clock.monotonicMs();
-      const found = await services(spec).readiness?.({ ...change, keys, hasWritten: written.has(file) });
+      const found = await services(spec).loadBalancer?.readiness({
+        ...change,
+        keys,
+        hasWritten: written.has(file),
+      });
       if (found === undefined || found.state === 'ready') break;
       const nowMs = clock.monotonicMs();
       if (found.state === 'unobservable' || nowMs >= deadlineMs || stopping.aborted) {

@@ -82,7 +82,7 @@ export class Instance {
 
   /** Those of the files whose certificates, according to confetd, clients don't get. */
   async shadowed(names: readonly string[]): Promise<readonly string[]> {
-    const found = await this.#service.findShadowed?.(names.map((name) => this.path(name)));
+    const found = await this.#service.configuration?.findShadowed(names.map((name) => this.path(name)));
     return names.filter((name) => found?.has(this.path(name)));
   }
 

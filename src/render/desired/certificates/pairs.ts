@@ -49,7 +49,7 @@ export async function checkPairs(changed: readonly ProposedVersion[], deps: Pair
   const { services, clock, files, parse } = deps;
   const spec = changed[0]?.resource.service;
   const contents = changed.map(({ resource, content }) => ({ dest: resource.dest, after: content }));
-  const pairs = (spec && (await services(spec).keyPairs?.(contents))) ?? [];
+  const pairs = (spec && (await services(spec).configuration?.keyPairs(contents))) ?? [];
   const byDest = new Map(changed.map((version) => [version.resource.dest, version]));
   const halfOf = async (path: string, content: Buffer | undefined): Promise<Half> => {
     if (content === undefined) return 'missing';

@@ -152,7 +152,7 @@ export class Activator {
       after: undefined,
     }));
     const redact = sensitivity.quoteRedactor(resources);
-    const answer = await this.reloaderOf(resources)?.service.recheck?.({ files }, stopping);
+    const answer = await this.reloaderOf(resources)?.service.process?.recheck({ files }, stopping);
     const remaining = answer && redactNotInEffect(answer, redact);
     // A change may have brought newer knowledge meanwhile.
     return asked

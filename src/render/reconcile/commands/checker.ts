@@ -268,7 +268,7 @@ export class Checker {
     user,
   }: Pick<PlannedCheck, 'files' | 'resource' | 'user'>): Promise<CheckContext | undefined> {
     if (service === undefined || user === undefined) return undefined;
-    const context = await this.#deps.services(service).checkContext?.(user);
+    const context = await this.#deps.services(service).configuration?.checkContext(user);
     if (context !== undefined && service.cleanupCmd !== undefined)
       for (const file of files) this.#checked.set(file, context);
     return context;

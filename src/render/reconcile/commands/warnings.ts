@@ -24,7 +24,7 @@ export function findWarnings(
   output: string,
   source: WarningSource,
 ): readonly FoundWarning[] | undefined {
-  const warnings = service.readWarnings?.(output, source);
+  const warnings = service.configuration?.readWarnings(output, source);
   if (warnings === undefined) return undefined;
   const found = new Map<string, FoundWarning>();
   for (const { text, path, fingerprint, isOwn = false } of warnings) {

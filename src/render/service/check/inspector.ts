@@ -40,7 +40,7 @@ export class StartInspector {
     return isOfOtherInstance ? undefined : unit;
   }
 
-  /** `main` is the main process, if the service is running. Rejects like `Service.checkContext`. */
+  /** `main` is the main process, if the service is running. Rejects like `ConfigurationInspector.checkContext`. */
   async context(spec: ServiceSpec, user: string, main: ProcessInfo | undefined): Promise<CheckContext> {
     const unit = await this.unit(spec);
     if (unit !== undefined) return contextOfUnit(spec, user, unit, this.#os);

@@ -19,7 +19,7 @@ import {
 import { describeObservationError, STOPPING } from '../proof/prove.js';
 import { probesTimeoutMs } from '../recipe/probe-settings.js';
 import { StepRecorder } from '../report/steps.js';
-import type { ActivationContext, Preparation, Service } from '../service.js';
+import type { ActivationContext, Preparation, ProcessMonitor, Service } from '../service.js';
 import type {
   FileChange,
   Health,
@@ -50,7 +50,8 @@ interface Task {
 }
 
 /** The supervised command as the service of the files that have no other. It rejects files by exiting, or by failing its probe. */
-export class SupervisedService implements Service {
+export class SupervisedService implements Service, ProcessMonitor {
+  readonly process: ProcessMonitor = this;
   #spec: ServiceSpec;
   readonly #deps: SupervisedServiceDeps;
   /** Whether the last change has given up waiting for the command's signal handler. */

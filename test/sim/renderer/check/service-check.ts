@@ -1,5 +1,6 @@
 import type { Service } from '../../../../src/render/service/service.js';
 import type { ServiceChange, ServiceResult } from '../../../../src/render/service/types.js';
+import { NO_FINDINGS } from '../../../support/configuration-inspector.js';
 import type { ManagedFile } from '../managed-file.js';
 import type { Process } from '../process.js';
 import type { SimulatedService } from '../service.js';
@@ -38,17 +39,24 @@ export class ServiceCheck {
   /** Returns a service that behaves like the given one, and is checked. */
   watch(service: Service, program: SimulatedService, process: Process): Service {
     const { rates } = this.#world.checks;
-    const call = <T>(name: string, task: () => Promise<T> | undefined): Promise<T> => {
+    const { process: monitor, configuration } = service;
+    const call = <T>(name: string, task: () => Promise<T>): Promise<T> => {
       rates.onOperation();
-      return process.call(`${name} ${program.name}`, () => task() as Promise<T>);
+      return process.call(`${name} ${program.name}`, task);
     };
     return {
       health: () => call('health', () => service.health()),
-      checkContext: (...args) => call('checkContext', () => service.checkContext?.(...args)),
       prepare: (...args) => call('prepare', () => service.prepare(...args)),
-      recheck: (...args) => call('recheck', () => service.recheck?.(...args)),
-      findUses: (...args) => call('findUses', () => service.findUses?.(...args)),
-      readWarnings: (...args) => service.readWarnings?.(...args),
+      process: monitor && {
+        runsSupervised: async () => false,
+        recheck: (...args) => call('recheck', () => monitor.recheck(...args)),
+      },
+      configuration: configuration && {
+        ...NO_FINDINGS,
+        checkContext: (...args) => call('checkContext', () => configuration.checkContext(...args)),
+        findUses: (...args) => call('findUses', () => configuration.findUses(...args)),
+        readWarnings: (...args) => configuration.readWarnings(...args),
+      },
       activate: (change, context) =>
         call('activate', async () => {
           const end = this.#begin(program, change, context.signal);

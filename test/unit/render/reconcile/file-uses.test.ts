@@ -2,19 +2,19 @@ import { expect, test, vi } from 'vitest';
 import type { ManagedFile } from '../../../../src/render/desired/index.js';
 import { sha256 } from '../../../../src/render/disk/index.js';
 import { findUnused, type KnownRoles } from '../../../../src/render/reconcile/file-uses.js';
-import type { Service } from '../../../../src/render/service/index.js';
+import type { ConfigurationInspector } from '../../../../src/render/service/service.js';
 
 const PEM = Buffer.from('-----BEGIN CERTIFICATE-----');
 
 /** Returns the state of one file on disk, and a function that tells whether an examination reads that file. */
-function setUp(findPossiblyUnused: Service['findPossiblyUnused']) {
+function setUp(findPossiblyUnused: ConfigurationInspector['findPossiblyUnused']) {
   const disk = { sha256: sha256(PEM) };
   const roles = [{ name: 'certificate', files: [], content: '^-----BEGIN ' }];
   const resource = { dest: '/a', service: { driver: 'nginx' }, roles };
   const file = { dest: '/a', resource, destination: { disk } } as unknown as ManagedFile;
   const read = vi.fn(async () => ({ content: PEM }));
   const deps = {
-    service: { reloader: { service: { findPossiblyUnused, findUses: async () => ({}) } } },
+    service: { reloader: { service: { configuration: { findPossiblyUnused, findUses: async () => ({}) } } } },
     disk: { files: { resolve: async (path: string) => path, read } },
     policy: { runsCommands: true },
     stopping: new AbortController().signal,

@@ -162,7 +162,7 @@ async function checkConfiguration(
   if (verifyCmd === undefined) return { ok: true, text: 'there is no check for it' };
   let context: CheckContext | undefined;
   try {
-    context = await createServices(os)(spec).checkContext?.(checkUser);
+    context = await createServices(os)(spec).configuration?.checkContext(checkUser);
   } catch (error) {
     return { ok: false, text: messageOf(error) };
   }

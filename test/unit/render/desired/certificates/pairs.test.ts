@@ -3,6 +3,7 @@ import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type { KeyPair } from '../../../../../src/render/service/index.js';
 import { encryptedKey, issue, rsaKey } from '../../../../support/certificates.js';
 import { ManualClock } from '../../../../support/clocks.js';
+import { NO_FINDINGS } from '../../../../support/configuration-inspector.js';
 import { Rig, resource, sourceOf } from '../../scenarios/support/rig.js';
 import { SimulatedService, SPEC } from '../../scenarios/support/simulated-service.js';
 
@@ -22,7 +23,8 @@ async function started(
   more: Readonly<Record<string, Partial<Resource>>> = {},
   keys: Readonly<Record<string, string>> = { '/crt': first.crt, '/key': first.key },
 ): Promise<Rig> {
-  const service = Object.assign(new SimulatedService(), { keyPairs: async () => [pair] });
+  const configuration = { ...NO_FINDINGS, checkContext: async () => undefined, keyPairs: async () => [pair] };
+  const service = Object.assign(new SimulatedService(), { configuration });
   service.refuses = ({ conf }) => conf === 'bad';
   const rig = new Rig({ source: sourceOf({ '/conf': '1', ...keys }), service });
   const names = ['crt', 'key', 'conf'];

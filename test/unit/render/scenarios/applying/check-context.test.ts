@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
+import { NO_FINDINGS } from '../../../../support/configuration-inspector.js';
 import { started } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
 
@@ -17,7 +18,7 @@ const RECIPE = { service: { ...SPEC, cleanupCmd: 'clean up' }, checkUser: 'www' 
 async function withRecipe(more: Partial<Resource>) {
   const rig = await started({}, { ...RECIPE, ...more });
   const checkContext = vi.fn(async (_user: string) => CONTEXT);
-  Object.assign(rig.service, { checkContext });
+  Object.assign(rig.service, { configuration: { ...NO_FINDINGS, checkContext } });
   rig.ran.length = 0;
   return { rig, checkContext };
 }

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { WarningSource } from '../../../../../src/render/service/types.js';
+import { NO_FINDINGS } from '../../../../support/configuration-inspector.js';
 import { started } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
 
@@ -13,11 +14,14 @@ async function warningService(hasBeenSeen = true) {
   );
   const causes = { check: 'odd', reload: 'late' };
   Object.assign(rig.service, {
-    checkContext: async () => ({ secrets: {} }),
-    readWarnings: (_output: string, source: WarningSource) =>
-      [causes.check, causes[source]]
-        .filter((word, index) => (index === 0 || source === 'reload') && rig.out('x')?.includes(word))
-        .map((text) => ({ text, path: undefined, fingerprint: text })),
+    configuration: {
+      ...NO_FINDINGS,
+      checkContext: async () => ({ secrets: {} }),
+      readWarnings: (_output: string, source: WarningSource) =>
+        [causes.check, causes[source]]
+          .filter((word, index) => (index === 0 || source === 'reload') && rig.out('x')?.includes(word))
+          .map((text) => ({ text, path: undefined, fingerprint: text })),
+    },
   });
   if (hasBeenSeen) {
     await rig.put({ '/a': 'plain' });

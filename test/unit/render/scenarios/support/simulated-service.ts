@@ -3,7 +3,12 @@ import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { DeferredCheck, REFUSED } from '../../../../../src/render/service/activation/deferred-check.js';
 import { judgeByProbe } from '../../../../../src/render/service/proof/change-probes.js';
 import type { ProbeResult } from '../../../../../src/render/service/proof/probe.js';
-import type { ActivationContext, Preparation, Service } from '../../../../../src/render/service/service.js';
+import type {
+  ActivationContext,
+  Preparation,
+  ProcessMonitor,
+  Service,
+} from '../../../../../src/render/service/service.js';
 import type {
   FileChange,
   Health,
@@ -52,7 +57,8 @@ type Contents = Readonly<Record<string, string>>;
  * A service that reads all files in /out. It goes on running when confetd ends, and refuses files that contain `bad`,
  * or ends because of them.
  */
-export class SimulatedService implements Service {
+export class SimulatedService implements Service, ProcessMonitor {
+  readonly process: ProcessMonitor = this;
   /** The contents that it runs with; undefined if it has ended. */
   running: Contents | undefined = {};
   /** Each attempt, such as `change x=1 y=2`. */
@@ -160,6 +166,10 @@ export class SimulatedService implements Service {
       return judgeByProbe(result, { ...probed, before: this.#hasPassedProbe ? 'passed' : undefined }, change);
     const ignored = files.filter((file) => this.#isIgnored(file));
     return { ...result, notInEffect: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
+  }
+
+  async runsSupervised(): Promise<boolean> {
+    return false;
   }
 
   async recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, NotInEffect>> {

@@ -59,7 +59,7 @@ async function recheck(): Promise<void> {
     after: undefined,
     notInEffect: one,
   }));
-  const remaining = await host.finish(Promise.resolve(services(spec).recheck?.({ files }, signal)));
+  const remaining = await host.finish(Promise.resolve(services(spec).process?.recheck({ files }, signal)));
   notInEffect = new Map(redactNotInEffect(remaining ?? new Map(), (quote) => quote));
 }
 

@@ -67,7 +67,7 @@ test.each([
 test('root runs no check while systemd doesn’t say how the unit is started', async () => {
   host.systemd = true;
   setSpec({ ...spec, unit: 'web.service' });
-  await expect(services(spec).checkContext?.('unit')).rejects.toThrow(
+  await expect(services(spec).configuration?.checkContext('unit')).rejects.toThrow(
     "the account and the variables of web.service aren't known",
   );
 });
@@ -76,7 +76,9 @@ test('a service without a unit keeps its account after a crash, for its check an
   runsAsWww();
   await host.finish(services(spec).health());
   web.crash();
-  expect(await host.finish(Promise.resolve(services(spec).checkContext?.('unit')))).toMatchObject(AS_WWW);
+  expect(
+    await host.finish(Promise.resolve(services(spec).configuration?.checkContext('unit'))),
+  ).toMatchObject(AS_WWW);
   const launch = vi.spyOn(host, 'launch');
   expect((await apply('second')).status).toBe('active');
   expect(launch.mock.calls).toMatchObject([[spec.startCmd, AS_WWW]]);

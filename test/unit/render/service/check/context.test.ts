@@ -5,7 +5,7 @@ import { host, newHost, services, setSpec, spec, web } from '../service-fixture.
 const WWW = { name: 'www', uid: 33, gid: 33, groups: [33, 110], home: '/var/www' };
 const ROOT_LOGIN = { HOME: '/root', USER: 'root', LOGNAME: 'root' };
 
-const contextFor = async (user = 'unit') => services(spec).checkContext?.(user);
+const contextFor = async (user = 'unit') => services(spec).configuration?.checkContext(user);
 
 beforeEach(() => {
   newHost();

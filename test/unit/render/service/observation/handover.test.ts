@@ -40,7 +40,7 @@ function recheck({ notInEffect }: ServiceResult) {
     after: undefined,
     notInEffect: entry,
   }));
-  return host.finish(Promise.resolve(service.recheck?.({ files }, forever)));
+  return host.finish(Promise.resolve(service.process?.recheck({ files }, forever)));
 }
 
 const problemOf = (result: ServiceResult) => result.notInEffect?.get(CONFIG);

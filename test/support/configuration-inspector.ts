@@ -1,0 +1,11 @@
+import type { ConfigurationInspector } from '../../src/render/service/service.js';
+
+/** The base of a fake inspector. Its callers treat each of these answers like a service that has no inspector. */
+export const NO_FINDINGS: Omit<ConfigurationInspector, 'checkContext'> = {
+  readWarnings: () => undefined,
+  predictRejections: async () => new Map(),
+  keyPairs: async () => [],
+  findShadowed: async () => new Map(),
+  findUses: async () => undefined,
+  findPossiblyUnused: async () => undefined,
+};
