@@ -126,8 +126,12 @@ async function onEtcd(store: Server, launch?: () => ProcessGroup): Promise<Runni
     get pid() {
       return renderer.pid;
     },
-    put: async (key, value) => void (await client.call(PATHS.put, put(key, value))),
-    commit: async (writes) => void (await client.call(PATHS.txn, putAll(writes))),
+    put: async (key, value) => {
+      await client.call(PATHS.put, put(key, value));
+    },
+    commit: async (writes) => {
+      await client.call(PATHS.txn, putAll(writes));
+    },
     get output() {
       return renderer.output;
     },

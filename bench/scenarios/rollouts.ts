@@ -30,7 +30,9 @@ async function countFailures(name: string, example: Example, rollout: () => Prom
     (method) => new Load(example.port(8080), 10, { method, host: 'web.example.com' }),
   );
   const stop = () => Promise.all(loads.map((load) => load.stop()));
-  onFinished(async () => void (await stop()));
+  onFinished(async () => {
+    await stop();
+  });
   await rollout();
   // A list that is late would still cause failures now.
   await sleep(2_000);

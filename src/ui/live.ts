@@ -144,6 +144,7 @@ class LiveConnection {
     connection.value = { state: 'live', since: 0, retryAt: 0 };
     onConnected();
     const dispose = effect(() => {
+      // oxlint-disable-next-line no-meaningless-void-operator -- Reading the signal subscribes this effect to it.
       void route.value;
       this.#recordsChanged.abort();
     });

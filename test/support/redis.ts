@@ -47,8 +47,12 @@ export async function startRedis(...args: readonly string[]): Promise<Redis> {
   let client = await open();
   return {
     node,
-    put: async (key, value) => void (await client.set(key, value)),
-    delete: async (key) => void (await client.del(key)),
+    put: async (key, value) => {
+      await client.set(key, value);
+    },
+    delete: async (key) => {
+      await client.del(key);
+    },
     command: (...words) => client.sendCommand([...words]),
     kill: async () => {
       await child.end('SIGKILL');

@@ -181,7 +181,10 @@ export async function renewableTls(
   const { certFile, keyFile, trustedCaFile = '', crlFile = '' } = files;
   const paths = [certFile, keyFile, trustedCaFile, crlFile].filter((path) => path !== '');
   // Even without files, this reports the flags that would need one.
-  if (paths.length === 0) return void (await loadTls(files, prefix, deps));
+  if (paths.length === 0) {
+    await loadTls(files, prefix, deps);
+    return undefined;
+  }
   // Undefined only if no file is configured.
   const read = async () => (await loadTls(files, prefix, deps)) as ListenerTls;
   const latest = await loadReloadableTls(paths, { ...deps, read });

@@ -64,6 +64,7 @@ function manageCertificates(
   server.on('connection', (socket: Socket) => {
     // Node.js caches the address when it is first read, which keeps it available for the log after the socket is
     // closed.
+    // oxlint-disable-next-line no-meaningless-void-operator -- The getter has that effect.
     void socket.remoteAddress;
     // An error may occur before a server has taken over the socket.
     socket.on('error', () => {});

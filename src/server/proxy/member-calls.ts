@@ -158,7 +158,10 @@ export class MemberCalls {
       });
     requests.pipe(call);
     return {
-      setPaused: (isPaused) => void (isPaused ? call.pause() : call.resume()),
+      setPaused: (isPaused) => {
+        if (isPaused) call.pause();
+        else call.resume();
+      },
       close: () => {
         const isUnresponsive =
           connection.lastReceivedMs < startMs && clock.monotonicMs() - startMs >= UNRESPONSIVE_MS;

@@ -195,7 +195,10 @@ export class MemberConnection {
   #startKeepAlive(): KeepAlive {
     const session = this.#session;
     const ping = (): void => {
-      if (!session.destroyed) session.ping((error) => void (error ?? keepAlive.onActivity()));
+      if (!session.destroyed)
+        session.ping((error) => {
+          if (!error) keepAlive.onActivity();
+        });
     };
     const onTimeout = (): void => {
       // Node.js sends no ping after a GOAWAY, so the member may be well. Its clients repeat the calls on a new connection.

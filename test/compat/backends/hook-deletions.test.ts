@@ -20,7 +20,9 @@ async function hookOn(...args: readonly string[]) {
     log: '',
   });
   const daemon = spawnConfetd([...args, '--watch', '--confdir', cwd, '--state-dir', 'state'], { cwd });
-  onTestFinished(async () => void (await daemon.end('SIGTERM')));
+  onTestFinished(async () => {
+    await daemon.end('SIGTERM');
+  });
   await waitForFile(join(cwd, 'state/hooks.json'), (text) => text.includes('checkpoint'));
   const events = () =>
     readFileSync(join(cwd, 'log'), 'utf8')
@@ -74,7 +76,9 @@ test.skipIf(hashicorp('consul') === undefined)(
   'Consul doesn’t say why the key of a session is gone',
   async () => {
     const consul = await startConsul(hashicorp('consul') ?? '');
-    onTestFinished(async () => void (await consul.stop()));
+    onTestFinished(async () => {
+      await consul.stop();
+    });
     // A session belongs to a node, which registers itself a moment after the start.
     const { ID } = await eventually(() =>
       consul.call<{ ID: string }>('PUT', 'session/create', { Behavior: 'delete', NodeChecks: [] }),

@@ -41,7 +41,9 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     redis = await startRedis();
   });
   afterAll(() => redis?.stop());
-  beforeEach(async () => void (await redis.command('FLUSHALL')));
+  beforeEach(async () => {
+    await redis.command('FLUSHALL');
+  });
 
   test('preserves the bytes of keys, values and hash fields that aren’t UTF-8', async () => {
     const bytes = (text: string) => Buffer.from(text, 'latin1');

@@ -48,12 +48,16 @@ test.skipIf(!peer('etcdctl')).each(programs)(
   async (program) => {
     const args = ['--bcrypt-cost', '4'];
     const store = await (program === 'confetd' ? Daemon.start({ args }) : startEtcdProgram(program, ...args));
-    onTestFinished(async () => void (await store.stop()));
+    onTestFinished(async () => {
+      await store.stop();
+    });
     const proxy = program === 'confetd' ? undefined : `127.0.0.1:${await claimPort()}`;
     if (proxy !== undefined) {
       const flags = ['--endpoints', store.endpoint, '--listen-addr', proxy];
       const child = new Child(program, ['grpc-proxy', 'start', ...flags], { cwd: scratch() });
-      onTestFinished(async () => void (await child.end('SIGKILL')));
+      onTestFinished(async () => {
+        await child.end('SIGKILL');
+      });
       // Without a revision, all watches are probed each time.
       expect(await probe(proxy)).toBeUndefined();
     }

@@ -115,7 +115,9 @@ test('docs/how-to/program.md: a program with its own user reads and watches its 
     cwd: directory,
     env: { SHOP_PASSWORD: 'hidden' },
   });
-  onTestFinished(async () => void (await program.end('SIGTERM')));
+  onTestFinished(async () => {
+    await program.end('SIGTERM');
+  });
   await program.printed('Welcome\n');
   reader.expectOutput('run', program.stdout);
 

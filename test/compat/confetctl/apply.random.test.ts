@@ -29,7 +29,9 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     client.close();
     return etcd.stop();
   });
-  beforeEach(async () => void (await client.deleteRange(ALL)));
+  beforeEach(async () => {
+    await client.deleteRange(ALL);
+  });
 
   async function ctl(args: readonly string[], input: string | Buffer = '') {
     const run = await confetctl([`--endpoints=${etcd.endpoint}`, ...args], input);

@@ -33,7 +33,9 @@ async function connectToNewServer(kind: Kind, scheme: string): Promise<ClientHtt
   ];
   const server =
     kind === 'etcd' ? new Child(peer('etcd') ?? 'etcd', args) : spawnConfetd(['--no-render', ...args]);
-  onTestFinished(async () => void (await server.end('SIGKILL')));
+  onTestFinished(async () => {
+    await server.end('SIGKILL');
+  });
   const session = await eventually(
     async () => {
       const attempt = connect(url, { rejectUnauthorized: false, maxSessionMemory: 100 });

@@ -112,7 +112,9 @@ describe.skipIf(!peers('etcdctl')).each(KINDS)('the TLS ports of %s', (kind) => 
     writeFileSync(join(home, 'config'), config(port, endpoint));
     const env = { XDG_CONFIG_HOME: home, XDG_DATA_HOME: home };
     const proxy = new Child(program, [...args, join(home, 'config')], { env });
-    onTestFinished(async () => void (await proxy.end('SIGKILL')));
+    onTestFinished(async () => {
+      await proxy.end('SIGKILL');
+    });
     const proxied = { kind, endpoint: `127.0.0.1:${port}` };
     await healthy(proxy, '--http2-prior-knowledge', `http://${proxied.endpoint}/health`);
     const watch = spawnEtcdctl(proxied, 'watch', name, '--rev', '1');

@@ -35,7 +35,13 @@ export async function startServer(
       advertise: { client: CLIENT_URL, peer: PEER_URL },
       args: ['--no-render', ...flags],
     });
-    return { kind, endpoint: daemon.endpoint, stop: async () => void (await daemon.stop()) };
+    return {
+      kind,
+      endpoint: daemon.endpoint,
+      stop: async () => {
+        await daemon.stop();
+      },
+    };
   }
   return startReference();
 }

@@ -248,7 +248,9 @@ test.skipIf(etcd37 === undefined || !peers('etcdctl'))(
     });
 
     const restored = await Daemon.start({ dataDir, advertise, args: ['--no-render'] });
-    onTestFinished(async () => void (await restored.stop()));
+    onTestFinished(async () => {
+      await restored.stop();
+    });
     const asWeb = (...args: readonly string[]) =>
       etcdctl('--endpoints', restored.endpoint, '--user=web:w', ...args);
     expect(await asWeb('get', 'a')).toMatchObject({ stdout: 'a\n4\n' });

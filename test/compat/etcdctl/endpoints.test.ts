@@ -13,7 +13,13 @@ async function start(kind: Server['kind']): Promise<Server & { stop(): Promise<v
     return { kind, endpoint: etcd.endpoint, stop: () => etcd.stop() };
   }
   const daemon = await Daemon.start({ args: ['--no-render'] });
-  return { kind, endpoint: daemon.endpoint, stop: async () => void (await daemon.stop()) };
+  return {
+    kind,
+    endpoint: daemon.endpoint,
+    stop: async () => {
+      await daemon.stop();
+    },
+  };
 }
 
 /** The ways in which users write an endpoint. */

@@ -31,7 +31,9 @@ describe.each(await haproxyPrograms())('`confetd init haproxy` with HAProxy $ver
 
     const start = (command: string): Child => {
       const child = new Child('sh', ['-c', `exec ${command}`], { cwd, env });
-      onTestFinished(async () => void (await child.end('SIGTERM')));
+      onTestFinished(async () => {
+        await child.end('SIGTERM');
+      });
       return child;
     };
     const confetctl = (args: string) =>
@@ -56,7 +58,9 @@ describe.each(await haproxyPrograms())('`confetd init haproxy` with HAProxy $ver
         hasSecondServer ||= response.endsWith('second');
       },
     });
-    onTestFinished(async () => void (await load.stop()));
+    onTestFinished(async () => {
+      await load.stop();
+    });
     const second = createServer((_request, response) => response.end('second')).listen(
       await claimPort(),
       '127.0.0.1',

@@ -130,7 +130,9 @@ describe.skipIf(peer('nginx') === undefined)('the parser agrees with nginx', () 
       const dump = execFileSync(program, [...args, '-T', '-q'], { encoding: 'utf8' });
       const read = [...dump.matchAll(/^# configuration file (.*):$/gm)].map(([, path = '']) => path);
       const master = new Child(program, [...args, '-g', 'daemon off;']);
-      onTestFinished(async () => void (await master.end('SIGTERM')));
+      onTestFinished(async () => {
+        await master.end('SIGTERM');
+      });
       // nginx writes this file after it has opened its sockets.
       await eventually(() => expect(Number(readFileSync(`${root}/nginx.pid`, 'utf8'))).toBe(master.pid), {
         what: () => master.output,

@@ -76,7 +76,9 @@ describe.skipIf(!hasCompiler || CLUSTER_KIND === 'etcd')('a stalled member', { t
       const { confdir, file } = createHost();
       const dataDir = join(disk.directory, 'data');
       const daemon = await Daemon.start({ dataDir, args: ['--confdir', confdir], env: disk.env });
-      onTestFinished(async () => void (await daemon.kill()));
+      onTestFinished(async () => {
+        await daemon.kill();
+      });
       const { endpoint } = daemon;
       await expectRecovery(endpoint, file);
       disk.begin(fault, files);

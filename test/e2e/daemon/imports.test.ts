@@ -36,7 +36,9 @@ async function startRecorded(args: readonly string[]) {
   });
   const env = { LOADED: join(cwd, 'loaded'), NODE_OPTIONS: `--require ${join(cwd, 'recorder.cjs')}` };
   const daemon = new Child(...withArguments(NPM_CONFETD, ['--confdir', cwd, ...args]), { cwd, env });
-  onTestFinished(async () => void (await daemon.end('SIGTERM')));
+  onTestFinished(async () => {
+    await daemon.end('SIGTERM');
+  });
   await waitForFile(join(cwd, 'a.out'), (text) => text === 'none\n');
   // A change makes both threads load what they need for it.
   const endpoint = args[args.findIndex((arg) => arg === '--listen-client-urls' || arg === '--node') + 1];
@@ -58,7 +60,9 @@ async function freeUrls(): Promise<string[]> {
 
 async function startStore(): Promise<Daemon> {
   const store = await Daemon.start({ args: ['--no-render'] });
-  onTestFinished(async () => void (await store.stop()));
+  onTestFinished(async () => {
+    await store.stop();
+  });
   return store;
 }
 

@@ -24,7 +24,9 @@ function newHost(runtime = scratch()) {
   const env = { CONFETD_RUNTIME_DIR: runtime };
   const spawn = (...args: string[]) => {
     const daemon = spawnConfetd(['--confdir', '.', ...args], { cwd, env });
-    onTestFinished(async () => void (await daemon.end('SIGKILL')));
+    onTestFinished(async () => {
+      await daemon.end('SIGKILL');
+    });
     return daemon;
   };
   return {
@@ -50,7 +52,9 @@ function newHost(runtime = scratch()) {
 
 async function startMember(options: Parameters<typeof Daemon.start>[0]): Promise<Daemon> {
   const member = await Daemon.start(options);
-  onTestFinished(async () => void (await member.kill()));
+  onTestFinished(async () => {
+    await member.kill();
+  });
   return member;
 }
 
@@ -94,10 +98,11 @@ test('clients of another store answer, and the endpoint of that store leads to t
     'user grant-role h h',
   );
   const client = `--backend etcdv3 --node ${store.url} --username h --password pw --report=false`.split(' ');
+  const proxyUrl = `http://127.0.0.1:${await claimPort()}`;
   await Promise.all([
     watching.start(...client, '--watch'),
     polling.start(...client, '--watch=false'),
-    proxy.start(...client, '--proxy', 'on', '--listen-client-urls', `http://127.0.0.1:${await claimPort()}`),
+    proxy.start(...client, '--proxy', 'on', '--listen-client-urls', proxyUrl),
   ]);
   await store.confetctl('--user=root:pw', 'put', '/a', 'two');
   await store.confetctl('--user=root:pw', 'put', '/other', 'key');

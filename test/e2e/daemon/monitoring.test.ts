@@ -98,7 +98,9 @@ describe.skipIf(peer('promtool') === undefined)('the Prometheus alerting rules',
       'conf.d/b.toml': ['bad', 'cert', 'list'].map(forEach).join('') + resource('good', 'plain-good'),
     });
     const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     const keys = {
       '/bad/item': 'x',
       '/cert/expiring': (await issue('a', { validToMs: Date.now() + 7 * 86_400_000 })).crt,
@@ -163,7 +165,9 @@ describe.skipIf(peer('promtool') === undefined)('the Prometheus alerting rules',
 
 test.skipIf(process.platform !== 'linux')('a daemon stays idle after a scrape', async () => {
   const daemon = await Daemon.start();
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   await scrape(daemon.endpoint);
   await eventually(async () => {
     const before = readUsage([daemon.process.pid]);

@@ -44,7 +44,9 @@ test.skipIf(!peers('nginx'))(
       expect(result.code).toBe(code);
     };
 
-    onTestFinished(async () => void (await reader.run('kill $(cat nginx.pid)')));
+    onTestFinished(async () => {
+      await reader.run('kill $(cat nginx.pid)');
+    });
     await succeed(`confetctl put --wait /web/a 10.0.0.4:8001
     PATH=$PATH:/usr/sbin nginx -p "$PWD" -c "$PWD/nginx.conf" -e "$PWD/error.log"
     until [ -s nginx.pid ]; do sleep 0.05; done

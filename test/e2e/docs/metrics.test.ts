@@ -11,13 +11,17 @@ test('docs/reference/metrics.md lists exactly the metrics that a member and a pr
     'conf.d/a.toml': '[template]\nsrc = "a"\ndest = "a"\n',
   });
   const member = await Daemon.start({ cwd, args: ['--confdir', '.', '--snapshot-dir', 'snapshots'] });
-  onTestFinished(async () => void (await member.stop()));
+  onTestFinished(async () => {
+    await member.stop();
+  });
   const endpoint = `127.0.0.1:${await claimPort()}`;
   const proxy = spawnConfetd([
     ...['--proxy', 'on', '--initial-cluster', `a=http://127.0.0.1:${member.peerPort}`, '--no-render'],
     ...['--data-dir', scratch(), '--listen-client-urls', `http://${endpoint}`],
   ]);
-  onTestFinished(async () => void (await proxy.end('SIGTERM')));
+  onTestFinished(async () => {
+    await proxy.end('SIGTERM');
+  });
   const ofProxy = await eventually(() => scrape(endpoint), { what: () => proxy.output });
   const served = [...(await scrape(member.endpoint)).types, ...ofProxy.types];
   expect(new Map(served.filter(([name]) => !/^(process|nodejs)_/.test(name)))).toEqual(

@@ -129,13 +129,17 @@ test.skipIf(!peers('nginx'))('nginx gets the server, and survives the mistake an
       '-g',
       'daemon off;',
     ]);
-    onTestFinished(async () => void (await master.end('SIGTERM')));
+    onTestFinished(async () => {
+      await master.end('SIGTERM');
+    });
     await eventually(async () => expect(await workersOf(root)).not.toBe(''));
     return master;
   };
   const nginx = await startNginx();
   const daemon = await Daemon.start({ args: ['--confdir', join(etc, 'confetd')] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   const terminal = new Terminal(scratch(), {
     PATH: pathWith({ confetctl: exec(CONFETCTL) }),

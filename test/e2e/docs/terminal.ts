@@ -34,7 +34,9 @@ export class Terminal {
     this.#shell.write(`exec 2>&1; set -m
       trap 'echo "<failed: $BASH_COMMAND>"' ERR
       trap 'for job in $(jobs -p); do kill -KILL -- -$job; done' EXIT\n`);
-    onFinished(async () => void (await this.#shell.end('SIGTERM')));
+    onFinished(async () => {
+      await this.#shell.end('SIGTERM');
+    });
   }
 
   /** Resolves with what the commands have printed on both streams, and with those that failed. */

@@ -31,7 +31,9 @@ test.runIf(peers('nginx'))(
       ETCDCTL_ENDPOINTS: endpoint,
     });
     const directory = join(tutorial.home, 'confetd-nginx');
-    onTestFinished(async () => void (await run('/bin/sh', ['-c', `kill $(cat ${directory}/nginx.pid)`])));
+    onTestFinished(async () => {
+      await run('/bin/sh', ['-c', `kill $(cat ${directory}/nginx.pid)`]);
+    });
     const servers = [8001, 8002].map((port) => `http://${address}:${port}/`);
 
     for (const label of ['directory', 'servers', 'nginx', 'template', 'resource', 'daemon'])

@@ -19,7 +19,9 @@ describe.skipIf(program === '' || !peers('jq', 'nginx'))('the Consul example', (
 
   test('lists the healthy, tagged instances of all services, and fails without permission to read them', async () => {
     const consul = await startConsul(program);
-    onTestFinished(async () => void (await consul.stop()));
+    onTestFinished(async () => {
+      await consul.stop();
+    });
     for (const [index, [Address, Status]] of [
       ['', 'passing'],
       ['fd00::1', 'passing'],

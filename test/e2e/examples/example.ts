@@ -58,7 +58,9 @@ export class Example {
       args: ['--confdir', '.'],
       env: this.env,
     });
-    onFinished(async () => void (await daemon.stop()));
+    onFinished(async () => {
+      await daemon.stop();
+    });
     this.env.ETCDCTL_ENDPOINTS = daemon.endpoint;
     return daemon;
   }
@@ -80,7 +82,9 @@ export class Example {
   /** Starts a block of one command that keeps running, as in a terminal of its own. */
   start(label: string, env: Strings = {}): Child {
     const child = new Child('/bin/bash', ['-c', `exec ${this.block(label)}`], this.#options(env));
-    onFinished(async () => void (await child.end('SIGTERM')));
+    onFinished(async () => {
+      await child.end('SIGTERM');
+    });
     return child;
   }
 
@@ -100,7 +104,9 @@ export class Example {
   async startScript(command: readonly string[], env: Strings = {}) {
     // timeout(1) passes a signal on to the whole process group.
     const script = new Child('timeout', ['600', ...command], this.#options(env));
-    onFinished(async () => void (await script.end('SIGTERM')));
+    onFinished(async () => {
+      await script.end('SIGTERM');
+    });
     await script.until(() => script.stdout.includes('\n'), 'a list');
     return { script, list: (): Strings => JSON.parse(script.stdout.split('\n').at(-2) ?? '') };
   }

@@ -20,7 +20,9 @@ test.runIf(installed)(
     const { deploy } = jobsOf(example);
     await example.shows('check');
     const daemon = await example.startDaemon();
-    onTestFinished(async () => void (await example.run('kill $(cat nginx.pid)')));
+    onTestFinished(async () => {
+      await example.run('kill $(cat nginx.pid)');
+    });
     await example.type('start');
     await example.follow('certificate');
     await example.follow('sites');

@@ -10,7 +10,9 @@ import type { Example } from './example.js';
 /** Starts confetd. nginx is stopped after the test, even if that doesn't reach the README's last step. */
 export async function prepare(example: Example, confetd = CONFETD): Promise<void> {
   await example.startDaemon(confetd);
-  onFinished(async () => void (await example.run('kill $(cat nginx.pid)')));
+  onFinished(async () => {
+    await example.run('kill $(cat nginx.pid)');
+  });
 }
 
 /** Waits until the list sync has printed each line of a block, with any numbers. `…` stands for other lines. */
@@ -38,7 +40,9 @@ export async function underTraffic(example: Example, steps: () => Promise<void>)
   const port = example.port(8080);
   await eventually(async () => expect(await answerOf(example)).toBe('a\n'));
   const load = new Load(port, 50, { host: 'web.example.com' });
-  onFinished(async () => void (await load.stop()));
+  onFinished(async () => {
+    await load.stop();
+  });
   await steps();
   const { requests, failures } = await load.stop();
   expect(failures).toEqual([]);

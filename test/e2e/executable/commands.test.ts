@@ -76,7 +76,9 @@ class Commands {
 
 async function start(cwd: string, ...args: readonly string[]): Promise<Daemon> {
   const daemon = await Daemon.start({ program: [executable], cwd, args });
-  onTestFinished(async () => void (await daemon.kill()));
+  onTestFinished(async () => {
+    await daemon.kill();
+  });
   return daemon;
 }
 

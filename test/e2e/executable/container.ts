@@ -73,7 +73,9 @@ export class Container {
     ].join('\n');
     const unshare = ['unshare', '--mount', '--pid', '--fork', '--kill-child'];
     const child = this.outside.spawn(0, [...unshare, 'sh', '-ec', script, 'sh', ...command]);
-    onTestFinished(async () => void (await child.end('SIGKILL')));
+    onTestFinished(async () => {
+      await child.end('SIGKILL');
+    });
     return child;
   }
 

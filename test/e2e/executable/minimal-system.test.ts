@@ -38,7 +38,9 @@ describe.skipIf(!canRunContainers())(
         await container.copy(files, '/etc/confetd');
         const script = "http.createServer((_, r) => r.end('hello')).listen(8001, () => console.log('ready'))";
         const server = container.outside.spawn(0, [process.execPath, '-e', script]);
-        onTestFinished(async () => void (await server.end('SIGKILL')));
+        onTestFinished(async () => {
+          await server.end('SIGKILL');
+        });
         await server.printed('ready');
         return container;
       }

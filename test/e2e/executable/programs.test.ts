@@ -21,7 +21,9 @@ beforeAll(async () => {
 
 async function start(program: CommandLine, cwd: string, ...args: string[]): Promise<Daemon> {
   const daemon = await Daemon.start({ program, cwd, args });
-  onTestFinished(async () => void (await daemon.kill()));
+  onTestFinished(async () => {
+    await daemon.kill();
+  });
   return daemon;
 }
 
@@ -69,7 +71,9 @@ test('it loads no package from the disk, even if one is beside it or in NODE_PAT
   writeFiles(cwd, { 'conf.d/a.toml': '[template]\nsrc = "a.hbs"\ndest = "a"\n', 'templates/a.hbs': 'a' });
   const env = { NODE_PATH: join(cwd, 'node_modules') };
   const daemon = await Daemon.start({ program: [file], cwd, env, args: ['--confdir', '.'] });
-  onTestFinished(async () => void (await daemon.kill()));
+  onTestFinished(async () => {
+    await daemon.kill();
+  });
   expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   expect(readdirSync(cwd)).not.toContain('loaded');
 });
@@ -120,7 +124,9 @@ test('three members form a cluster with TLS', async () => {
   const members = hosts.map(
     (name) => new Child(executable, ['--config-file', `certs/${name}/confetd.yml`], { cwd }),
   );
-  onTestFinished(async () => void (await Promise.all(members.map((member) => member.end('SIGKILL')))));
+  onTestFinished(async () => {
+    await Promise.all(members.map((member) => member.end('SIGKILL')));
+  });
   const ask = (member: number, words: string) =>
     run(
       '/bin/sh',

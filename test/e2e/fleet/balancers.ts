@@ -119,7 +119,9 @@ export class Balancer {
     const [first = '', ...rest] = [...wrapper, program ?? this.name, ...args];
     const child = new Child(first, rest);
     // `unshare` ignores SIGTERM, and takes its container with it when it is killed.
-    onTestFinished(async () => void (await child.end(wrapper.length > 0 ? 'SIGKILL' : 'SIGTERM')));
+    onTestFinished(async () => {
+      await child.end(wrapper.length > 0 ? 'SIGKILL' : 'SIGTERM');
+    });
     await eventually(() => this.get('/'), { what: () => child.output });
     return child;
   }

@@ -27,13 +27,17 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a blocked file and stuck hooks are 
     const first = await createHost('nginx');
     const others = where === 'a fleet' ? [await createHost('haproxy')] : [];
     const daemon = await Daemon.start({ cwd: first.directory, args: ['--confdir', first.directory] });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     for (const { name, directory } of others) {
       const flags = ['--name', name, '--confdir', directory, '--state-dir', join(directory, 'state')];
       const host = spawnConfetd(['--backend=etcdv3', `--node=${daemon.url}`, '--watch', ...flags], {
         cwd: directory,
       });
-      onTestFinished(async () => void (await host.end('SIGKILL')));
+      onTestFinished(async () => {
+        await host.end('SIGKILL');
+      });
       await eventually(async () => expect((await daemon.confetctl('status')).stdout).toContain(name));
     }
     const begin = (...args: string[]) => new RunningCommand(['--endpoints', daemon.endpoint, ...args]);

@@ -74,7 +74,9 @@ async function host(name: Balancer['name'], { hasSocket = true, files }: Options
   const { directory, port } = balancer;
   writeFiles(directory, { 'templates/web.tmpl': TEMPLATES[name](balancer), ...files?.(balancer) });
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   await daemon.confetctl('put', '/web/other', other.address);
   await daemon.confetctl('put', '/web/green/a', green.address);
   const succeeds = async (...args: string[]) => {

@@ -25,7 +25,9 @@ function edit(balancer: Balancer, name: string, change: (text: string) => string
 async function hostOf(balancer: Balancer, address: string, options: DaemonOptions = {}) {
   const { directory } = balancer;
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], ...options });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   const run = (...args: string[]) => confetctl(['--endpoints', daemon.endpoint, ...args]);
   const begin = (...args: string[]) => new RunningCommand(['--endpoints', daemon.endpoint, ...args]);
   await run('put', '--wait', '/web/a', server(address));
@@ -103,7 +105,9 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a drain on a busy host', () => {
 
   test.each(eachStore())('of register ends in a fleet on $name', async (kind) => {
     const store = await kind.start();
-    onTestFinished(async () => void (await store.stop()));
+    onTestFinished(async () => {
+      await store.stop();
+    });
     const [a, b] = [await Backend.start(), await Backend.start()];
     const balancers = [await busyBalancer('haproxy', 'reload'), await busyBalancer('nginx', 'reload')];
     const register = new RunningCommand([
@@ -117,7 +121,9 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a drain on a busy host', () => {
     for (const { name, directory } of balancers) {
       const flags = ['--name', name, '--confdir', directory, '--state-dir', join(directory, 'state')];
       const host = spawnConfetd([...store.backendFlags, ...flags], { cwd: directory });
-      onTestFinished(async () => void (await host.end('SIGKILL')));
+      onTestFinished(async () => {
+        await host.end('SIGKILL');
+      });
     }
     await eventually(async () => expect((await store.confetctl('wait')).stdout).toMatch(/haproxy.*\nnginx/));
     for (const balancer of balancers) {

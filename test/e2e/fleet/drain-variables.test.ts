@@ -39,7 +39,9 @@ test.skipIf(!peers('nginx'))('each of 1,000 sites has its own server', { timeout
     'templates/web.tmpl': template,
   });
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   const moveShop = (address: string, ...flags: string[]) =>
     daemon.confetctl('put', ...flags, '/web/shop', JSON.stringify({ address }));
   const drain = (address: string) => daemon.confetctl('wait', `--drain=${address}`, '--strict');

@@ -10,7 +10,9 @@ const server = ({ address }: Backend, off = false): string => JSON.stringify({ a
 
 async function startDaemon(confdir: string): Promise<Daemon> {
   const daemon = await Daemon.start({ cwd: confdir, args: ['--confdir', confdir] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   return daemon;
 }
 
@@ -27,14 +29,18 @@ async function singleHost(name: Balancer['name'], options = {}) {
 describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
   test.each(eachStore())('waits for the requests and the hosts of a fleet on $name', async (kind) => {
     const store = await kind.start();
-    onTestFinished(async () => void (await store.stop()));
+    onTestFinished(async () => {
+      await store.stop();
+    });
     const [a, b] = [await Backend.start(), await Backend.start()];
     const balancers = [await Balancer.create('haproxy'), await Balancer.create('nginx')];
     await store.confetctl('put', '/web/a', server(a));
     const hosts = balancers.map(({ name, directory }) => {
       const flags = ['--name', name, '--confdir', directory, '--state-dir', join(directory, 'state')];
       const host = spawnConfetd([...store.backendFlags, ...flags], { cwd: directory });
-      onTestFinished(async () => void (await host.end('SIGKILL')));
+      onTestFinished(async () => {
+        await host.end('SIGKILL');
+      });
       return host;
     });
     await eventually(async () => expect((await store.confetctl('wait')).stdout).toMatch(/haproxy.*\nnginx/));

@@ -25,7 +25,9 @@ function listSync({ endpoint }: { readonly endpoint: string }, ...args: string[]
   const child = spawnConfetctl(['--endpoints', endpoint, 'apply', '--prefix=/web/', '--prune', ...args], {
     open: true,
   });
-  onTestFinished(async () => void (await child.end('SIGKILL')));
+  onTestFinished(async () => {
+    await child.end('SIGKILL');
+  });
   return child;
 }
 
@@ -34,7 +36,9 @@ const echo = (list: object) => ['--interval=200ms', '--', 'echo', JSON.stringify
 
 async function startDaemon(confdir = scratch()): Promise<Daemon> {
   const daemon = await Daemon.start({ cwd: confdir, args: ['--confdir', confdir] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   return daemon;
 }
 
@@ -57,7 +61,9 @@ describe('apply follows a source', () => {
     'list syncs of one prefix take turns on $name, with the role for deployments',
     async (kind) => {
       const store = await kind.start('--bcrypt-cost=4');
-      onTestFinished(async () => void (await store.stop()));
+      onTestFinished(async () => {
+        await store.stop();
+      });
       const setup = [
         // A copy of a claim, as make-mirror leaves it, would never expire.
         'put /_confetd/followers/web/ copy',
@@ -146,7 +152,9 @@ describe('apply follows a source', () => {
     'a list sync writes only with a working source and the claim, on $name',
     async (kind) => {
       const store = await kind.start();
-      onTestFinished(async () => void (await store.stop()));
+      onTestFinished(async () => {
+        await store.stop();
+      });
       const values = async (prefix: string) =>
         (await store.confetctl('get', '--prefix', prefix, '--print-value-only')).stdout;
       const [a, b] = [listSync(store, '--follow', '-'), listSync(store, '--follow', '-')];

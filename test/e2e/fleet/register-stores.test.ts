@@ -8,10 +8,14 @@ test.each(eachStore())(
   'in $name, a registered key returns after a deletion, passes to a successor without a gap, and is removed at the end',
   async ({ start }) => {
     const store = await start();
-    onTestFinished(async () => void (await store.stop()));
+    onTestFinished(async () => {
+      await store.stop();
+    });
     const register = async (ttl: string, value: string) => {
       const child = spawnConfetctl(['--endpoints', store.endpoint, 'register', '--ttl', ttl, KEY, value]);
-      onTestFinished(async () => void (await child.end('SIGKILL')));
+      onTestFinished(async () => {
+        await child.end('SIGKILL');
+      });
       await child.printed(`${KEY}: registered`);
       return child;
     };

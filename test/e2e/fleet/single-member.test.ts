@@ -14,7 +14,9 @@ async function start(directory = directoryWith(files()), ...flags: readonly stri
     cwd: directory,
     args: ['--name', 'solo', '--confdir', directory, ...flags],
   });
-  onTestFinished(async () => void (await daemon.kill()));
+  onTestFinished(async () => {
+    await daemon.kill();
+  });
   const ctl = (line: string, stdin = '') =>
     confetctl(['--endpoints', daemon.endpoint, ...line.split(' ')], stdin);
   return { daemon, directory, ctl };

@@ -206,11 +206,15 @@ rollout = { name = "nginx", parallel = 1, healthy_for = "100ms" }`;
         ...resourceFiles(cwd, NGINX.file, template, ['/web'], settings),
       });
       const master = NGINX.start(cwd);
-      onTestFinished(async () => void (await master.end('SIGTERM')));
+      onTestFinished(async () => {
+        await master.end('SIGTERM');
+      });
       await eventually(() => fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } }));
     }
     const store = await startMembers(hosts);
-    onTestFinished(async () => void (await stopAll(hosts)));
+    onTestFinished(async () => {
+      await stopAll(hosts);
+    });
     await first.until(/^2 hosts/m, store, 'status');
     expect(await first.ctl(store, 'put', '--wait', '/web/text', 'new')).toMatchObject({ exitCode: 0 });
     expect(await first.ctl(store, 'put', '--wait', '/web/status', '500')).toMatchObject({ exitCode: 1 });

@@ -54,7 +54,9 @@ async function startPebble(httpPort: number) {
   });
   const env = { PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '0', PEBBLE_AUTHZREUSE: '0' };
   const pebble = new Child(peer('pebble') ?? '', ['-config', 'pebble.json'], { cwd: directory, env });
-  onTestFinished(async () => void (await pebble.end('SIGKILL')));
+  onTestFinished(async () => {
+    await pebble.end('SIGKILL');
+  });
   await pebble.printed('ACME directory available');
   return { XDG_CONFIG_HOME: directory, REQUESTS_CA_BUNDLE: join(directory, 'pebble.crt'), no_proxy: '*' };
 }
@@ -88,7 +90,9 @@ test.skipIf(!peers('nginx', 'pebble', 'certbot'))(
       '--watch',
     ];
     const other = spawnConfetd(['etcdv3', ...flags], { cwd: second.reader.directory });
-    onTestFinished(async () => void (await other.end('SIGTERM')));
+    onTestFinished(async () => {
+      await other.end('SIGTERM');
+    });
     for (const host of hosts) {
       host.reader.stopServiceAfterTest();
       await host.reader.follow('start');

@@ -63,7 +63,9 @@ test.skipIf(!peers('haproxy'))(
     for (const name of ['conf.d', 'templates']) mkdirSync(`${etc}/confetd/${name}`, { recursive: true });
     await reader.startDaemon(['--confdir', `${etc}/confetd`, '--name', 'lb1']);
     const pidFile = `${etc}/haproxy/haproxy.pid`;
-    onTestFinished(async () => void (await reader.run(`kill $(cat ${pidFile})`)));
+    onTestFinished(async () => {
+      await reader.run(`kill $(cat ${pidFile})`);
+    });
     const haproxy = `/usr/sbin/haproxy -W -D -S unix@haproxy.sock -f ${file} -p ${pidFile}`;
     expect(await reader.run(haproxy)).toMatchObject({ code: 0 });
 

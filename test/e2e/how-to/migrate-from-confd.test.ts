@@ -11,7 +11,9 @@ test('the comparison finds no difference from the file that confd has written', 
     'app.conf': 'port = 80\n',
   });
   const store = await Daemon.start({ args: ['--no-render'] });
-  onTestFinished(async () => void (await store.stop()));
+  onTestFinished(async () => {
+    await store.stop();
+  });
   await store.confetctl('put', '/production/app/port', '80');
 
   for (const label of ['validate', 'compare']) {

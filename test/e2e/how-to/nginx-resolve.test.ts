@@ -13,7 +13,9 @@ const [nginx = '', dnsmasq = ''] = [newestNginx(), peer('dnsmasq')];
 
 function start(program: string, ...args: string[]): Child {
   const child = new Child(program, args);
-  onTestFinished(async () => void (await child.end('SIGTERM')));
+  onTestFinished(async () => {
+    await child.end('SIGTERM');
+  });
   return child;
 }
 

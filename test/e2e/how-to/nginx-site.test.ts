@@ -35,7 +35,9 @@ async function existingHost() {
   const added = Number(/:(\d+)/.exec(reader.block('change'))?.[1]);
   for (const [name, port = 0] of Object.entries({ web, api, added })) await serve(name, '127.0.0.1', port);
   const master = new Child(nginx ?? '', ['-p', root, '-c', `${root}/nginx.conf`, '-g', 'daemon off;']);
-  onTestFinished(async () => void (await master.end('SIGTERM')));
+  onTestFinished(async () => {
+    await master.end('SIGTERM');
+  });
   const get = async (path: string, port = front): Promise<string> =>
     (await fetch(`http://127.0.0.1:${port}${path}`, { headers: { connection: 'close' } })).text();
   await expect.poll(() => get('/')).toBe('web');

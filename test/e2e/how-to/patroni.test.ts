@@ -19,7 +19,9 @@ test.skipIf(!peers('patroni', 'postgres') || haproxy === '')(
     reader.stopServiceAfterTest();
     const store = parse(reader.block('in patroni.yml').replace('127.0.0.1:2379', daemon.endpoint));
     const [one, two] = [await PatroniNode.create('one', store), await PatroniNode.create('two', store)];
-    onTestFinished(async () => void (await Promise.all([one.stop(), two.stop()])));
+    onTestFinished(async () => {
+      await Promise.all([one.stop(), two.stop()]);
+    });
     const expectQueriesAt = async (node: PatroniNode): Promise<void> => {
       await node.waitForRole('primary', CLUSTER_TEST_TIMEOUT_MS);
       const query = async () => (await reader.run(reader.block('query'), { PGPASSWORD: PASSWORD })).stdout;

@@ -65,7 +65,9 @@ export class Reader {
     cwd = this.directory,
   ): Promise<Daemon> {
     const daemon = await Daemon.start({ cwd, args });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     this.#env.ETCDCTL_ENDPOINTS = daemon.endpoint;
     return daemon;
   }
@@ -96,7 +98,9 @@ export class Reader {
   async runWithJobs(commands: string): Promise<string> {
     const script = `trap 'kill $(jobs -p)' EXIT\n${commands}echo all started\nwait`;
     const shell = new Child('/bin/bash', ['-ec', script], { cwd: this.directory, env: this.#env });
-    onTestFinished(async () => void (await shell.end('SIGTERM')));
+    onTestFinished(async () => {
+      await shell.end('SIGTERM');
+    });
     await shell.printed('all started\n');
     return shell.stdout.slice(0, shell.stdout.indexOf('all started\n'));
   }
@@ -108,6 +112,8 @@ export class Reader {
 
   /** Stops the page's service at the end of the test, with the command that the page gives. */
   stopServiceAfterTest(): void {
-    onTestFinished(async () => void (await this.run(this.inline('kill '))));
+    onTestFinished(async () => {
+      await this.run(this.inline('kill '));
+    });
   }
 }

@@ -68,7 +68,9 @@ describe.skipIf(!peers('nginx')).each(eachStore())('on $name', ({ start }) => {
   }, async () => {
     const reader = await Reader.open('rollout');
     const store = await start();
-    onTestFinished(async () => void (await store.stop()));
+    onTestFinished(async () => {
+      await store.stop();
+    });
     const type = (command: string) => reader.run(command, { ETCDCTL_ENDPOINTS: store.endpoint });
     const control = (action: string) => type(reader.inline(`confetctl rollout ${action}`));
     const status = async () => (await type(reader.block('status'))).stdout;

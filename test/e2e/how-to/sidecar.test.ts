@@ -26,14 +26,18 @@ const NEW_NAMESPACES = ['--pid', '--fork', '--kill-child', '--mount-proc'];
 async function startPod(overrides: Partial<PodSpec> = {}) {
   const reader = await Reader.open('sidecar', [8080]);
   const store = await Daemon.start({ args: ['--no-render'] });
-  onTestFinished(async () => void (await store.stop()));
+  onTestFinished(async () => {
+    await store.stop();
+  });
   const manifest = readFileSync(join(reader.directory, 'pod.yaml'), 'utf8');
   const spec: PodSpec = { ...parse(manifest.replaceAll('etcd:2379', store.endpoint)).spec, ...overrides };
   const volume = scratch();
   chmodSync(volume, 0o755);
 
   const children: Child[] = [];
-  onTestFinished(async () => void (await Promise.all(children.map((child) => child.end('SIGKILL')))));
+  onTestFinished(async () => {
+    await Promise.all(children.map((child) => child.end('SIGKILL')));
+  });
   const start = (program: string, args: readonly string[]): Child => {
     const child = new Child(program, args, { env: { CONFETD_CONFDIR: reader.directory } });
     children.push(child);

@@ -34,7 +34,9 @@ describe.skipIf(!CAN_ISOLATE || NGINX === undefined)('the npm package without /p
 
   function start(program: string, ...args: string[]): Child {
     const child = new Child(program, args);
-    onTestFinished(async () => void (await child.end('SIGTERM')));
+    onTestFinished(async () => {
+      await child.end('SIGTERM');
+    });
     return child;
   }
 

@@ -77,7 +77,9 @@ test('an empty conf.d is no error: nothing happens, and files and hooks catch up
   };
   const cwd = directoryWith({ ...confd, 'templates/a.hbs': 'text' });
   const own = await Daemon.start({ cwd, args: ['--confdir', '.'] });
-  onTestFinished(async () => void (await own.stop()));
+  onTestFinished(async () => {
+    await own.stop();
+  });
   const succeed = async (...args: string[]) =>
     expect(await own.confetctl(...args)).toMatchObject({ code: 0 });
   const existing = () =>

@@ -11,7 +11,9 @@ export async function ctl(endpoint: string, ...args: string[]): Promise<void> {
 
 export function spawn(cwd: string, [program = '', ...args]: readonly string[]): Child {
   const child = new Child(program, args, { cwd });
-  onTestFinished(async () => void (await child.end('SIGKILL')));
+  onTestFinished(async () => {
+    await child.end('SIGKILL');
+  });
   return child;
 }
 

@@ -25,7 +25,9 @@ test('a daemon follows a helper’s file, and stops a helper that loops', async 
   const read = (): string => readFileSync(join(cwd, 'a.out'), 'utf8');
   writeFiles(cwd, FILES);
   const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   expect((await daemon.confetctl('put', '--wait', '/name', 'a')).code).toBe(0);
   expect(read()).toBe('A!');
 

@@ -13,7 +13,9 @@ async function start(keys: string, ...args: readonly string[]) {
     log: '',
   });
   const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd, ...args] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   await waitForFile(join(daemon.dataDir, 'render/hooks.json'), (text) => text.includes('checkpoint'));
   const events = () =>
     readFileSync(join(cwd, 'log'), 'utf8')

@@ -78,7 +78,9 @@ async function whileDeclaring(
 
 async function startDaemon(args: readonly string[]): Promise<Daemon> {
   const daemon = await Daemon.spawn({ args });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   return daemon;
 }
 
@@ -228,7 +230,9 @@ describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
       `http://${endpoint}`,
     ];
     const proxy = spawnConfetd([...args, ...flags], { cwd: directory });
-    onTestFinished(async () => void (await proxy.end('SIGTERM')));
+    onTestFinished(async () => {
+      await proxy.end('SIGTERM');
+    });
     await put(endpoint, '/h/first');
     await settled(endpoint);
     await whileDeclaring(
@@ -253,7 +257,9 @@ describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
       await put(etcd.endpoint, key);
       await put(etcd.endpoint, '/other');
       const daemon = spawnConfetd([...args, ...flags], { cwd: directory });
-      onTestFinished(async () => void (await daemon.end('SIGTERM')));
+      onTestFinished(async () => {
+        await daemon.end('SIGTERM');
+      });
       await eventually(async () => expect(delivered()).toEqual(expected));
       await daemon.end('SIGTERM');
     }

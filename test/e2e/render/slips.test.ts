@@ -10,7 +10,9 @@ test('the commands explain an overwritten entry, and an edit that would lose a l
   });
   writeFiles(cwd, { 'conf.d/web.toml': '[template]\nsrc = "web.hbs"\ndest = "web.conf"\n', ...loop('port') });
   const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   const confetctl = async (line: string): Promise<string> => {
     const { code, stdout, stderr } = await daemon.confetctl(...line.split(' '));
     return `${stdout}${stderr}exit ${code}`;
@@ -45,7 +47,9 @@ test('a list without a valid key fails status, also after a restart, but holds b
   });
   const start = () => Daemon.start({ cwd, args: ['--confdir', '.'] });
   let daemon = await start();
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   const exitCode = async (line: string) => (await daemon.confetctl(...line.split(' '))).code;
 
   await exitCode('put /web/a 8O');
@@ -73,7 +77,9 @@ test('a wait or a drain stores no value that the templates on disk reject', asyn
     ...site('ip:port'),
   });
   const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   const run = (line: string) => daemon.confetctl(...line.split(' '));
 
   await run('put --wait /sites/shop/a 10.0.0.2:80');

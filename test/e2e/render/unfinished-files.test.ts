@@ -52,7 +52,9 @@ describe.runIf(process.platform === 'linux')('a file that a process keeps open f
     async (name, text, expected) => {
       const cwd = directoryWith({ ...FILES, 'services/.keep': '' });
       const daemon = await Daemon.start({ cwd, args: ARGS });
-      onTestFinished(async () => void (await daemon.stop()));
+      onTestFinished(async () => {
+        await daemon.stop();
+      });
       await eventually(() => expect(outputs(cwd)).toBe('old old old old|old'));
 
       const close = writeAndKeepOpen(join(cwd, name), text);

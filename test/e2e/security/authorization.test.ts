@@ -243,7 +243,9 @@ beforeAll(async () => {
   const root = tokens.get('root') ?? '';
   await eventually(async () => expect(JSON.stringify(await stateOfOthers(root))).not.toMatch(/pending/));
 });
-afterAll(async () => void (await daemon.stop()));
+afterAll(async () => {
+  await daemon.stop();
+});
 
 test.each(['web', 'idle', ''])('%j can neither read nor change what belongs to others', async (user) => {
   const [root = '', token = ''] = ['root', user].map((name) => tokens.get(name));

@@ -319,7 +319,9 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
       'conf.d/n.toml': resource('item.hbs', 'n/{{name}}', `${service}\nfor_each = "/n/*"\nsensitive = false`),
     });
     const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd] });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     const put = async (name: string, value: string, ...flags: string[]) => {
       const { code, stdout, stderr } = await daemon.confetctl('put', ...flags, '--', `/n/${name}`, value);
       return `${stdout}${stderr}exit ${code}`;
@@ -347,7 +349,9 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
         resource('crt', 'n/site.crt', service) + resource('key', 'n/site.key', `${service}\nmode = "0600"`),
     });
     const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd, '--name', 'web1'] });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     const check = async (pair: Readonly<Record<string, string>>, headers = {}) => {
       const keys = Object.entries(pair).map(([name, value]) => ({
         key: btoa(`/tls/${name}`),

@@ -207,7 +207,9 @@ test.skipIf(etcd34 === undefined)(
       ...['--listen-client-urls', `${plain},${secure}`, '--advertise-client-urls', plain],
       ...['--cert-file', server.certFile, '--key-file', server.keyFile],
     ]);
-    onTestFinished(async () => void (await etcd.end('SIGKILL')));
+    onTestFinished(async () => {
+      await etcd.end('SIGKILL');
+    });
     await etcd.printed('ready to serve client requests');
     for (const node of [plain, secure]) {
       const proxyUrl = `http://127.0.0.1:${await claimPort()}`;

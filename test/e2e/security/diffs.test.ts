@@ -19,7 +19,9 @@ async function start(template: string, existing?: { readonly text: string; reado
   });
   if (existing !== undefined) chmodSync(dest, existing.mode);
   const daemon = await Daemon.start({ args: ['--confdir', directory, '--bcrypt-cost', '4'] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   const ctl = async (...args: readonly string[]) => {
     const result = await daemon.confetctl(...args);
     expect(result).toMatchObject({ code: 0 });

@@ -60,7 +60,9 @@ async function start(url: string, ...args: readonly string[]): Promise<Child> {
 /** Starts a daemon that is killed when the test ends. */
 async function startOther(url: string, ...args: readonly string[]): Promise<void> {
   const daemon = await start(url, '--listen-client-urls', url, ...args);
-  onTestFinished(async () => void (await daemon.end('SIGKILL')));
+  onTestFinished(async () => {
+    await daemon.end('SIGKILL');
+  });
 }
 
 describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-group', () => {

@@ -34,7 +34,9 @@ function runtimeRoot(mode: number) {
       chownSync(directory, uid, uid);
       const command = [...CONFETD, '--confdir', directory, ...flags.split(' ')];
       const daemon = host.spawn(uid, command, { CONFETD_RUNTIME_DIR: root, ...env });
-      onTestFinished(async () => void (await daemon.end('SIGKILL')));
+      onTestFinished(async () => {
+        await daemon.end('SIGKILL');
+      });
       await waitForFile(dest, () => true, { what: () => daemon.output });
       return dest;
     },

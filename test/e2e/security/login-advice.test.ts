@@ -4,7 +4,9 @@ import { Daemon, scratch } from '../../support/daemon.js';
 
 test('a command that lacks a login says once how to give one', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   const errorsOf = async (line: string) => (await daemon.confetctl(...line.split(' '))).stderr;
   for (const line of ['user add root:pw', 'auth enable']) expect(await errorsOf(line)).toBe('');
 

@@ -84,7 +84,9 @@ test('they don’t make it trust another CA than the one that was named', async 
 test('they don’t switch verification off in the renderer’s thread, which has no CA', async () => {
   const { tokens, flags } = await consul();
   const daemon = spawnConfetd(flags, { cwd: confdir(''), env: { NODE_TLS_REJECT_UNAUTHORIZED: '0' } });
-  onTestFinished(async () => void (await daemon.end('SIGKILL')));
+  onTestFinished(async () => {
+    await daemon.end('SIGKILL');
+  });
   await daemon.printed('--client-ca-keys');
   expect(tokens).toEqual([]);
 });
@@ -129,7 +131,9 @@ test.each([...new Set([NPM_CONFETD, CONFETD])].map((program) => [program]))(
 
 test('confetctl prints nothing more, and passes them on to its command', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });
-  onTestFinished(async () => void (await daemon.kill()));
+  onTestFinished(async () => {
+    await daemon.kill();
+  });
   const args = [
     '--endpoints',
     daemon.endpoint,

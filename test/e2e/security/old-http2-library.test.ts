@@ -24,7 +24,9 @@ async function startMember(...args: readonly string[]): Promise<Daemon> {
     cwd: directoryWith(FILES),
     args: ['--confdir', '.', ...args],
   });
-  onTestFinished(async () => void (await daemon.kill()));
+  onTestFinished(async () => {
+    await daemon.kill();
+  });
   return daemon;
 }
 
@@ -52,7 +54,9 @@ test.each(Object.entries(DAEMONS))('the metrics ports of %s speak only HTTP/1.1'
     ]),
     { cwd: directoryWith(FILES) },
   );
-  onTestFinished(async () => void (await daemon.end('SIGKILL')));
+  onTestFinished(async () => {
+    await daemon.end('SIGKILL');
+  });
   await eventually(async () => expect(await httpVersion(`https://${secure}/metrics`)).not.toBe('0'), {
     what: () => daemon.output,
   });

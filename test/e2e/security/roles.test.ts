@@ -31,7 +31,9 @@ async function enableUsers(endpoint: string): Promise<void> {
 
 async function storeWithUsers({ start }: StoreKind) {
   const store = await start(CHEAP_HASHES);
-  onTestFinished(async () => void (await store.stop()));
+  onTestFinished(async () => {
+    await store.stop();
+  });
   await enableUsers(store.endpoint);
   return { store, as: commandsAt(store.endpoint) };
 }
@@ -51,7 +53,9 @@ async function balancerWithUsers(kind: StoreKind) {
     ? [...(await storeWithUsers(kind)).store.proxyFlags, '--user=root:pw']
     : [CHEAP_HASHES];
   const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd, ...flags] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   if (!kind.isEtcd) await enableUsers(daemon.endpoint);
   const as = commandsAt(daemon.endpoint);
   await eventually(async () =>
@@ -65,7 +69,9 @@ async function balancerWithUsers(kind: StoreKind) {
     '-g',
     'daemon off;',
   ]);
-  onTestFinished(async () => void (await nginx.end('SIGTERM')));
+  onTestFinished(async () => {
+    await nginx.end('SIGTERM');
+  });
   await eventually(async () => expect(await as('root', 'wait --local --strict')).toMatch(/exit 0$/));
   return { endpoint: daemon.endpoint, as };
 }

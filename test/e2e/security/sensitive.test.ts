@@ -399,7 +399,9 @@ describe('which files are sensitive', () => {
       ],
       ...['--confdir', directory, '--interval', '1', '--log-level', 'debug'],
     ]);
-    onTestFinished(async () => void (await daemon.end('SIGTERM')));
+    onTestFinished(async () => {
+      await daemon.end('SIGTERM');
+    });
     await daemon.printed(/a\.tmpl:1:\d+: executing .*\[redacted/);
     await daemon.printed(/b\.hbs:1:\d+: .*\/kv\/db\/password.*key does not exist: ….*\[redacted/);
     vault.play(secret(`${MARKER}-2`));

@@ -12,7 +12,9 @@ test('no method shows a user the output of a command that also reads a file of o
     'conf.d/all.toml': resource('a', 'true') + resource('b', 'true') + resource('alone', ':'),
   });
   const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   for (const command of [
     'put --wait /b/value hunter2',
     'user add root:r',

@@ -58,7 +58,9 @@ service = ${service}
     'templates/key.tmpl': itemValue('key'),
   });
   const master = proxy.start(directory);
-  onTestFinished(async () => void (await master.end('SIGTERM')));
+  onTestFinished(async () => {
+    await master.end('SIGTERM');
+  });
   await eventually(() => servedSerial(port), { what: () => master.output });
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env });
   const client = channelTo(daemon.endpoint);
@@ -94,7 +96,9 @@ service = ${service}
   await put({ '/web/text': 'hello', '/tls/crt': first.crt, '/tls/key': first.key });
   await untilUpToDate();
   const load = new Load(port, 20, { connect: connectTls });
-  onTestFinished(async () => void (await load.stop()));
+  onTestFinished(async () => {
+    await load.stop();
+  });
   return { directory, port, first, daemon, load, put, files, untilState, untilUpToDate, untilServed };
 }
 
@@ -302,11 +306,15 @@ test.skipIf(newestNginx() === undefined)(
       ),
     });
     const master = new Child(nginx, ['-p', directory, '-c', `${directory}/nginx.conf`, '-g', 'daemon off;']);
-    onTestFinished(async () => void (await master.end('SIGTERM')));
+    onTestFinished(async () => {
+      await master.end('SIGTERM');
+    });
     await eventually(() => servedSerial(port), { what: () => master.output });
     const env = { PATH: `${dirname(nginx)}:${process.env.PATH}` };
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     for (let serial = 2; serial < 10; serial++) {
       expect(await daemon.confetctl('put', '--wait', '--', '/pem', await pem(serial))).toMatchObject({
         code: 0,

@@ -19,13 +19,17 @@ async function startHost() {
     (await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } })).text();
   const startNginx = async (): Promise<Child> => {
     const master = NGINX.start(directory);
-    onTestFinished(async () => void (await master.end('SIGTERM')));
+    onTestFinished(async () => {
+      await master.end('SIGTERM');
+    });
     await eventually(page, { what: () => master.output });
     return master;
   };
   const master = await startNginx();
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   await daemon.confetctl('put', '/text', 'second');
   await eventually(async () => expect((await daemon.confetctl('wait', '--local')).code).toBe(0));
 

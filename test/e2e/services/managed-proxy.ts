@@ -34,11 +34,15 @@ export async function startManagedProxy(
   const page = async (path = '', at = port): Promise<string> =>
     (await fetch(`http://127.0.0.1:${at}/${path}`, { headers: { connection: 'close' } })).text();
   const master = kind.start(directory);
-  onTestFinished(async () => void (await master.end('SIGTERM')));
+  onTestFinished(async () => {
+    await master.end('SIGTERM');
+  });
   await eventually(() => page(), { what: () => master.output });
   const env = { ...more, PATH: `${directory}:${process.env.PATH}` };
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env, program });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   await daemon.confetctl('wait', '--local');
 
   const children = (): string =>

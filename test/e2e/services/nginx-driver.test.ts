@@ -160,7 +160,9 @@ describe.skipIf(peer('nginx') === undefined)('an nginx whose resource states no 
       ['-p', cwd, '-c', 'nginx.conf', ...args, '-g', `daemon off; ${globals}`],
       { cwd },
     );
-    onTestFinished(async () => void (await master.end('SIGTERM')));
+    onTestFinished(async () => {
+      await master.end('SIGTERM');
+    });
     const page = async () =>
       (await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } })).text();
     await eventually(page, { what: () => master.output });
@@ -227,7 +229,9 @@ test.skipIf(peer('nginx') === undefined || !existsSync(`/usr/share/nginx/${MODUL
     const master = new Child(peer('nginx') ?? 'nginx', ['-c', `${cwd}/nginx.conf`, '-g', 'daemon off;'], {
       cwd,
     });
-    onTestFinished(async () => void (await master.end('SIGTERM')));
+    onTestFinished(async () => {
+      await master.end('SIGTERM');
+    });
     await eventually(page, { what: () => master.output });
     expect(await render('new')).toMatchObject({ code: 0 });
     await expect.poll(page).toBe('new');

@@ -39,10 +39,14 @@ export async function startSites({ settings, files, args = [] }: SitesOptions = 
   const page = async (name: string): Promise<string> =>
     (await fetch(`http://127.0.0.1:${port}/${name}`, { headers: { connection: 'close' } })).text();
   const master = NGINX.start(directory);
-  onTestFinished(async () => void (await master.end('SIGTERM')));
+  onTestFinished(async () => {
+    await master.end('SIGTERM');
+  });
   await eventually(() => page('worker'), { what: () => master.output });
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory, ...args] });
-  onTestFinished(async () => void (daemon.process.running && (await daemon.stop())));
+  onTestFinished(async () => {
+    if (daemon.process.running) await daemon.stop();
+  });
 
   const dest = (name: string): string => join(directory, `${name}.site`);
   const workers = (): string =>

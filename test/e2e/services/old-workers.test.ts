@@ -22,7 +22,9 @@ async function startHost(name: Balancer['name'], options: DaemonOptions = {}) {
   const [balancer, backend] = [await Balancer.create(name), await Backend.start()];
   const { directory } = balancer;
   const daemon = await Daemon.start({ ...options, cwd: directory, args: ['--confdir', directory] });
-  onTestFinished(async () => void (daemon.process.running && (await daemon.stop())));
+  onTestFinished(async () => {
+    if (daemon.process.running) await daemon.stop();
+  });
   await daemon.confetctl('put', '/web/spare', spare(2));
   await daemon.confetctl('put', '--wait', '/web/a', JSON.stringify({ address: backend.address }));
   // Without its socket, HAProxy is reloaded for each change.

@@ -136,7 +136,9 @@ describe.each([NGINX, HAPROXY])('with an unrelated $name', (kind) => {
         const directory = scratch();
         writeFiles(directory, { [kind.file]: kind.config(siteOf(kind, `${host}:${port}`, 'other')) });
         const other = kind.start(directory);
-        onTestFinished(async () => void (await other.end('SIGTERM')));
+        onTestFinished(async () => {
+          await other.end('SIGTERM');
+        });
         await eventually(async () => expect(await answersAt(port, host)).toEqual(['other']));
       }
       expect(await proxy.change('--strict')).toMatchObject({ code: 0, stderr: '' });

@@ -23,7 +23,9 @@ rollout = { name = "nginx", parallel = 1, healthy_for = "100ms" }`;
     ...resourceFiles(directory, NGINX.file, config('{{getv "/text" "old"}}'), ['/text'], settings),
   });
   const master = NGINX.start(directory);
-  onTestFinished(async () => void (await master.end('SIGTERM')));
+  onTestFinished(async () => {
+    await master.end('SIGTERM');
+  });
   const page = async () =>
     (await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } })).text();
   await eventually(page, { what: () => master.output });

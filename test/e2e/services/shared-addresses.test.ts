@@ -37,7 +37,9 @@ async function start(more = '') {
     ...['-W', '-S', `unix@${directory}/master.sock`, '-p', `${directory}/haproxy.pid`],
     ...['-f', `${directory}/sites`],
   ]);
-  onTestFinished(async () => void (await master.end('SIGTERM')));
+  onTestFinished(async () => {
+    await master.end('SIGTERM');
+  });
   const page = async (port: number) =>
     (await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } })).text();
   await eventually(() => page(one), { what: () => master.output });
@@ -56,7 +58,9 @@ async function start(more = '') {
       runConfetd(['--onetime', '--backend', 'env', '--confdir', directory], { cwd: directory, env }),
     startDaemon: async () => {
       const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-      onTestFinished(async () => void (await daemon.stop()));
+      onTestFinished(async () => {
+        await daemon.stop();
+      });
       await daemon.confetctl('wait', '--local');
       return {
         confetctl: (...args: string[]) => daemon.confetctl(...args),

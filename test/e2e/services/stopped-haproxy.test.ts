@@ -27,7 +27,9 @@ test.skipIf(peer('haproxy') === undefined)(
     onTestFinished(() => killDaemon(directory));
     await run('sh', ['-c', `ANSWER=42 ${peer('haproxy')} ${options} >/dev/null 2>&1`], { cwd: directory });
     let daemon = await Daemon.start({ cwd: home, args: ['--confdir', home] });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     const put = (text: string) => daemon.confetctl('put', '--wait', '--strict', '/text', text);
     expect(await put('2')).toMatchObject({ code: 0 });
 
@@ -81,7 +83,9 @@ ${HAPROXY.config(`frontend site
     const command = `${peer('haproxy')} -W -D -S ${directory}/own.sock -p haproxy.pid -f ${directory}/haproxy.cfg >/dev/null 2>&1`;
     await run('sh', ['-c', command], { cwd: directory });
     const daemon = await Daemon.start({ cwd: home, args: ['--confdir', home] });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     expect(await daemon.confetctl('put', '--wait', '/line', '')).toMatchObject({ code: 0 });
     expect(await queryHttp(port)).toBe(0);
     expect(await daemon.confetctl('put', '--wait', '/mode', '600')).toMatchObject({ code: 0 });

@@ -37,7 +37,9 @@ async function host(exec = '') {
 
 async function supervise({ directory, args, serves }: Awaited<ReturnType<typeof host>>): Promise<Daemon> {
   const daemon = await Daemon.start({ cwd: directory, args: [...args, '--', 'sh', 'start.sh'] });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   await serves('1');
   return daemon;
 }
@@ -164,7 +166,9 @@ describe('a change while the supervised program is still starting', () => {
     });
     const args = ['--confdir', directory, '--config-file', 'confd.toml', '--', 'sh', 'app.sh'];
     const daemon = await Daemon.start({ cwd: directory, args });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     const read = (name: string): string => readFileSync(join(directory, name), 'utf8');
     await eventually(() => expect(read('loaded')).toBe('old'));
     const finishStart = async (): Promise<void> => {

@@ -17,7 +17,9 @@ const CONFLICT = warns('nginx', 'conflicting server name "shop.test"');
 async function startDaemon(directory: string) {
   const args = ['--confdir', directory, '--data-dir', join(directory, 'data')];
   let daemon = await Daemon.start({ cwd: directory, args });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   const confetctl = (...words: string[]) => daemon.confetctl(...words);
   return {
     confetctl,
@@ -59,7 +61,9 @@ ${settings}
   });
   const args = ['-p', directory, '-c', `${directory}/nginx.conf`, '-g', 'daemon off;'];
   const master = new Child(peer('nginx') ?? '', args);
-  onTestFinished(async () => void (await master.end('SIGTERM')));
+  onTestFinished(async () => {
+    await master.end('SIGTERM');
+  });
   await expect.poll(() => fetch(`http://127.0.0.1:${port}/`).then(() => true)).toBe(true);
   const reload = (): void =>
     void process.kill(Number(readFileSync(join(directory, 'nginx.pid'), 'utf8')), 'SIGHUP');
@@ -335,7 +339,9 @@ test.skipIf(!peers('haproxy'))("a file that isn't on HAProxy's command line is r
     ),
   });
   const master = HAPROXY.start(directory);
-  onTestFinished(async () => void (await master.end('SIGTERM')));
+  onTestFinished(async () => {
+    await master.end('SIGTERM');
+  });
   await expect.poll(async () => (await fetch(`http://127.0.0.1:${port}/`)).status).toBe(200);
   const { put, status } = await startDaemon(directory);
   expect(await put('/more', 'backend more', '--strict')).toMatchObject({

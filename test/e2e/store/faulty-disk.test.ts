@@ -19,7 +19,9 @@ async function startOnFaultyDisk() {
     args: ['--no-render'],
     env: disk.env,
   });
-  onTestFinished(async () => void (await daemon.kill()));
+  onTestFinished(async () => {
+    await daemon.kill();
+  });
   const withRpc = async <T>(use: (rpc: Rpc) => Promise<T>): Promise<T> => {
     const rpc = new Rpc(daemon.endpoint);
     return await use(rpc).finally(() => rpc.close());

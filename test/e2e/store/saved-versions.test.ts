@@ -36,7 +36,9 @@ async function start(cwd: string, ...args: readonly string[]): Promise<Daemon> {
     advertise: { client: 'http://localhost:2379', peer: 'http://localhost:2380' },
     args: [...'--name saved --bcrypt-cost 4 --auto-compaction-retention 0'.split(' '), ...args],
   });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   return daemon;
 }
 

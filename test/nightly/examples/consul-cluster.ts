@@ -30,7 +30,9 @@ export async function startAgent(program: string, serverPort?: number) {
       { what: () => child.output },
     );
   };
-  const stop = async (): Promise<void> => void (await child.end('SIGKILL'));
+  const stop = async (): Promise<void> => {
+    await child.end('SIGKILL');
+  };
   onFinished(stop);
   await start();
   return { url, gossipPort, start, stop };

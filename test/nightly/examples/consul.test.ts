@@ -29,7 +29,9 @@ test.skipIf(program === '')(
       '--state-dir=state',
     ];
     spawnConfetd(flags, { cwd: two.directory });
-    onTestFinished(async () => void (await two.run('kill $(cat nginx.pid)')));
+    onTestFinished(async () => {
+      await two.run('kill $(cat nginx.pid)');
+    });
     for (const example of [one, two])
       await example.succeed('/usr/sbin/nginx -p "$PWD" -c nginx.conf -e error.log');
     await eventually(async () => expect((await one.run('confetctl status')).stdout).toContain('lb2'));

@@ -65,7 +65,9 @@ export async function balancerFor(kube: KubeApiserver, confetctl = CONFETCTL) {
     'README.md': example.read('README.md').replace('/usr/sbin/haproxy', `${inside} haproxy`),
   });
   Object.assign(example.env, { KUBECONFIG: 'admin.json', KUBECACHEDIR: scratch() });
-  onFinished(async () => void (await example.run('kill $(cat haproxy.pid)')));
+  onFinished(async () => {
+    await example.run('kill $(cat haproxy.pid)');
+  });
   return {
     example,
     haproxy,

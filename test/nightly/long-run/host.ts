@@ -94,7 +94,9 @@ once = "cluster"
 
   async #startService(kind: ProxyKind, port: number): Promise<void> {
     const child = kind.start(this.member.cwd);
-    onTestFinished(async () => void (await child.end('SIGTERM')));
+    onTestFinished(async () => {
+      await child.end('SIGTERM');
+    });
     await eventually(() => get(port, ''), { what: () => child.output });
   }
 }

@@ -65,7 +65,10 @@ export function SaveForm({ writes, label, onConflict, onSaved, close, children }
     return state;
   };
   const { isBusy, error, run } = useAction(async (action: 'check' | 'save') => {
-    if (action === 'check') return void (await runChecks());
+    if (action === 'check') {
+      await runChecks();
+      return;
+    }
     if (check.type === 'not run' && isRejected(await runChecks())) return;
     // While the checks ran, the user may have cancelled or typed on.
     if (shownId.current !== writesId) return;

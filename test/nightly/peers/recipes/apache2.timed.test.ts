@@ -66,7 +66,9 @@ DocumentRoot ${directory}
     await run(peer('apache2') ?? '', ['-f', file, '-D', 'SITE']);
     await eventually(() => queryHttp(port, '/answer'));
     const daemon = await Daemon.start({ cwd: home, args: ['--confdir', home] });
-    onTestFinished(async () => void (await daemon.stop()));
+    onTestFinished(async () => {
+      await daemon.stop();
+    });
     const put = (text: string) => daemon.confetctl('put', '--wait', '/file', text);
     expect(await put(config(2))).toMatchObject({ code: 0, stderr: '' });
 

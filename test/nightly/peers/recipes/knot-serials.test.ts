@@ -45,10 +45,14 @@ service = { name = "knot", config = "${config}", pid_file = "${directory}/knot.p
 ${resource}`,
   });
   const knot = new Child(knotd ?? '', ['-c', config], { cwd: directory });
-  onTestFinished(async () => void (await knot.end('SIGTERM')));
+  onTestFinished(async () => {
+    await knot.end('SIGTERM');
+  });
   await eventually(() => queryDns(port), { what: () => knot.output });
   const confetd = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-  onTestFinished(async () => void (await confetd.stop()));
+  onTestFinished(async () => {
+    await confetd.stop();
+  });
   const put = (serial: number) => confetd.confetctl('put', '--wait', '--', '/zone', zone(serial));
   const expectApplied = async (serial: number) => {
     expect(await put(serial)).toMatchObject({ code: 0, stderr: '' });

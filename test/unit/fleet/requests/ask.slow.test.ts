@@ -159,7 +159,9 @@ test('a host that the pattern leaves out does not carry out the request', async 
   const { clock, start, ask } = await fleet();
   let calls = 0;
   await start('web-1');
-  await start('db', async () => void calls++);
+  await start('db', async () => {
+    calls++;
+  });
   expect(names(await clock.until(ask({ hosts: 'web-*' })))).toEqual(['web-1 up_to_date', 'db excluded']);
   expect(calls).toBe(0);
 });
@@ -228,7 +230,9 @@ test('fails if the request is lost, as in a restore', async () => {
 test('fails for a revision of another history, which no host is asked about', async () => {
   const { clock, start, ask } = await fleet();
   let calls = 0;
-  await start('a', async () => void calls++);
+  await start('a', async () => {
+    calls++;
+  });
   await expect(clock.until(ask({ revision: 1_000 }))).rejects.toThrow(STORE_AT_REVISION);
   expect(calls).toBe(0);
 });

@@ -128,7 +128,11 @@ describe('a command', () => {
     clock.schedule = (delayMs, task) => {
       const timer = schedule(delayMs, task);
       pending.add(timer);
-      return { cancel: () => void (pending.delete(timer) && timer.cancel()) };
+      return {
+        cancel: () => {
+          if (pending.delete(timer)) timer.cancel();
+        },
+      };
     };
     await commandRunner(clock)('echo a', { timeoutMs: 5000 });
     await commandRunner(clock)('sleep 1 &', { timeoutMs: 5000 });

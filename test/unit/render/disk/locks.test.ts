@@ -16,7 +16,9 @@ function rigOf(holders: Map<string, number>, files?: MemoryFiles): Rig {
     holders.set(path, pid);
     return pid === SELF ? undefined : { pid };
   };
-  const unlock = (path: string): void => void (holders.get(path) === SELF && holders.delete(path));
+  const unlock = (path: string): void => {
+    if (holders.get(path) === SELF) holders.delete(path);
+  };
   const unlockAll = (): void => {
     for (const path of holders.keys()) unlock(path);
   };

@@ -28,7 +28,9 @@ function serve(stream: Http2Stream): void {
     onData: (bytes) => void received.push(bytes),
     onReady: () => {},
     // The streams of an earlier test end when its server is closed.
-    onAbort: () => void (streams.includes(stream) && aborted.push(stream)),
+    onAbort: () => {
+      if (streams.includes(stream)) aborted.push(stream);
+    },
   });
 }
 

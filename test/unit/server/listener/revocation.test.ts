@@ -20,7 +20,11 @@ test('the serial numbers are read from PEM and DER', async () => {
 test('yields to the event loop while a long list is decoded', async () => {
   const long = Buffer.from(REVOKES_4.replace('\n', '\n'.repeat(2 ** 20)));
   let yields = 0;
-  const yielding = { yield: async () => void yields++ };
+  const yielding = {
+    yield: async () => {
+      yields++;
+    },
+  };
   expect(await parseRevocationList(long, yielding)).toEqual(new Set(['4']));
   expect(yields).toBeGreaterThanOrEqual(16);
 });

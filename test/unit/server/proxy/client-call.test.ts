@@ -6,7 +6,9 @@ import { post, resetCode, startServer } from '../http2/rig.js';
 
 test('a request that no member reads counts as memory of the server', async () => {
   let hasEnded = false;
-  const serve = (stream: Http2Stream) => void new ClientCall(stream, () => (hasEnded = true));
+  const serve = (stream: Http2Stream) => {
+    new ClientCall(stream, () => (hasEnded = true));
+  };
   const server = await startServer(serve, { maxBufferedBytes: 50_000 });
   const request = post(await server.connect());
   request.write(Buffer.alloc(128_000));

@@ -139,7 +139,9 @@ test('each file is parsed in a turn of its own, and only once', async () => {
   const clock = new ManualClock();
   const parser = new PemParser(clock);
   let turn = 0;
-  const count = (): void => void (turn++ < 20 && setImmediate(count));
+  const count = (): void => {
+    if (turn++ < 20) setImmediate(count);
+  };
   count();
   const turns = await Promise.all([1, 2, 3].map(() => parser.parse(Buffer.from(valid.crt)).then(() => turn)));
   expect(new Set(turns).size).toBe(3);

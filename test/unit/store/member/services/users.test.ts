@@ -24,7 +24,11 @@ test('excess failed logins are rejected without a read index, but a client that 
       authProviders: cluster.authProviders,
       replicator: log,
     }),
-    loop: { readIndex: async () => void reads++ },
+    loop: {
+      readIndex: async () => {
+        reads++;
+      },
+    },
     store: cluster.store,
     headers: { complete: (response: unknown) => response },
   } as unknown as UsersDeps);

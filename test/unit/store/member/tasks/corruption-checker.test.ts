@@ -299,7 +299,11 @@ describe('a leader', () => {
         run();
       });
       due.add(timer);
-      return { cancel: () => void (due.delete(timer) && timer.cancel()) };
+      return {
+        cancel: () => {
+          if (due.delete(timer)) timer.cancel();
+        },
+      };
     };
     const check = await fake.run(1_000);
     expect(due.size).toBe(1);

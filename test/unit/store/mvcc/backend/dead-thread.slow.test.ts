@@ -68,7 +68,9 @@ test('closing doesn’t wait for a write that hangs', async () => {
   let isHanging = false;
   const startThread = (directory: string) => {
     const thread = startStateThread(directory);
-    onTestFinished(async () => void (await thread.terminate()));
+    onTestFinished(async () => {
+      await thread.terminate();
+    });
     const post = thread.postMessage.bind(thread);
     thread.postMessage = (...args) => (isHanging ? undefined : post(...args));
     return thread;
