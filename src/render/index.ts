@@ -11,7 +11,7 @@
  * 5. `reconcile/steps/load.ts`: `load` has the service reloaded, or runs the `reload_cmd`.
  * 6. `session.ts`: `wait` joins the results of files and hooks for `put --wait`, and `status/verdict.ts` judges them.
  *
- * Each row imports only from the rows below it:
+ * The parts, from the top (src/layers.yaml says which may import which):
  *
  * - `session.ts` is the top of a daemon: its files and its hooks. `config-reloader.ts` tells it when to load conf.d.
  * - `daemon.ts`, `once.ts` and `preview/` are the entry points for files: a daemon, a one-shot run, and a dry run.

@@ -7,7 +7,7 @@
  * rolls them back if the result is `rejected`. A file that takes a restart which isn't allowed stays, as not in effect.
  *
  * Start with `service.ts`, the interface, and then read `activation/activate.ts`, which takes a change from the signal to
- * its result. Each part imports only from the lines below its own:
+ * its result. The parts, from the top (src/layers.yaml says which may import which):
  *
  * - `services.ts` for recipes, and `command.ts` for a `reload_cmd`: the services, with their locks and their state
  * - `activation/`: the steps of a change; `supervisor/`: the command of `[exec]`; `without-proc/`: reloads without /proc

@@ -3,8 +3,8 @@
  * into a replicated state machine. A write is acknowledged only after it is durable on a quorum and applied here, and
  * reads are linearizable unless the client asks otherwise. After a fatal error the member halts instead of diverging.
  *
- * Start with `member-service.ts` (the API), `start.ts` (the wiring) and `consensus/raft-loop.ts`. Each directory
- * imports only from those above it in this list:
+ * Start with `member-service.ts` (the API), `start.ts` (the wiring) and `consensus/raft-loop.ts`. The directories, from
+ * the bottom (src/layers.yaml says which may import which):
  *
  * - `log/`: the encoding of entries, and the log as raft reads it;
  * - `apply/`: applies committed entries, deterministically;

@@ -1,0 +1,182 @@
+# What may import what in src/. `npm run check` enforces this file with .ci/layers.mjs, also for types and dynamic imports.
+#
+# Two rules hold everywhere, with the exceptions at the end of this file:
+# - A directory with an index.ts is a module. Code outside a module imports only its index.ts, and code inside never does.
+# - Directories don't import each other in a circle.
+
+# The contents of a directory, from the top layer to the bottom. An entry imports only from the rows below its own.
+layers:
+  ./:
+    - main/ ui/
+    - config/
+    - cli/ server/
+    - fleet/
+    - store/ render/
+    - client/ success/
+    - proto/
+    - lib/
+
+  cli/:
+    - index.ts
+    - confetctl/ status-lines.ts
+    - output/ completion.ts progress.ts
+    - command-set.ts peer-urls.ts srv-discovery.ts version.ts
+    - exit-error.ts width.ts
+
+  cli/confetctl/:
+    - run.ts
+    - help.ts local-daemon.ts
+    - registry.ts
+    - commands/ etcdctl-v2/
+    - change/
+    - drain/
+    - wait/
+    - keys/
+    - hosts/
+    - files/
+    - invocation/
+
+  server/:
+    - index.ts proxy/
+    - lazy.ts
+    - client-api.ts local-api.ts peer-api.ts render-api.ts
+    - admin-group-gate.ts json-gateway/ v2-http/ peers/ metrics/
+    - grpc/
+    - listener/
+    - http2/
+    - http/
+    - methods/
+    - authorization/
+    - connection/ metrics-registry/
+
+  fleet/:
+    - index.ts
+    - daemon/ permissions.ts
+    - hooks/ list-syncs/ registration/ rollout/
+    - requests/
+    - hosts/ queue/
+    - leases/ records/
+    - api.ts keys.ts subtree-ranges.ts
+
+  store/:
+    - index.ts snapshot/
+    - member/
+    - raft/ wal/ transport/ v2/
+    - auth/ cluster/ lease/
+    - mvcc/
+
+  store/member/:
+    - index.ts
+    - start.ts root-password.ts
+    - member.ts open-storage.ts peer-handler.ts
+    - member-service.ts options.ts halt.ts
+    - tasks/
+    - services/
+    - consensus/ peers/
+    - directory/
+    - apply/
+    - log/
+
+  render/:
+    - index.ts
+    - session.ts
+    - daemon.ts once.ts preview/ config-reloader.ts
+    - daemon/
+    - wiring.ts
+    - status/
+    - reconcile/ hooks/
+    - desired/
+    - disk/
+    - model/
+    - confdir/ template/ guards/
+    - service/ backends/
+
+  render/desired/:
+    - index.ts
+    - evaluator.ts lookup-poller.ts
+    - file/
+    - key-guard.ts lookup-guard.ts pauses.ts snapshot.ts validate.ts
+    - misspelled-key.ts
+    - lists.ts
+    - definitions/ certificates/
+    - keys/ sensitive/
+    - deps.ts drift.ts guards.ts inputs.ts visible-keys.ts
+
+  render/service/:
+    - index.ts
+    - services.ts command.ts lazy.ts
+    - activation/ supervisor/ without-proc/
+    - service.ts
+    - plan/ observation/
+    - drivers/
+    - proof/ drain/
+    - control/
+    - check/
+    - process/ recipe/ report/ readiness.ts
+    - os/
+    - types.ts
+
+  render/service/drivers/:
+    - select.ts
+    - haproxy/ nginx/ recipe/
+    - driver.ts
+
+  render/service/drivers/haproxy/:
+    - driver.ts
+    - planner.ts readiness.ts shadowing.ts startup-settings.ts strategy.ts warnings.ts
+    - runtime/
+    - configuration/
+
+# Directories that may import less than the layers allow: besides lib/, only the modules that are named here, with their
+# parts. A directory without a line follows the line of the nearest directory around it.
+only:
+  ui/: fleet/ render/ success/ proto/
+  config/: cli/ server/ store/ render/ client/ success/ proto/
+  cli/: fleet/ render/ client/ success/ proto/
+  fleet/: render/ client/ success/ proto/
+
+  server/: store/ success/ proto/
+  # The protocols call the method table, never the member behind it.
+  server/grpc/: store/auth/ store/mvcc/ proto/
+  server/http/: store/auth/ proto/
+  server/json-gateway/: store/auth/ proto/
+
+  store/: store/ proto/
+  store/snapshot/: store/member/ store/cluster/ store/mvcc/ proto/
+  store/raft/: proto/
+  store/wal/: proto/
+  store/transport/: store/cluster/ proto/
+  store/v2/: store/auth/ store/lease/ store/mvcc/ proto/
+
+  render/: render/daemon/ render/status/ render/reconcile/ render/hooks/ render/desired/ render/disk/ render/model/
+    render/confdir/ render/template/ render/guards/ render/service/ render/backends/ success/ proto/
+  render/preview/: render/status/ render/reconcile/ render/desired/ render/disk/ render/model/ render/confdir/
+    render/template/ render/service/ render/backends/ success/ proto/
+  render/daemon/: render/status/ render/reconcile/ render/desired/ render/model/ render/backends/ proto/
+  render/reconcile/: render/ proto/
+  render/hooks/: render/model/ render/confdir/ render/guards/ render/backends/
+  render/desired/: render/ proto/
+  render/disk/: render/model/ render/confdir/ render/service/
+  render/model/: render/confdir/ render/service/ success/ proto/
+  render/confdir/: render/service/
+  render/template/: render/backends/
+  render/guards/: render/backends/
+  render/service/: lib/
+  render/backends/: client/ proto/
+
+# These import none of Node.js's built-in modules, because time, randomness and I/O are passed in.
+pure:
+  - store/raft/
+
+exceptions:
+  # Code outside the module may import these files directly.
+  public:
+    - proto/generated/
+  # The modules within these directories import each other's files directly, and never an index.ts.
+  direct:
+    - lib/
+  # These directories still import each other.
+  circles:
+    - main/adapters/ main/threads/
+    - main/threads/preview/ main/threads/renderer/
+    - ui/api/ ui/model/
