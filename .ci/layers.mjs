@@ -106,10 +106,7 @@ function circleRule(imports) {
   const importedSiblings = new Map();
   for (const { file, target } of imports) {
     const [from, to] = siblingsOf(file, target);
-    const isExcepted = exceptions.circles.some((row) =>
-      [from, to].every((path) => row.split(' ').includes(path)),
-    );
-    if (from.endsWith('/') && to.endsWith('/') && !isExcepted)
+    if (from.endsWith('/') && to.endsWith('/'))
       importedSiblings.set(from, (importedSiblings.get(from) ?? new Set()).add(to));
   }
   return ({ file, target }) => {

@@ -1,7 +1,8 @@
 # What may import what in src/. `npm run check` enforces this file with .ci/layers.mjs, also for types and dynamic imports.
 #
-# Two rules hold everywhere, with the exceptions at the end of this file:
+# Two rules hold everywhere:
 # - A directory with an index.ts is a module. Code outside a module imports only its index.ts, and code inside never does.
+#   The exceptions are at the end of this file.
 # - Directories don't import each other in a circle.
 
 # The contents of a directory, from the top layer to the bottom. An entry imports only from the rows below its own.
@@ -175,8 +176,3 @@ exceptions:
   # The modules within these directories import each other's files directly, and never an index.ts.
   direct:
     - lib/
-  # These directories still import each other.
-  circles:
-    - main/adapters/ main/threads/
-    - main/threads/preview/ main/threads/renderer/
-    - ui/api/ ui/model/

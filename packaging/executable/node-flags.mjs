@@ -7,7 +7,7 @@ export const NODE_FLAGS = [
   '--disable-warning=ExperimentalWarning',
   // V8's threads for compiling and collecting garbage. The default is 4.
   '--v8-pool-size=2',
-  // The main thread's heap, in MiB, which V8 would size by the host. src/main/threads/limits.ts has the other threads'.
+  // The main thread's heap, in MiB, which V8 would size by the host. src/main/adapters/thread-limits.ts has the other threads'.
   '--max-semi-space-size=8',
   // With a limit of 2,048 or more, V8 lets a heap grow to four times what is alive, and otherwise to twice.
   '--max-old-space-size=2000',

@@ -12,8 +12,8 @@ import {
   SharedRecords,
 } from '../fleet/index.js';
 import { type ByteString, type KeyRange, prefixEnd } from '../lib/index.js';
+import { decodeUtf8, encodeUtf8 } from './api/bytes.js';
 import { type KeyValue, rangeRequest, readRanges, txn } from './api/kv.js';
-import { decodeUtf8, encodeUtf8 } from './model/bytes.js';
 import type { HostRecords } from './model/host.js';
 
 /** What the page knows of the keys below `/_confetd/`. */

@@ -3,12 +3,12 @@ import { type Backoff, backoffMs, isInRange, RESERVED, withoutReserved } from '.
 import type { ClusterViewResponse } from '../proto/generated/cluster_view.js';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
 import { stateName } from '../proto/index.js';
+import type { Access } from './api/access.js';
 import { call, type GatewayJson, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
 import { fetchRenderStatus } from './api/render.js';
 import { fetchSession } from './api/session.js';
 import { type KeyEvent, watch } from './api/watch.js';
 import { FleetRecords, NO_FLEET, WATCHED_RANGES } from './fleet-records.js';
-import type { Access } from './model/access.js';
 import { RecentChanges } from './recent-changes.js';
 import { route } from './route.js';
 import { changes, cluster, clusterView, connection, fleet, localStatus, now, session } from './state.js';

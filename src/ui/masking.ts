@@ -2,7 +2,7 @@ import { computed, signal } from '@preact/signals';
 import { sensitiveSubtrees } from '../fleet/index.js';
 import { type ByteString, isInRange, RESERVED } from '../lib/index.js';
 import { cleanKey, containsSubtree, inSubtrees } from '../render/backends/index.js';
-import { decodeUtf8 } from './model/bytes.js';
+import { decodeUtf8 } from './api/bytes.js';
 import { cluster, fleet, localStatus, session } from './state.js';
 
 /** The key paths that any host's sensitive files or hooks (those that may contain secrets) may read. */

@@ -1,6 +1,6 @@
 import { computed, signal } from '@preact/signals';
 import type { ByteString } from '../lib/index.js';
-import { decodeUtf8, encodeUtf8, percentDecode, percentEncode } from './model/bytes.js';
+import { decodeUtf8, encodeUtf8, percentDecode, percentEncode } from './api/bytes.js';
 
 /** The view that the URL's fragment selects. */
 export type Route =

@@ -1,10 +1,10 @@
 // Reads from the history what an undo or a rollback would write.
 
 import { type ByteString, prefixEnd } from '../lib/index.js';
+import { displayLine } from './api/bytes.js';
 import { GRPC_CODE, RpcError } from './api/gateway.js';
 import type { HistoryChange } from './api/history.js';
 import { findLeasedKeys, type KeyValue, readRanges } from './api/kv.js';
-import { displayLine } from './model/bytes.js';
 import { MAX_TXN_KEYS, netChanges } from './model/transactions.js';
 import { fetchChangesSince, fetchTransaction } from './recent-changes.js';
 import { session } from './state.js';

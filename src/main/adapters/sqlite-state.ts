@@ -1,7 +1,7 @@
 import type { Disk } from '../../lib/io/index.js';
 import type { StateDirectoryDeps } from '../../store/index.js';
 import { SqliteBackend } from '../../store/mvcc/index.js';
-import { startStateThread } from '../threads/start.js';
+import { startStateThread } from './start-thread.js';
 
 /** The dependencies that store a member's state in SQLite. `signal` aborts verifications and copies. */
 export function sqliteStateDeps(disk: Disk, signal?: AbortSignal): Omit<StateDirectoryDeps, 'log'> {

@@ -14,11 +14,17 @@ import {
 import { prefixEnd } from '../../lib/index.js';
 import type { LeaseGrantResponse } from '../../proto/generated/etcd_rpc.js';
 import type { RenderAcceptResponse, RenderRetryResponse } from '../../proto/generated/render.js';
-import { decodeUtf8, encodeUtf8, toBase64 } from '../model/bytes.js';
-import type { HostControl } from '../model/steps.js';
+import { decodeUtf8, encodeUtf8, toBase64 } from './bytes.js';
 import { call } from './gateway.js';
 import { readRanges, txn } from './kv.js';
 import { fetchRenderStatus } from './render.js';
+
+/** `confetctl ACTION DEST --hosts HOSTS`. `dest` is undefined for all files and hooks. */
+export interface HostControl {
+  readonly action: Control['action'];
+  readonly dest: string | undefined;
+  readonly hosts: readonly string[];
+}
 
 export interface HostAnswer {
   readonly host: string;

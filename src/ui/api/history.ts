@@ -1,7 +1,7 @@
 import type { ByteString, KeyRange } from '../../lib/index.js';
 import type { NamedAuthor } from '../../lib/text/index.js';
 import type { ChangeOrigin, ChangesResponse, KeyChange } from '../../proto/generated/history.js';
-import { fromBase64 } from '../model/bytes.js';
+import { fromBase64 } from './bytes.js';
 import { call, type GatewayJson, toNumber } from './gateway.js';
 import { rangeRequest } from './kv.js';
 

@@ -1,7 +1,7 @@
 import type { ByteString, KeyRange } from '../../lib/index.js';
 import type * as etcd from '../../proto/generated/etcd_kv.js';
 import type { RangeResponse, ResponseHeader } from '../../proto/generated/etcd_rpc.js';
-import { fromBase64, toBase64 } from '../model/bytes.js';
+import { fromBase64, toBase64 } from './bytes.js';
 import { call, type GatewayJson, toNumber } from './gateway.js';
 
 /** A key with its current value. */

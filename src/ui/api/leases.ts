@@ -4,7 +4,7 @@ import type {
   RangeResponse,
   StatusResponse,
 } from '../../proto/generated/etcd_rpc.js';
-import { fromBase64 } from '../model/bytes.js';
+import { fromBase64 } from './bytes.js';
 import { call, toNumber } from './gateway.js';
 import { rangeRequest } from './kv.js';
 

@@ -14,7 +14,7 @@ import {
 } from '../../proto/generated/render.js';
 import { type State, stateName } from '../../proto/index.js';
 import { findingOfProposal, isFailure } from '../../success/index.js';
-import { toBase64 } from '../model/bytes.js';
+import { toBase64 } from './bytes.js';
 import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum, toNumber } from './gateway.js';
 import type { KeyWrite } from './kv.js';
 

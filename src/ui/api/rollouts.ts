@@ -1,6 +1,6 @@
 import { afterAction, ROLLOUTS_PREFIX, type Rollout, type RolloutAction } from '../../fleet/index.js';
 import type { RangeResponse } from '../../proto/generated/etcd_rpc.js';
-import { encodeUtf8, toBase64 } from '../model/bytes.js';
+import { encodeUtf8, toBase64 } from './bytes.js';
 import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './gateway.js';
 import { compareAndSwap } from './kv.js';
 import { pageAuthor } from './session.js';

@@ -11,8 +11,8 @@ import {
   FULL_ACCESS,
   type Permission,
   READ_ONLY_ACCESS,
-} from '../model/access.js';
-import { fromBase64 } from '../model/bytes.js';
+} from './access.js';
+import { fromBase64 } from './bytes.js';
 import { call, type GatewayJson, GRPC_CODE, RpcError, setAnonymousHeaders, setUser } from './gateway.js';
 import { pageTokenHeader, verifyPageToken } from './page-token.js';
 

@@ -1,6 +1,6 @@
 import type { ByteString, KeyRange } from '../../lib/index.js';
 import type { WatchResponse } from '../../proto/generated/etcd_rpc.js';
-import { fromBase64, toBase64 } from '../model/bytes.js';
+import { fromBase64, toBase64 } from './bytes.js';
 import { type GatewayJson, GRPC_CODE, post, RpcError } from './gateway.js';
 import { type KeyValue, toKeyValue } from './kv.js';
 

@@ -1,9 +1,9 @@
 import type { ByteString } from '../../lib/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
+import { decodeUtf8 } from '../api/bytes.js';
 import type { HistoryChange } from '../api/history.js';
 import type { KeyWrite } from '../api/kv.js';
 import type { PreviewedFile } from '../api/render.js';
-import { decodeUtf8 } from './bytes.js';
 import { copiesOf } from './grid.js';
 import type { HostView } from './host.js';
 import { findFile } from './paths.js';

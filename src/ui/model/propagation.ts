@@ -1,7 +1,7 @@
 import type { ByteString } from '../../lib/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
+import { decodeUtf8 } from '../api/bytes.js';
 import type { LocalStatus } from '../api/render.js';
-import { decodeUtf8 } from './bytes.js';
 import { copiesOf } from './grid.js';
 import { type HostView, readsKey } from './host.js';
 import { findFile } from './paths.js';

@@ -3,15 +3,9 @@
 
 import { listedHosts } from '../../fleet/index.js';
 import type { Step } from '../../proto/index.js';
+import type { HostControl } from '../api/controls.js';
 import { countDests } from './problems.js';
 import { capitalize, formatList, shortPath } from './text.js';
-
-/** `confetctl ACTION DEST --hosts HOSTS`. `dest` is undefined for all files and hooks. */
-export interface HostControl {
-  readonly action: (typeof CONTROL_ACTIONS)[number];
-  readonly dest: string | undefined;
-  readonly hosts: readonly string[];
-}
 
 /** Steps that share one text and one button. */
 export type StepGroup = readonly [Step, ...Step[]];

@@ -1,6 +1,6 @@
 import { stateName } from '../../proto/index.js';
+import { decodeUtf8, displayOutput } from '../api/bytes.js';
 import { fetchChangedFiles } from '../changed-files.js';
-import { decodeUtf8, displayOutput } from '../model/bytes.js';
 import { hostsThatSkip } from '../model/host.js';
 import { changePropagation, describePropagation } from '../model/propagation.js';
 import { formatList } from '../model/text.js';

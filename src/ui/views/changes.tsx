@@ -1,8 +1,8 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { displayLine } from '../api/bytes.js';
 import type { HistoryChange } from '../api/history.js';
 import { loadOlderChanges } from '../live.js';
-import { displayLine } from '../model/bytes.js';
 import { candidateFiles } from '../model/propagation.js';
 import { commonDirectory, groupByRevision, MAX_TXN_KEYS, type Transaction } from '../model/transactions.js';
 import { localStatus } from '../state.js';

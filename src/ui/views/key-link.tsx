@@ -1,5 +1,5 @@
 import type { ByteString } from '../../lib/index.js';
-import { displayLine } from '../model/bytes.js';
+import { displayLine } from '../api/bytes.js';
 import { linkTo } from '../route.js';
 
 /** A link to a key's value and history. */

@@ -1,8 +1,8 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import type { ByteString } from '../../lib/index.js';
+import { displayLine } from '../api/bytes.js';
 import { isMasked, overlapsSensitive, setMasked } from '../masking.js';
-import { displayLine } from '../model/bytes.js';
 
 /** Every value has the same mask, so that it doesn't reveal the value's length. */
 export const MASK = '••••••';

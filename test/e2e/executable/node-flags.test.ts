@@ -26,7 +26,7 @@ async function cacheTag(options: readonly string[], before = ''): Promise<string
 test("V8 accepts Node's compiled code with the executable's flags, also after a thread has started", async () => {
   const plain = await cacheTag([]);
   expect(await cacheTag(flags)).toBe(plain);
-  // As in src/main/threads/start.ts.
+  // As in src/main/adapters/start-thread.ts.
   const reset = "v8.setFlagsFromString('--max-old-space-size=0 --max-semi-space-size=0')";
   expect(await cacheTag(flags, reset)).toBe(plain);
   expect(await cacheTag([...flags, '--heap-growing-percent=30'])).not.toBe(plain);

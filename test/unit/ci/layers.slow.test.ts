@@ -18,14 +18,13 @@ pure: [store/]
 exceptions:
   public: [proto/generated/]
   direct: [lib/]
-  circles: [main/a/ main/b/]
 `;
 
 /** Sources that follow the rules, and use each exception. */
 const SOURCES = {
   'layers.yaml': RULES,
   'main/a/a.ts': "import '../b/b.js'; import '../../server/index.js'; import 'node:fs';",
-  'main/b/b.ts': "import '../a/a.js';",
+  'main/b/b.ts': '',
   'server/index.ts': "import '../store/index.js'; import './grpc/call.js';",
   'server/grpc/call.ts': "import '../../proto/generated/rpc.js'; import '../../lib/index.js';",
   'render/index.ts': '',

@@ -2,7 +2,7 @@
 import { parentPort } from 'node:worker_threads';
 import { compareSync, hashSync } from 'bcryptjs';
 import type { Bcrypt } from '../../../store/auth/index.js';
-import { lowerPriority } from '../limits.js';
+import { lowerPriority } from '../../adapters/thread-limits.js';
 import { Rpc } from '../rpc.js';
 
 // Only slightly lower, so that clients can still log in on a busy host.

@@ -3,10 +3,10 @@ import type { Clock, Timer } from '../../../lib/io/index.js';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
 import { type EmbeddedFeed, type FeedMessage, FeedServer } from '../../../render/backends/index.js';
 import type { OutdatedFile, ProposedKey, ReadProvenance } from '../../../render/preview/index.js';
-import { renderThreadOptions } from '../limits.js';
-import type { MainThreadMethods, RendererSettings } from '../renderer/protocol.js';
+import { startThread } from '../../adapters/start-thread.js';
+import { renderThreadOptions } from '../../adapters/thread-limits.js';
+import type { MainThreadMethods, RendererSettings } from '../renderer-protocol.js';
 import { Rpc, type WorkerHandle } from '../rpc.js';
-import { startThread } from '../start.js';
 
 /** The methods of the preview thread. */
 export interface PreviewMethods {

@@ -16,7 +16,7 @@ import {
   requireHistory,
 } from '../../../render/preview/index.js';
 import { renderDeps } from '../../adapters/render-deps.js';
-import type { RendererSettings } from '../renderer/protocol.js';
+import type { RendererSettings } from '../renderer-protocol.js';
 import { Rpc } from '../rpc.js';
 import type { PreviewCallbacks, PreviewMethods } from './client.js';
 

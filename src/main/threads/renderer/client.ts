@@ -25,12 +25,12 @@ import type { RenderSummary } from '../../../render/index.js';
 import type { ExecSettings } from '../../../render/service/index.js';
 import { CurrentTemplate } from '../../../render/template/index.js';
 import type { CheckRequest, RenderControl } from '../../../server/index.js';
-import { renderThreadOptions } from '../limits.js';
+import { startThread } from '../../adapters/start-thread.js';
+import { renderThreadOptions } from '../../adapters/thread-limits.js';
 import { PreviewClient } from '../preview/client.js';
+import type { RendererMethods, RendererSettings } from '../renderer-protocol.js';
 import type { WorkerHandle } from '../rpc.js';
-import { startThread } from '../start.js';
 import { RendererConnection, type RendererConnectionOptions } from './connection.js';
-import type { RendererMethods, RendererSettings } from './protocol.js';
 
 const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** A renderer that has run for this long resets the backoff. */

@@ -10,8 +10,8 @@ import {
 import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.js';
 import type { RenderEvent, RolloutSlots } from '../../../render/index.js';
 import type { SupervisedProgram } from '../../../render/service/index.js';
+import type { MainThreadMethods, RendererMethods } from '../renderer-protocol.js';
 import { Rpc, type RpcPort } from '../rpc.js';
-import type { MainThreadMethods, RendererMethods } from './protocol.js';
 
 export interface RendererConnectionOptions {
   readonly clock: Clock;

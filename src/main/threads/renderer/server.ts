@@ -13,8 +13,8 @@ import {
 import type { SupervisedProgram } from '../../../render/service/index.js';
 import { CurrentTemplate, Quarantine } from '../../../render/template/index.js';
 import { hostServices } from '../../adapters/render-deps.js';
+import type { MainThreadMethods, RendererMethods, RendererSettings } from '../renderer-protocol.js';
 import { Rpc, type RpcPort } from '../rpc.js';
-import type { MainThreadMethods, RendererMethods, RendererSettings } from './protocol.js';
 
 /** The renderer's dependencies without the log, because the thread sends its log entries to the main thread. */
 export type RendererThreadDeps = Omit<RenderDeps, 'log'> & Pick<SessionDeps, 'send'>;

@@ -1,4 +1,4 @@
-import { startThread } from '../start.js';
+import { startThread } from '../../adapters/start-thread.js';
 import type { SnapshotThreadData } from './thread.js';
 
 /** Writes a copy of the state as an etcd database, in a new worker thread. Resolves with the revision of the copy. */

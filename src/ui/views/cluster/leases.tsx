@@ -1,9 +1,9 @@
 import { useSignal } from '@preact/signals';
 import { type ByteString, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.js';
+import { encodeUtf8 } from '../../api/bytes.js';
 import { serverTime } from '../../api/gateway.js';
 import { fetchLeases, type Lease, type LeaseList, MAX_SEARCHED_KEYS } from '../../api/leases.js';
 import { clampToDirectory } from '../../key-tree.js';
-import { encodeUtf8 } from '../../model/bytes.js';
 import { session } from '../../state.js';
 import { ErrorAlert, Search } from '../controls.js';
 import { useAsync } from '../hooks.js';

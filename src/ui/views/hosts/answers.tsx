@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
+import { displayOutput } from '../../api/bytes.js';
 import type { HostAnswer } from '../../api/controls.js';
 import { refreshSoon } from '../../live.js';
-import { displayOutput } from '../../model/bytes.js';
 import { formatList } from '../../model/text.js';
 import { errorMessage } from '../hooks.js';
 

@@ -1,6 +1,6 @@
 import type { ChangeSummary, Occurrence } from '../../../fleet/index.js';
 import { authorName, authorText, type NamedAuthor } from '../../../lib/text/index.js';
-import { encodeUtf8 } from '../../model/bytes.js';
+import { encodeUtf8 } from '../../api/bytes.js';
 import { changes } from '../../state.js';
 import { KeyLink } from '../key-link.js';
 import { Time } from '../time.js';

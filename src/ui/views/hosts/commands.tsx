@@ -1,4 +1,4 @@
-import { displayOutput } from '../../model/bytes.js';
+import { displayOutput } from '../../api/bytes.js';
 import { session } from '../../state.js';
 
 /** More commands would hide the rest of the page. */

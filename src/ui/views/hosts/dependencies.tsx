@@ -1,9 +1,9 @@
 import type { ComponentChild } from 'preact';
 import { authorText } from '../../../lib/text/index.js';
+import { displayLine, encodeUtf8 } from '../../api/bytes.js';
 import { toNumber } from '../../api/gateway.js';
 import { fetchHistory } from '../../api/history.js';
 import { type FileDetails, toState } from '../../api/render.js';
-import { displayLine, encodeUtf8 } from '../../model/bytes.js';
 import { useAsync } from '../hooks.js';
 import { KeyLink } from '../key-link.js';
 import { Time } from '../time.js';

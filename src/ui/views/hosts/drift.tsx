@@ -1,5 +1,5 @@
 import { variantsOf } from '../../../fleet/index.js';
-import { displayOutput } from '../../model/bytes.js';
+import { displayOutput } from '../../api/bytes.js';
 import type { HostView } from '../../model/host.js';
 import { formatList } from '../../model/text.js';
 

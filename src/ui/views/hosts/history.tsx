@@ -1,8 +1,8 @@
 import { RenderReconcile_Trigger } from '../../../proto/generated/render.js';
 import { describeTrigger, stateText } from '../../../proto/index.js';
+import { displayOutput } from '../../api/bytes.js';
 import { toEnum, toNumber } from '../../api/gateway.js';
 import { type FileHistoryEntry, toChangedKey, toState } from '../../api/render.js';
-import { displayOutput } from '../../model/bytes.js';
 import { capitalize } from '../../model/text.js';
 import { Time } from '../time.js';
 import { ChangeAttribution } from './cause.js';

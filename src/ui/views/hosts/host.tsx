@@ -1,5 +1,5 @@
 import { stateText } from '../../../proto/index.js';
-import { displayOutput } from '../../model/bytes.js';
+import { displayOutput } from '../../api/bytes.js';
 import { fileBadge } from '../../model/host.js';
 import { isPattern } from '../../model/paths.js';
 import { allOccurrences, findNotices } from '../../model/problems.js';

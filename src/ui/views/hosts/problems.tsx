@@ -1,9 +1,9 @@
 import { ALIVE_PREFIX, type Cause, isStaleList, type ReportedReason } from '../../../fleet/index.js';
 import { plural, shellOperand, shellQuote } from '../../../lib/text/index.js';
 import { warningLabel } from '../../../proto/index.js';
+import { displayOutput, encodeUtf8 } from '../../api/bytes.js';
 import { fetchHistory } from '../../api/history.js';
 import { fetchFileDetails } from '../../api/render.js';
-import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
 import { invertDiff, parseUnifiedDiff } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
 import { countDests, destsOf, hostsOf, isFile, namingTitle } from '../../model/problems.js';

@@ -5,8 +5,8 @@ import {
   type RolloutAction,
   rolloutState,
 } from '../../../fleet/index.js';
+import { displayOutput, encodeUtf8 } from '../../api/bytes.js';
 import { sendRolloutAction } from '../../api/rollouts.js';
-import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
 import { describeQueue, isActiveRollout } from '../../model/rollouts.js';
 import { capitalize } from '../../model/text.js';
 import { rolloutList, session } from '../../state.js';

@@ -1,6 +1,6 @@
+import { displayMultiline, fromBase64 } from '../../api/bytes.js';
 import { toNumber } from '../../api/gateway.js';
 import type { FileDetails } from '../../api/render.js';
-import { displayMultiline, fromBase64 } from '../../model/bytes.js';
 import { shortPath } from '../../model/text.js';
 import { PRIVATE_DIFF_NOTICE } from '../keys/preview.js';
 import { MaskedDiff } from '../masked.js';

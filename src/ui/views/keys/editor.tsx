@@ -1,9 +1,9 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { ByteString } from '../../../lib/index.js';
+import { decodeUtf8, displayMultiline, encodeUtf8 } from '../../api/bytes.js';
 import type { KeyValue } from '../../api/kv.js';
 import { isMasked } from '../../masking.js';
-import { decodeUtf8, displayMultiline, encodeUtf8 } from '../../model/bytes.js';
 import { diffTexts } from '../../model/diff.js';
 import { formatJson, isJsonDocument } from '../../model/json.js';
 import { MAX_TXN_KEYS } from '../../model/transactions.js';

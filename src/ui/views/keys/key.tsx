@@ -1,9 +1,9 @@
 import { useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
+import { decodeUtf8, displayLine, displayMultiline, encodeUtf8, isEditable } from '../../api/bytes.js';
 import { fetchHistory, type HistoryChange, type HistoryPage } from '../../api/history.js';
 import { type KeyValue, readRange } from '../../api/kv.js';
 import { isSensitive, setMasked } from '../../masking.js';
-import { decodeUtf8, displayLine, displayMultiline, encodeUtf8, isEditable } from '../../model/bytes.js';
 import { hostsThatSkip } from '../../model/host.js';
 import { formatJson } from '../../model/json.js';
 import { formatList } from '../../model/text.js';

@@ -1,8 +1,8 @@
 import { useSignal } from '@preact/signals';
 import { type ByteString, isInRange, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.js';
+import { displayLine, encodeUtf8 } from '../../api/bytes.js';
 import { clampToDirectory, listDirectory, searchKeys, type TreeEntry } from '../../key-tree.js';
 import { isMasked } from '../../masking.js';
-import { displayLine, encodeUtf8 } from '../../model/bytes.js';
 import { linkTo, selectedKey } from '../../route.js';
 import { changes, saves, session } from '../../state.js';
 import { Search } from '../controls.js';

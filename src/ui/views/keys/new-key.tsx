@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { isInRange, RESERVED } from '../../../lib/index.js';
+import { decodeUtf8, encodeUtf8 } from '../../api/bytes.js';
 import { readRange } from '../../api/kv.js';
-import { decodeUtf8, encodeUtf8 } from '../../model/bytes.js';
 import { pendingEditOf } from '../../pending-edits.js';
 import { linkTo, selectedKey } from '../../route.js';
 import { session } from '../../state.js';

@@ -1,9 +1,9 @@
 import { mayReadElsewhere } from '../../../fleet/index.js';
 import type { ByteString } from '../../../lib/index.js';
+import { decodeUtf8, displayOutput } from '../../api/bytes.js';
 import { toNumber } from '../../api/gateway.js';
 import type { KeyWrite } from '../../api/kv.js';
 import { fetchPreview, isRejectedPreview, type Preview, type PreviewedFile } from '../../api/render.js';
-import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
 import { copiesOf } from '../../model/grid.js';
 import { readsKey } from '../../model/host.js';

@@ -1,10 +1,10 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { displayLine } from '../../api/bytes.js';
 import { GRPC_CODE, RpcError } from '../../api/gateway.js';
 import { compareAndSwap, type KeyValue, type KeyWrite } from '../../api/kv.js';
 import { fetchCheck, fetchPreview, isRejectedPreview, type Preview } from '../../api/render.js';
-import { displayLine } from '../../model/bytes.js';
 import { connection, saves } from '../../state.js';
 import { ErrorAlert } from '../controls.js';
 import { errorMessage, useAction, useAsync } from '../hooks.js';

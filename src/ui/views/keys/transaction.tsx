@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals';
-import { displayLine } from '../../model/bytes.js';
+import { displayLine } from '../../api/bytes.js';
 import { pendingEdits, removePendingEdit } from '../../pending-edits.js';
 import { session } from '../../state.js';
 import { ValueChange } from '../value-change.js';

@@ -1,7 +1,7 @@
 import { signal, useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
+import { displayLine } from '../../api/bytes.js';
 import type { HistoryChange } from '../../api/history.js';
-import { displayLine } from '../../model/bytes.js';
 import { formatList } from '../../model/text.js';
 import { connection, session } from '../../state.js';
 import { loadRollback, loadUndo, type Undoable } from '../../undoable.js';

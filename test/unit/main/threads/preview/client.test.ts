@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { PreviewClient, type PreviewMethods } from '../../../../../src/main/threads/preview/client.js';
-import type { RendererSettings } from '../../../../../src/main/threads/renderer/protocol.js';
+import type { RendererSettings } from '../../../../../src/main/threads/renderer-protocol.js';
 import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.js';
 import { ManualClock } from '../../../../support/clocks.js';
 

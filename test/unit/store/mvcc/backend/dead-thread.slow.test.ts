@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { startStateThread } from '../../../../../src/main/threads/start.js';
+import { startStateThread } from '../../../../../src/main/adapters/start-thread.js';
 import { toFatalError } from '../../../../../src/store/member/halt.js';
 import type { Write } from '../../../../../src/store/mvcc/backend/backend.js';
 import { openFiles } from '../../../../support/open-files.js';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { isExecutable, PACKAGE_ROOT, readPackageFile } from '../../lib/index.js';
-import { heapLimit } from './limits.js';
+import { heapLimit } from './thread-limits.js';
 
 /** Starts a worker thread. The names are entries in build.mjs. */
 export function startThread(

@@ -1,4 +1,4 @@
-import type { Log, LogLevel } from '../../../lib/io/index.js';
+import type { Log, LogLevel } from '../../lib/io/index.js';
 import type {
   FeedMessage,
   FeedRequest,
@@ -6,9 +6,9 @@ import type {
   SourcePosition,
   SourceSpec,
   WatchNotice,
-} from '../../../render/backends/index.js';
-import type { LoadOptions, Problem } from '../../../render/confdir/index.js';
-import type { HookCoordinator, HookFiles } from '../../../render/hooks/index.js';
+} from '../../render/backends/index.js';
+import type { LoadOptions, Problem } from '../../render/confdir/index.js';
+import type { HookCoordinator, HookFiles } from '../../render/hooks/index.js';
 import type {
   DrainQuery,
   HostDrainState,
@@ -18,10 +18,10 @@ import type {
   RenderSummary,
   RolloutSlots,
   SessionDeps,
-} from '../../../render/index.js';
-import type { SupervisedProgram } from '../../../render/service/index.js';
-import type { QuarantineData } from '../../../render/template/index.js';
-import type { RenderControl } from '../../../server/index.js';
+} from '../../render/index.js';
+import type { SupervisedProgram } from '../../render/service/index.js';
+import type { QuarantineData } from '../../render/template/index.js';
+import type { RenderControl } from '../../server/index.js';
 
 /** The settings of the renderer's thread. They are plain data, so that the thread could become a separate process. */
 export interface RendererSettings extends Omit<LoadOptions, 'env'> {

@@ -7,7 +7,7 @@ import {
   isEditable,
   percentDecode,
   percentEncode,
-} from '../../../../src/ui/model/bytes.js';
+} from '../../../../src/ui/api/bytes.js';
 
 test('text is shown as it is, with hidden characters escaped', () => {
   expect(displayLine(encodeUtf8('/zürich/a b'))).toBe('/zürich/a b');
