@@ -130,7 +130,8 @@ export class Lan {
         timeoutMs: COMMAND_TIMEOUT_MS,
       });
     } catch (cause) {
-      throw new Error(`on ${host}: ${script}\n${String(cause)}\n${await this.log(host)}`, { cause });
+      const status = await this.run(host, 'confetctl status --local 2>&1 || true');
+      throw new Error(`on ${host}: ${script}\n${String(cause)}\n${status}${await this.log(host)}`, { cause });
     }
   }
 
