@@ -16,11 +16,11 @@ updates:
         update-types: [minor, patch]
     ignore:
       # The types are those of the oldest supported Node.js.
-      - dependency-name: "@types/node"
-        update-types: ["version-update:semver-major"]
+      - dependency-name: '@types/node'
+        update-types: ['version-update:semver-major']
       # Version 2 needs Node.js 22: see docs/decisions/0002.
-      - dependency-name: "@photostructure/sqlite"
-        update-types: ["version-update:semver-major"]
+      - dependency-name: '@photostructure/sqlite'
+        update-types: ['version-update:semver-major']
 
   # The Node.js in the executable, and with it OpenSSL and SQLite. `npm audit` doesn't know their advisories.
   - package-ecosystem: npm
@@ -29,10 +29,10 @@ updates:
       interval: daily
     groups:
       node:
-        patterns: ["*"]
+        patterns: ['*']
     ignore:
-      - dependency-name: "*"
-        update-types: ["version-update:semver-major"]
+      - dependency-name: '*'
+        update-types: ['version-update:semver-major']
 
   # After an update, run `npm run proto` and commit the result.
   - package-ecosystem: npm
@@ -43,7 +43,7 @@ updates:
       default-days: 7
     groups:
       proto:
-        patterns: ["*"]
+        patterns: ['*']
 
   - package-ecosystem: github-actions
     directory: /

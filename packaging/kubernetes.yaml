@@ -60,15 +60,15 @@ spec:
           env:
             - { name: ETCD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
-            - { name: DOMAIN, value: "confetd-members.$(NAMESPACE).svc" }
+            - { name: DOMAIN, value: 'confetd-members.$(NAMESPACE).svc' }
             # The volume itself belongs to root.
             - { name: ETCD_DATA_DIR, value: /var/lib/confetd/data }
-            - { name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379" }
-            - { name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380" }
+            - { name: ETCD_LISTEN_CLIENT_URLS, value: 'http://0.0.0.0:2379' }
+            - { name: ETCD_LISTEN_PEER_URLS, value: 'http://0.0.0.0:2380' }
             # For the probes: a new member opens its client port only when there is a majority.
-            - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
-            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(ETCD_NAME).$(DOMAIN):2379" }
-            - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(ETCD_NAME).$(DOMAIN):2380" }
+            - { name: ETCD_LISTEN_METRICS_URLS, value: 'http://0.0.0.0:2381' }
+            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: 'http://$(ETCD_NAME).$(DOMAIN):2379' }
+            - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: 'http://$(ETCD_NAME).$(DOMAIN):2380' }
             - name: ETCD_INITIAL_CLUSTER
               value: confetd-0=http://confetd-0.$(DOMAIN):2380,confetd-1=http://confetd-1.$(DOMAIN):2380,confetd-2=http://confetd-2.$(DOMAIN):2380
           ports:

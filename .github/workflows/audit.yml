@@ -5,7 +5,7 @@ on:
   pull_request:
     paths: [package.json, package-lock.json]
   schedule:
-    - cron: "47 1 * * *"
+    - cron: '47 1 * * *'
   workflow_dispatch:
 
 permissions:

@@ -5,26 +5,13 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 2 * * *"
+    - cron: '17 2 * * *'
   workflow_dispatch:
     inputs:
       script:
         description: The script in .ci/ to run
         type: choice
-        options:
-          [
-            run,
-            nightly,
-            parts/benchmark,
-            parts/timing,
-            parts/nodes,
-            parts/packaging,
-            parts/image,
-            parts/examples,
-            parts/peers,
-            parts/long-run,
-            parts/seeds,
-          ]
+        options: [run, nightly, parts/benchmark, parts/timing, parts/nodes, parts/packaging, parts/image, parts/examples, parts/peers, parts/long-run, parts/seeds]
 
 permissions:
   contents: read
@@ -39,7 +26,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20.19", "26"]
+        node: ['20.19', '26']
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -63,7 +50,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: "26"
+          node-version: '26'
           cache: npm
       - run: npm ci
       - run: npm run build

@@ -14,13 +14,13 @@ x-settings: &settings
 x-member-settings: &member-settings
   <<: *settings
   ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
-  CONFETD_NO_RENDER: "true"
+  CONFETD_NO_RENDER: 'true'
 
 services:
   a:
     <<: *member
     hostname: a
-    volumes: ["a-data:/var/lib/confetd"]
+    volumes: ['a-data:/var/lib/confetd']
     environment:
       <<: *member-settings
       ETCD_NAME: a
@@ -29,7 +29,7 @@ services:
   b:
     <<: *member
     hostname: b
-    volumes: ["b-data:/var/lib/confetd"]
+    volumes: ['b-data:/var/lib/confetd']
     environment:
       <<: *member-settings
       ETCD_NAME: b
@@ -38,7 +38,7 @@ services:
   c:
     <<: *member
     hostname: c
-    volumes: ["c-data:/var/lib/confetd"]
+    volumes: ['c-data:/var/lib/confetd']
     environment:
       <<: *member-settings
       ETCD_NAME: c
@@ -51,12 +51,12 @@ services:
     image: confetd-web
     restart: unless-stopped
     hostname: web
-    volumes: ["web-data:/var/lib/confetd", "nginx:/srv/nginx"]
-    ports: ["127.0.0.1:8080:8080", "127.0.0.1:2379:2379"]
+    volumes: ['web-data:/var/lib/confetd', 'nginx:/srv/nginx']
+    ports: ['127.0.0.1:8080:8080', '127.0.0.1:2379:2379']
     environment:
       <<: *settings
       ETCD_NAME: web
-      ETCD_PROXY: "on"
+      ETCD_PROXY: 'on'
 
 # Compose would mistake a one-letter name for a Windows drive.
 volumes: { a-data: {}, b-data: {}, c-data: {}, web-data: {}, nginx: {} }

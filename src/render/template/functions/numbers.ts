@@ -45,6 +45,7 @@ export const numberFunctions = [
    * @example max 1 "3"
    */
   define('max', ['any', 'any...'], 'number', (context, ...values) =>
+    // biome-ignore lint/complexity/useMathMinMax: An `Int` may be a bigint, which Math.max rejects.
     values.map((value) => truncate(context, value)).reduce((a, b) => (b > a ? b : a)),
   ),
   /**
@@ -52,6 +53,7 @@ export const numberFunctions = [
    * @example min 1 "3"
    */
   define('min', ['any', 'any...'], 'number', (context, ...values) =>
+    // biome-ignore lint/complexity/useMathMinMax: An `Int` may be a bigint, which Math.min rejects.
     values.map((value) => truncate(context, value)).reduce((a, b) => (b < a ? b : a)),
   ),
   /**
