@@ -12,7 +12,7 @@ const EXTENSION = /(\.d)?\.tsx?$/;
 const { layers, only, pure, exceptions } = parse(readFileSync(RULES, 'utf8'));
 const files = readdirSync('src', { recursive: true })
   .filter((file) => EXTENSION.test(file))
-  .sort();
+  .sort((a, b) => a.localeCompare(b));
 const paths = new Set(files.flatMap(pathsTo));
 const fileByImportPath = new Map(files.map((file) => [file.replace(EXTENSION, '.js'), file]));
 
