@@ -10,14 +10,16 @@ export type ClusterView = Pick<ClusterViewResponse, 'name' | 'members'>;
 /**
  * The IDs of the removed members that still have records. `members` must have been read after `hosts`, or a new member
  * would look removed. A restore or a replacement gives a member a new ID, so a host also stays a member by its name.
+ *
+ * If no member is a host, the store is an external one, and no host counts as removed. After a move to etcd, the report
+ * of a former member has its old ID until the host reports again, and a request must not succeed without that host.
  */
 export function removedMembers(
   hosts: readonly Host[],
   members: readonly Pick<Member, 'ID' | 'name'>[],
 ): readonly string[] {
-  return hosts.flatMap((host) =>
-    members.some((member) => isHostOf(member, host)) ? [] : (host.member ?? []),
-  );
+  const others = hosts.filter((host) => !members.some((member) => isHostOf(member, host)));
+  return others.length === hosts.length ? [] : others.flatMap(({ member }) => member ?? []);
 }
 
 export function isHostOf({ ID, name }: Pick<Member, 'ID' | 'name'>, host: Host): boolean {

@@ -110,7 +110,9 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
         for (const host of hosts) expect(checked).toMatch(new RegExp(`^(BLOCKED|FAILED) +${host} `, 'm'));
       };
       await eventually(check, { ...PATIENTLY, what: () => checked });
-      // A host whose hook fails is FAILED before it has seen the new store, and would then have nothing to accept.
+      // A host whose hook fails is FAILED in the snapshot's report too. So the test also waits until the former members
+      // have replaced those reports, which takes them up to five seconds, and until each host has blocked its file.
+      await lan.expectOutput('a', 'confetctl get --prefix /_confetd/hosts/', /^(?!.*"member")/s);
       for (const host of hosts)
         await lan.expectOutput(host, 'confetctl status --local || true', /^BLOCKED +\/etc\/servers\.conf/m);
     }

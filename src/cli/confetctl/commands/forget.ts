@@ -38,10 +38,10 @@ export const forget = command({
     const { hosts, ignored } = await readHosts(client);
     const view = await readClusterView(invocation);
     const down = downMembers(view);
+    const removed = removedMembers(hosts, view?.members ?? []);
     // The lease of a member that has crashed, or has been removed, takes a while to expire.
     const hasLeft = (host: Host): boolean =>
-      withPresence(host, down) !== host ||
-      (view !== undefined && removedMembers([host], view.members).length > 0);
+      withPresence(host, down) !== host || removed.some((id) => id === host.member);
     const left = new Set(hosts.filter(hasLeft).map(({ name }) => name));
     const presence = new Map(hosts.map((host) => [host.name, host.presence]));
     const memberOf = (name: string) =>

@@ -119,10 +119,20 @@ test('another host takes over from one that dies, and waits for it until it is f
 });
 
 test('a removed member isn’t waited for', async () => {
-  const { source, start, runsAfter } = await fleet();
+  const { source, a, b, c, start, runsAfter } = await fleet();
+  for (const host of [a, b, c]) host.members = ['a', 'b', 'c'];
   await (await start('d', 'dd')).goOffline();
   await source.put('/a/1');
   expect(await runsAfter(5_000)).toEqual(['purge: /a/1']);
+});
+
+test('after a move to etcd, a former member is waited for', async () => {
+  const { source, a, b, c, start, runsAfter } = await fleet();
+  for (const host of [a, b, c]) host.members = ['etcd1', 'etcd2', 'etcd3'];
+  await (await start('d', 'dd')).goOffline();
+  await source.put('/a/1');
+  expect(await runsAfter(30_000)).toEqual([]);
+  expect(awaitedBy(a)).toEqual(['d']);
 });
 
 test('changes that come faster than a host applies them don’t starve the hook', async () => {

@@ -1,10 +1,15 @@
 import { expect, test } from 'vitest';
-import { listHosts } from '../../../../src/fleet/hosts/list.js';
+import { type Host, listHosts } from '../../../../src/fleet/hosts/list.js';
 import { removedMembers } from '../../../../src/fleet/hosts/members.js';
 import { whyUncounted } from '../../../../src/fleet/requests/counted.js';
 
 const SUMMARY = { state: 'up_to_date', revision: 1, version: '1', digest: 'd' };
-const MEMBERS = [{ ID: 0xan, name: 'lb1' }];
+const MEMBERS = [
+  { ID: 0xan, name: 'lb1' },
+  { ID: 0xcn, name: 'lb3' },
+];
+/** Another member, which is a host too. */
+const LB3: Host = { name: 'lb3', presence: 'running', summary: undefined, member: 'c' };
 
 // The summary has revision 5.
 test.each([
@@ -26,10 +31,19 @@ test.each([
       ? [{ key: `/_confetd/alive/${name}`, value: '', lease: 2n, modRevision: aliveRevision }]
       : []),
   ]);
-  const removed = removedMembers(hosts, MEMBERS);
+  const removed = removedMembers([...hosts, LB3], MEMBERS);
   expect(
     hosts.map((host) => [whyUncounted(host, 'wait', removed), whyUncounted(host, 'drain', removed)]),
   ).toEqual([[expected, undefined]]);
+});
+
+test('after a move to etcd, a former member counts although its report still has the old ID', () => {
+  const former: Host = { name: 'lb2', presence: 'running', summary: undefined, member: 'b' };
+  const removed = removedMembers([former], [{ ID: 0xen, name: 'etcd1' }]);
+  expect([whyUncounted(former, 'control', removed), whyUncounted(former, 'wait', removed)]).toEqual([
+    undefined,
+    undefined,
+  ]);
 });
 
 test.each([
