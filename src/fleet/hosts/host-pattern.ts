@@ -1,8 +1,11 @@
 import { compileGlob } from '../../lib/index.js';
 
 const MAX_PATTERN_LENGTH = 10_000;
-/** Distinguishes hosts of the same name, as in `web~2`. */
-const NAME_SUFFIX = /~\d+$/;
+
+/** The name that a host was given, without the suffix that it has while that name is taken: `web` for `web~2`. */
+export function withoutSuffix(host: string): string {
+  return host.replace(/~\d+$/, '');
+}
 
 /**
  * Compiles a list of globs such as `web-*,lb-?,!web-3`. A host matches if no glob with a `!` matches its name, and
@@ -16,7 +19,7 @@ export function hostMatcher(pattern: string): (host: string) => boolean {
   const matches = (host: string): boolean =>
     !excluded.some((glob) => glob.matches(host)) &&
     (included.length === 0 ||
-      included.some((glob) => glob.matches(host) || glob.matches(host.replace(NAME_SUFFIX, ''))));
+      included.some((glob) => glob.matches(host) || glob.matches(withoutSuffix(host))));
   // A pattern may list a thousand names, and a wait asks about each host many times.
   const results = new Map<string, boolean>();
   return (host) => {
@@ -59,7 +62,7 @@ export function listedHosts(pattern: string, hosts: readonly string[]): readonly
   if (pattern === '*') return hosts;
   const listed = new Set(globsOf(pattern));
   const isListed = (name: string): boolean => listed.has(patternFor([name]));
-  return hosts.filter((host) => isListed(host) || isListed(host.replace(NAME_SUFFIX, '')));
+  return hosts.filter((host) => isListed(host) || isListed(withoutSuffix(host)));
 }
 
 /** Narrows a pattern, so that it leaves out these hosts. */

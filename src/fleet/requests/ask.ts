@@ -3,7 +3,7 @@ import { type Clock, type Random, sleep } from '../../lib/io/index.js';
 import { bytesOf } from '../../lib/text/index.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.js';
-import { hostMatcher } from '../hosts/host-pattern.js';
+import { hostMatcher, withoutSuffix } from '../hosts/host-pattern.js';
 import { type Host, listHosts } from '../hosts/list.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
 import { follow } from '../records/follow.js';
@@ -240,8 +240,10 @@ class Collector<Kind extends RequestKind> {
     );
     const hosts = new Map(list.hosts.map((host) => [host.name, host]));
     for (const { name, presence } of list.hosts) if (presence === 'running') this.#started.add(name);
+    // After a reboot or a replacement, `web~2` may have become `web` since it said its name. No record would ever show it.
     for (const name of starting)
-      if (!this.#started.has(name)) hosts.set(name, { name, presence: 'running', summary: undefined });
+      if (!this.#started.has(name) && !this.#started.has(withoutSuffix(name)))
+        hosts.set(name, { name, presence: 'running', summary: undefined });
     for (const { name, presence } of hosts.values())
       this.#offlineSince.set(
         name,

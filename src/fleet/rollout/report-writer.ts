@@ -1,6 +1,7 @@
 import { type Backoff, backoffMs, isBug } from '../../lib/index.js';
 import { logUnexpected, sleep } from '../../lib/io/index.js';
 import type { RolloutReport, SlotOutcome } from '../../render/index.js';
+import { withoutSuffix } from '../hosts/host-pattern.js';
 import { renewLease } from '../leases/lease.js';
 import type { AdmittedChange } from './admission.js';
 import { type Attempt, isSameTester, type Tester } from './record.js';
@@ -10,8 +11,6 @@ import type { RolloutStore, RolloutView, SlotDeps } from './store.js';
 const BACKOFF: Backoff = { initialMs: 1_000, maxMs: 10_000 };
 /** Conflicts are retried at once this many times, since the other hosts wait for the slot. */
 const MAX_CONFLICTS = 5;
-/** A host whose name is taken has a suffix such as `~2`. */
-const NAME_SUFFIX = /~\d+$/;
 
 /**
  * Writes what the reports of one service mean for its rollout, and retries until that is done. A slot is released only
@@ -107,7 +106,7 @@ export class ReportWriter {
       if (isChanged && !(await this.#store.write(view, record))) continue;
 
       const failure = record.phase.state === 'halted' ? record.phase.failure : undefined;
-      const wanted = (tester: Tester): Tester => ({ ...tester, host: tester.host.replace(NAME_SUFFIX, '') });
+      const wanted = (tester: Tester): Tester => ({ ...tester, host: withoutSuffix(tester.host) });
       this.#mayBeHalted = failure !== undefined && isSameTester(wanted(failure), wanted(self));
       if (outcome !== undefined) {
         await change?.slot.release();

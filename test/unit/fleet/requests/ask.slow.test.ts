@@ -344,6 +344,14 @@ test('a host that is known to be starting is waited for, although its records ar
   ]);
 });
 
+test('a starting host that has got its own name back is not waited for under its temporary one', async () => {
+  const { clock, random, waiter, start } = await fleet();
+  await start('a');
+  const options = { timeoutMs: TIMEOUT_MS, members: [], starting: ['a~2', 'b~2'] };
+  const asked = askHosts('wait', { hosts: '' }, options, { api: waiter.api, clock, random });
+  expect(names(await clock.until(asked))).toEqual(['a up_to_date', 'b~2 silent, running']);
+});
+
 test('parses each answer and each summary once', async () => {
   const { clock, random, start, waiter } = await fleet();
   for (const index of [1, 2, 3]) await start(`h${index}`, () => sleep(clock, index * 1_000).then(() => DONE));
