@@ -9,9 +9,9 @@ import { asBuffer, HEADER_BYTES, type Header, keyChecksum, readHeader, rowChecks
 const BEFORE_ALL = '\0';
 const AFTER_ALL = '\xff'.repeat(2_000);
 
-/** A query returns at most this many rows, and only the values up to this length, so its result is at most 3 MB. */
 const QUERY_ROWS = 512;
-const SMALL_VALUE_BYTES = 4_096;
+/** The most bytes of values that a query returns. It leaves out each value that is longer than its row's share of them. */
+const QUERY_VALUE_BYTES = 2 * 1024 * 1024;
 
 /** A query whose result is the header, key and perhaps value of its rows, joined into one blob; null without rows. */
 type RowQuery = Statement<{ readonly joined: Uint8Array | null }>;
@@ -89,15 +89,14 @@ export class TableReader {
     while (!isExhausted && rows.length < limit && bytes < maxBytes) {
       const wanted = Math.min(limit - rows.length, QUERY_ROWS);
       const expected = rows.length + wanted;
-      const joined = this.#parse(
-        query.get(toBytes(low), toBytes(high), keysOnly ? 0 : SMALL_VALUE_BYTES, wanted),
-      );
+      const longestValue = keysOnly ? 0 : Math.floor(QUERY_VALUE_BYTES / wanted);
+      const joined = this.#parse(query.get(toBytes(low), toBytes(high), longestValue, wanted));
       let last: ByteString | undefined;
       while (!joined.isDone && bytes < maxBytes) {
         const key = joined.key();
         const isInOrder = last === undefined || (reverse ? key < last : key > last);
         if (!isInOrder || key < low || key >= high) throw this.#orderError();
-        const value = keysOnly ? EMPTY_VALUE : this.#valueOf(key, joined);
+        const value = keysOnly ? EMPTY_VALUE : this.#valueOf(key, joined, longestValue);
         rows.push({ key, value });
         bytes += value.length;
         last = key;
@@ -117,8 +116,8 @@ export class TableReader {
   }
 
   /** A large value isn't in the result of a range's query, and gets a query of its own. */
-  #valueOf(key: ByteString, joined: JoinedRows): Buffer {
-    const value = joined.valueLength <= SMALL_VALUE_BYTES ? joined.value() : this.get(key);
+  #valueOf(key: ByteString, joined: JoinedRows, longestValue: number): Buffer {
+    const value = joined.valueLength <= longestValue ? joined.value() : this.get(key);
     if (value === undefined) throw this.#orderError();
     return value;
   }
