@@ -44,6 +44,7 @@ export {
   patternFor,
   unmatchedGlobs,
   withoutHosts,
+  withoutSuffixes,
 } from './hosts/host-pattern.js';
 export { type Host, listHosts } from './hosts/list.js';
 export {

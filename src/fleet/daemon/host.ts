@@ -11,7 +11,7 @@ import type { LocalMember } from './store.js';
 /** More records than this count as other hosts, even if the first are only copies from another store. */
 const MAX_RECORDS = 16;
 
-export interface LocalHost extends Pick<RenderHostResponse, 'name' | 'reports' | 'isRenderOnly'> {
+export interface LocalHost extends Pick<RenderHostResponse, 'name' | 'claimId' | 'reports' | 'isRenderOnly'> {
   /** The version of confetd. */
   readonly version: string;
   readonly member: LocalMember | undefined;
@@ -21,13 +21,14 @@ export interface LocalHost extends Pick<RenderHostResponse, 'name' | 'reports' |
 
 /** Says which host this daemon is. The only host stores no report, so with `readStatus` it returns one instead. */
 export async function describeHost(
-  { name, reports, version, member, isRenderOnly, storeFlags }: LocalHost,
+  { version, member, storeFlags, ...host }: LocalHost,
   readStatus?: () => Promise<RenderStatusResponse>,
 ): Promise<RenderHostResponse> {
+  const { name } = host;
   const isOnly = member === undefined ? storeFlags === undefined : await isOnlyHost(member, name);
   const status = isOnly ? await readStatus?.() : undefined;
   const records = status && recordsOf(name, buildReport(status), { version, digest: status.configDigest });
-  return { name, isOnly, reports, records: records ?? [], isRenderOnly, storeFlags: [...(storeFlags ?? [])] };
+  return { ...host, isOnly, records: records ?? [], storeFlags: [...(storeFlags ?? [])] };
 }
 
 async function isOnlyHost(member: LocalMember, name: string): Promise<boolean> {

@@ -33,6 +33,11 @@ export class FleetReports {
     return this.#reporter?.name ?? this.#options.name;
   }
 
+  /** See {@link HostReporter.claimId}; '' while this host doesn't report. */
+  get claimId(): string {
+    return this.#reporter?.claimId ?? '';
+  }
+
   /** See {@link HostReporter.reportedAs}. */
   get reportedAs(): string {
     return this.#reporter?.reportedAs ?? '';

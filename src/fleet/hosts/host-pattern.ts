@@ -69,3 +69,10 @@ export function listedHosts(pattern: string, hosts: readonly string[]): readonly
 export function withoutHosts(pattern: string, hosts: readonly string[]): string {
   return [pattern, ...hosts.map((host) => `!${patternFor([host])}`)].filter((part) => part !== '').join();
 }
+
+/** Widens a pattern, so that a glob such as `web~2` selects all hosts that were given the name `web`. */
+export function withoutSuffixes(pattern: string): string {
+  return globsOf(pattern)
+    .map((glob) => (glob.startsWith('!') ? glob : withoutSuffix(glob)))
+    .join();
+}

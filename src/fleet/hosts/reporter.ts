@@ -76,6 +76,11 @@ export class HostReporter {
     return this.#claim.name;
   }
 
+  /** Identifies this process in the host's `alive` key, whatever its name. */
+  get claimId(): string {
+    return this.#claim.id;
+  }
+
   /** The name, or '' while this host doesn't hold it, in which case the records of that name may be another host's. */
   get reportedAs(): string {
     return this.#claim.isHeld ? this.name : '';

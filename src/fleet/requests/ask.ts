@@ -1,9 +1,10 @@
 import { ConfetdError } from '../../lib/index.js';
 import { type Clock, type Random, sleep } from '../../lib/io/index.js';
 import { bytesOf } from '../../lib/text/index.js';
+import type { RenderHostResponse } from '../../proto/generated/render.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.js';
-import { hostMatcher, withoutSuffix } from '../hosts/host-pattern.js';
+import { hostMatcher } from '../hosts/host-pattern.js';
 import { type Host, listHosts } from '../hosts/list.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
 import { follow } from '../records/follow.js';
@@ -31,8 +32,8 @@ export interface AskOptions<Kind extends RequestKind> {
   readonly signal?: AbortSignal;
   /** The names of the store's members. If some are hosts, the others get a moment for their first report, except in a drain. */
   readonly members: readonly string[];
-  /** The names of hosts that are known to run, although their records don't say so: they are starting, or store none. */
-  readonly starting?: readonly string[];
+  /** Hosts that are known to run, although their records may not say so: they are starting, or store none. */
+  readonly starting?: readonly Pick<RenderHostResponse, 'name' | 'claimId'>[];
   /** See `removedMembers`. */
   readonly removed?: readonly string[];
   /** Called with what is known so far. */
@@ -146,6 +147,8 @@ class Collector<Kind extends RequestKind> {
   readonly #offlineSince = new Map<string, number | undefined>();
   /** The hosts whose records have shown them running. */
   readonly #started = new Set<string>();
+  /** The values that `alive` keys have had. Each identifies a process, even if that has changed its name. */
+  readonly #claimIds = new Set<string>();
 
   constructor(kind: Kind, request: OpenRequest, content: FleetRequest<Kind>, deps: AskDeps) {
     this.#kind = kind;
@@ -240,9 +243,10 @@ class Collector<Kind extends RequestKind> {
     );
     const hosts = new Map(list.hosts.map((host) => [host.name, host]));
     for (const { name, presence } of list.hosts) if (presence === 'running') this.#started.add(name);
+    for (const { value } of alive.entries.values()) if (value !== '') this.#claimIds.add(value);
     // After a reboot or a replacement, `web~2` may have become `web` since it said its name. No record would ever show it.
-    for (const name of starting)
-      if (!this.#started.has(name) && !this.#started.has(withoutSuffix(name)))
+    for (const { name, claimId } of starting)
+      if (!this.#started.has(name) && !this.#claimIds.has(claimId))
         hosts.set(name, { name, presence: 'running', summary: undefined });
     for (const { name, presence } of hosts.values())
       this.#offlineSince.set(

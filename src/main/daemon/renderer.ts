@@ -86,6 +86,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
       describeHost(
         {
           name: reports?.name ?? fleetHostName(flags.name),
+          claimId: reports?.claimId ?? '',
           version: packageVersion(),
           reports: flags.report,
           member: server.keys,

@@ -838,6 +838,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"records","number":4,"type":"message","typeName":"confetdpb.HostRecord","repeated":true},
     {"name":"is_render_only","jsonName":"isRenderOnly","number":10,"type":"bool"},
     {"name":"store_flags","jsonName":"storeFlags","number":11,"type":"string","repeated":true},
+    {"name":"claim_id","jsonName":"claimId","number":12,"type":"string"},
   ],
   "confetdpb.HostRecord": [
     {"name":"key","number":1,"type":"string"},

@@ -607,6 +607,8 @@ export interface RenderHostResponse {
   isRenderOnly: boolean;
   /** The flags with which confetctl, on the daemon's host, reaches the store that lists the hosts. */
   storeFlags: string[];
+  /** The value of the host's key in /_confetd/alive/, which stays the same if its name changes. Empty until it reports. */
+  claimId: string;
 }
 
 export interface HostRecord {
@@ -4554,7 +4556,7 @@ export const RenderHostRequest: MessageFns<RenderHostRequest> = {
 };
 
 function createBaseRenderHostResponse(): RenderHostResponse {
-  return { name: "", isOnly: false, reports: false, records: [], isRenderOnly: false, storeFlags: [] };
+  return { name: "", isOnly: false, reports: false, records: [], isRenderOnly: false, storeFlags: [], claimId: "" };
 }
 
 export const RenderHostResponse: MessageFns<RenderHostResponse> = {
@@ -4576,6 +4578,9 @@ export const RenderHostResponse: MessageFns<RenderHostResponse> = {
     }
     for (const v of message.storeFlags) {
       writer.uint32(90).string(v!);
+    }
+    if (message.claimId !== "") {
+      writer.uint32(98).string(message.claimId);
     }
     return writer;
   },
@@ -4629,6 +4634,12 @@ export const RenderHostResponse: MessageFns<RenderHostResponse> = {
             message.storeFlags.push(reader.string());
             continue;
           }
+          case 12: {
+            if (tag !== 98) throw wrongWireType(tag);
+
+            message.claimId = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -4650,6 +4661,7 @@ export const RenderHostResponse: MessageFns<RenderHostResponse> = {
     message.records = object.records?.map((e) => HostRecord.fromPartial(e)) || [];
     message.isRenderOnly = object.isRenderOnly ?? false;
     message.storeFlags = object.storeFlags?.map((e) => e) || [];
+    message.claimId = object.claimId ?? "";
     return message;
   },
 };

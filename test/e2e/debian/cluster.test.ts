@@ -294,6 +294,8 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await a.sh(printed(await eventually(() => b.sh(addition)), 'confetd-setup'));
     await expectMembers(a, ['a', 'b', 'c']);
     await expectServed(a, 'web');
+    // The new host is a~2 until the old one's lease expires. The wait outlasts that, so that no snapshot has this name.
+    await a.sh('confetctl wait');
 
     const put = await a.sh('confetctl put -w json /services/second/a 127.0.0.1:8001');
     await eventually(

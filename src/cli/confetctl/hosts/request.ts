@@ -17,6 +17,7 @@ import {
   requestPrefix,
   unmatchedGlobs,
   withoutHosts,
+  withoutSuffixes,
 } from '../../../fleet/index.js';
 import { codeOf, formatDuration, groupBy, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
@@ -89,7 +90,7 @@ export async function prepareRequest(
     members: asked
       .filter(({ name }) => name !== '' && !others.includes(name))
       .map((member) => (hosts.find((host) => isHostOf(member, host)) ?? member).name),
-    starting: namesOf(running),
+    starting: running,
     removed: removedMembers(hosts, members),
   };
 }
@@ -169,9 +170,11 @@ export async function ask<Kind extends RequestKind>(
 ): Promise<Replies<Kind>> {
   const { clock, random } = invocation.deps;
   const deps = { api: clientApi(await invocation.client()), clock, random };
+  // A wait or a drain must go on if `web~2` becomes `web` meanwhile. A control changes hosts, so it selects no others.
+  const selection = kind === 'control' ? pattern : withoutSuffixes(pattern);
   // A request that isn't withdrawn at Ctrl-C keeps the hosts busy until it expires.
   const send = (signal: AbortSignal) =>
-    askHosts(kind, { ...request, hosts: pattern }, { signal, ...options, ...known }, deps);
+    askHosts(kind, { ...request, hosts: selection }, { signal, ...options, ...known }, deps);
   return await invocation.deps.interruptible(send).catch((error: unknown) => {
     throw failure(
       `${printableLine(abbreviateList(hosts)) || 'the hosts'} can't be asked: ${messageOf(error)}`,

@@ -333,7 +333,8 @@ test('a host that is known to be starting is waited for, although its records ar
   const { clock, random, waiter, start } = await fleet();
   await start('a');
   await (await start('restarted')).stop();
-  const options = { timeoutMs: TIMEOUT_MS, members: [], starting: ['restarted', 'new'] };
+  const starting = ['restarted', 'new'].map((name) => ({ name, claimId: '' }));
+  const options = { timeoutMs: TIMEOUT_MS, members: [], starting };
   const asked = askHosts('wait', { hosts: '' }, options, { api: waiter.api, clock, random });
   await clock.advance(20_000);
   await start('restarted', async () => ({ state: 'failed' }));
@@ -344,12 +345,15 @@ test('a host that is known to be starting is waited for, although its records ar
   ]);
 });
 
-test('a starting host that has got its own name back is not waited for under its temporary one', async () => {
+test.each([
+  ['has got its own name back', 'id', ['a up_to_date']],
+  ['is a second host of that name, and can’t report', 'other', ['a up_to_date', 'a~2 silent, running']],
+])('a host that has called itself a~2, and %s', async (_, claimId, expected) => {
   const { clock, random, waiter, start } = await fleet();
   await start('a');
-  const options = { timeoutMs: TIMEOUT_MS, members: [], starting: ['a~2', 'b~2'] };
+  const options = { timeoutMs: TIMEOUT_MS, members: [], starting: [{ name: 'a~2', claimId }] };
   const asked = askHosts('wait', { hosts: '' }, options, { api: waiter.api, clock, random });
-  expect(names(await clock.until(asked))).toEqual(['a up_to_date', 'b~2 silent, running']);
+  expect(names(await clock.until(asked))).toEqual(expected);
 });
 
 test('parses each answer and each summary once', async () => {
@@ -368,7 +372,7 @@ test('parses each answer and each summary once', async () => {
 test('visits no more hosts per second in a large fleet than in a small one', async () => {
   const visitsWith = async (length: number): Promise<number> => {
     const { clock, random, member, waiter } = await fleet();
-    const starting = Array.from({ length }, (_, index) => `h${index}`);
+    const starting = Array.from({ length }, (_, index) => ({ name: `h${index}`, claimId: '' }));
     let visits = 0;
     const onProgress = ({ silent }: Replies<'wait'>): void => {
       visits += silent.length;
