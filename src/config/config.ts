@@ -141,6 +141,12 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   }
   checkSnapshotFlags(flags, origins, isMember);
   const runsOnce = RUN_ONCE.some((flag) => flags[flag]);
+  if (flags.ephemeral && isMember && !runsOnce) {
+    throw new ConfetdError(
+      'usage',
+      '--ephemeral is not for a member, which stays part of its cluster until `confetctl member remove`: remove the flag, or run this host with --backend etcdv3 or --proxy on',
+    );
+  }
   if (!runsOnce && (servesKeys(flags) || clientUrlsGiven)) warnings.push(...checkTlsFlags(flags, origins));
   const peerUrlsGiven = origins['initial-advertise-peer-urls'] !== 'default';
   return { flags, logLevel, clientUrlsGiven, peerUrlsGiven, command, exec, warnings };

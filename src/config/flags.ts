@@ -106,8 +106,11 @@ export const DAEMON_FLAGS = {
       default: true,
     }),
     'report-ttl': flag.seconds(
-      'how long a host that has stopped or vanished stays in `confetctl status`; a member that has managed files stays until `confetctl forget`',
+      'how long a host that has stopped or vanished stays in `confetctl status`, and drains wait for it; a shorter time also ends the wait for a host that is only cut off; a member that has managed files stays until `confetctl forget`',
       3_600,
+    ),
+    ephemeral: flag.boolean(
+      "this host won't come back with its files, as a pod or an autoscaled machine: when it stops after its services, no command waits for it any more; not for members",
     ),
     'state-dir': flag.string(
       'directory in which confetd records what it has written and reloaded; default DATA-DIR/render for a member',

@@ -70,6 +70,11 @@ export class FleetReports {
     await this.#reporter?.close();
   }
 
+  /** See {@link HostReporter.leave}. */
+  async leave(whyServicesMayRun: () => Promise<string | undefined>): Promise<void> {
+    await this.#reporter?.leave(whyServicesMayRun);
+  }
+
   async #open(): Promise<void> {
     this.#hasOpened = true;
     const { store, member, render, log } = this.#options;

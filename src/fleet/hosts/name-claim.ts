@@ -43,7 +43,8 @@ const REJECTED_RETRY_MS = HEARTBEAT_MS;
 export class NameClaim {
   /** The value of the key, by which transactions check that this process still has the name. */
   readonly id: string;
-  readonly #wanted: string;
+  /** The configured name, which has no suffix. */
+  readonly wanted: string;
   readonly #deps: NameClaimDeps;
   #name: string;
   readonly #lease: OnDemandLease;
@@ -54,7 +55,7 @@ export class NameClaim {
 
   constructor(name: string, deps: NameClaimDeps) {
     this.id = String(deps.random.uint32());
-    this.#wanted = this.#name = name;
+    this.wanted = this.#name = name;
     this.#deps = deps;
     this.#lease = new OnDemandLease(TTL_MS / 1_000, deps);
   }
@@ -123,12 +124,12 @@ export class NameClaim {
   /** Switches to the first name with a suffix that is free, and returns its key. */
   async #chooseSuffix(): Promise<Holder> {
     const { api, clock } = this.#deps;
-    const prefix = `${this.#wanted}~`;
+    const prefix = `${this.wanted}~`;
     const { kvs } = await api.range(RangeRequest.fromPartial(withPrefix(ALIVE_PREFIX + prefix)));
     const holders = new Map(kvs.map(toEntry).map((entry) => [entry.key.slice(ALIVE_PREFIX.length), entry]));
     let number = 2;
     while (!this.isFree(holders.get(prefix + number))) number++;
-    if (this.#name === this.#wanted) this.#returnUntilMs = clock.monotonicMs() + RETURN_WINDOW_MS;
+    if (this.#name === this.wanted) this.#returnUntilMs = clock.monotonicMs() + RETURN_WINDOW_MS;
     this.#name = prefix + number;
     return holders.get(this.#name);
   }
@@ -136,7 +137,7 @@ export class NameClaim {
   async #returnIfFree(): Promise<void> {
     const { api, clock, log } = this.#deps;
     if (this.#returnUntilMs === undefined || this.#lease.id === undefined) return;
-    const host = this.#wanted;
+    const host = this.wanted;
     if (clock.monotonicMs() > this.#returnUntilMs) {
       this.#returnUntilMs = undefined;
       log.warn(

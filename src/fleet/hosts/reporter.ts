@@ -35,6 +35,9 @@ const POLL_MS = 1_000;
 const REFRESH_MS = 15_000;
 const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 10_000 };
 const CLOSE_TIMEOUT_MS = 2_000;
+/** How long a host that leaves waits for its services to stop, and then for the store, and how often it tries meanwhile. */
+const LEAVE_TIMEOUT_MS = 5_000;
+const LEAVE_POLL_MS = 100;
 
 /**
  * Keeps a host's records in the store equal to the status of its renderer, from its creation until `close`. An ordinary
@@ -112,13 +115,49 @@ export class HostReporter {
   async close(): Promise<void> {
     this.#closed.abort();
     this.changed();
-    const leave = async (): Promise<void> => {
+    const stop = async (): Promise<void> => {
       await this.#done;
       // A full store rejects the put, but not the revocation.
       await this.#mutex.run(() => this.#writer.markStopped()).catch(() => undefined);
       await this.#claim.release();
     };
-    await withTimeout(this.#deps.clock, CLOSE_TIMEOUT_MS, leave()).catch(() => undefined);
+    await withTimeout(this.#deps.clock, CLOSE_TIMEOUT_MS, stop()).catch(() => undefined);
+  }
+
+  /**
+   * For a host that won't come back, after `close`: deletes its records once its services are seen to have stopped. If
+   * they aren't, the records stay, because a load balancer may still send requests to a server that is being drained.
+   * Logs the outcome, and resolves with whether the host has left.
+   */
+  async leave(whyServicesMayRun: () => Promise<string | undefined>): Promise<boolean> {
+    const problem =
+      (await this.#retry(whyServicesMayRun)) ?? (await this.#retry(() => this.#deleteRecords()));
+    const message =
+      problem === undefined
+        ? 'this host has left: its services have stopped, and it has no records in the store'
+        : `this host's records stay in the store, so drains still wait for it: ${problem}`;
+    this.#deps.log.info({ host: this.name }, message);
+    return problem === undefined;
+  }
+
+  /** Repeats a step until it resolves with undefined instead of a problem, or the time is up. Returns the last problem. */
+  async #retry(step: () => Promise<string | undefined>): Promise<string | undefined> {
+    const { clock } = this.#deps;
+    const deadlineMs = clock.monotonicMs() + LEAVE_TIMEOUT_MS;
+    for (;;) {
+      const attempt = step()
+        .catch(messageOf)
+        .then((problem) => ({ problem }));
+      const { problem } = (await withTimeout(clock, LEAVE_TIMEOUT_MS, attempt)) ?? { problem: 'timed out' };
+      if (problem === undefined || clock.monotonicMs() >= deadlineMs) return problem;
+      await sleep(clock, LEAVE_POLL_MS);
+    }
+  }
+
+  async #deleteRecords(): Promise<string | undefined> {
+    // The store may have been unreachable for `close`.
+    await this.#claim.release().catch(() => undefined);
+    return (await this.#writer.deleteAll()) ? undefined : `another process has reported as ${this.name}`;
   }
 
   async #run(): Promise<void> {

@@ -3,19 +3,30 @@ import { codeOf } from '../../lib/index.js';
 import { bytesOf } from '../../lib/text/index.js';
 import { Compare, Compare_CompareTarget, type RequestOp } from '../../proto/generated/etcd_rpc.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
-import type { FleetApi } from '../api.js';
-import { ALIVE_PREFIX, DETAILS_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX, RESOURCES_PREFIX } from '../keys.js';
+import { type FleetApi, singleKey } from '../api.js';
+import {
+  ALIVE_PREFIX,
+  DETAILS_PREFIX,
+  HOSTS_PREFIX,
+  hostKeys,
+  MEMBERS_PREFIX,
+  RESOURCES_PREFIX,
+} from '../keys.js';
 import { OnDemandLease } from '../leases/lease.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
+import { hasLease, notPutAfter } from '../records/compares.js';
+import { readKey } from '../records/single-key.js';
 import { detailsFingerprint, NO_DETAILS } from './details.js';
+import type { Host } from './list.js';
 import type { NameClaim } from './name-claim.js';
+import { readFleet } from './read.js';
 import type { HostReport } from './report.js';
 import type { HostSummary } from './summary.js';
 
 export interface RecordWriterDeps {
   readonly api: FleetApi;
   readonly leases: ProcessLeases;
-  readonly claim: Pick<NameClaim, 'id' | 'name'>;
+  readonly claim: Pick<NameClaim, 'id' | 'name' | 'wanted'>;
   readonly ttlMs: number;
 }
 
@@ -64,10 +75,15 @@ export class RecordWriter {
       const value = encodeShared(summary[kind], report[kind]);
       operations.push(summary[kind] === '' ? remove(prefix + name) : put(prefix + name, value, lease));
     }
-    if (source.member !== undefined && summary.files > 0 && !written?.summary.files)
+    const { former, unclaimed } = await this.#findFormerNames(
+      written === undefined ? source.member : undefined,
+    );
+    operations.push(...former.flatMap((host) => hostKeys(host.name).map(remove)));
+    const hasManagedFiles = summary.files > 0 || former.some(({ isRequired }) => isRequired);
+    if (source.member !== undefined && hasManagedFiles && !written?.summary.files)
       operations.push(put(MEMBERS_PREFIX + name, source.member, 0n));
     const compares =
-      written === undefined ? [] : [modifiedAt(bytesOf(HOSTS_PREFIX + name), written.modRevision)];
+      written === undefined ? unclaimed : [modifiedAt(bytesOf(HOSTS_PREFIX + name), written.modRevision)];
     const modRevision = await this.#commit(name, compares, operations);
     this.#written = modRevision === undefined ? undefined : { name, summary, modRevision };
     return modRevision !== undefined;
@@ -90,6 +106,42 @@ export class RecordWriter {
     const { name, summary } = this.#written;
     const stop = put(HOSTS_PREFIX + name, encode({ ...summary, stopped: true }), await this.#lease.acquire());
     await this.#commit(name, [], [stop, remove(ALIVE_PREFIX + name)]);
+  }
+
+  /**
+   * Deletes all records in one transaction. Call it after the host has released its `alive` key. The name is still the
+   * host's if nobody else has claimed it or reported under it. Returns whether the name has no records now.
+   */
+  async deleteAll(): Promise<boolean> {
+    const { api, claim } = this.#deps;
+    const summaryKey = HOSTS_PREFIX + claim.name;
+    const compare = [
+      modifiedAt(bytesOf(ALIVE_PREFIX + claim.name), 0),
+      hasLease(singleKey(summaryKey), this.#lease.id ?? 0n),
+    ];
+    const { succeeded } = await api.txn({ compare, success: hostKeys(claim.name).map(remove), failure: [] });
+    // An earlier attempt may have succeeded without a response.
+    if (!succeeded && (await readKey(api, summaryKey)) !== undefined) return false;
+    // Each pod would otherwise leave a lease behind for an hour.
+    await this.#lease.revoke().catch(() => undefined);
+    return true;
+  }
+
+  /**
+   * The hosts that are this member under a former name, which drains would wait for, and the comparisons that fail if
+   * another host takes such a name. The configured name is never a former one, since `NAME~2` may return to it.
+   */
+  async #findFormerNames(member: string | undefined): Promise<{ former: Host[]; unclaimed: Compare[] }> {
+    if (member === undefined) return { former: [], unclaimed: [] };
+    const { api, claim } = this.#deps;
+    const { hosts, revision } = await readFleet(api);
+    const former = hosts.filter(
+      (host) => host.member === member && ![claim.name, claim.wanted].includes(host.name),
+    );
+    return {
+      former,
+      unclaimed: former.map(({ name }) => notPutAfter(singleKey(ALIVE_PREFIX + name), revision)),
+    };
   }
 
   /** Returns the revision, or undefined if a comparison has failed or the lease is gone. */

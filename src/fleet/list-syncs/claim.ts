@@ -6,7 +6,7 @@ import { type FleetApi, singleKey, withPrefix } from '../api.js';
 import { LIST_SYNCS_PREFIX, listSyncKey } from '../keys.js';
 import { OnDemandLease } from '../leases/lease.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
-import { hasLease, notPutAfter } from '../queue/txn.js';
+import { hasLease, notPutAfter } from '../records/compares.js';
 import { readKey } from '../records/single-key.js';
 
 /** A list sync on another host takes over this long after the holder has died. */

@@ -4,10 +4,10 @@ import type { KeyValue } from '../../proto/generated/etcd_kv.js';
 import { RangeRequest, type ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { deleteOp, putOp, rangeOp } from '../../proto/index.js';
 import { type ByteRange, singleKey, toEntry } from '../api.js';
+import { hasLease, notPutAfter } from '../records/compares.js';
 import { IgnoredRecord, NO_LEASE_REASON } from '../records/parse.js';
 import { aheadOf, slotKey, slotsOf, waitingKey } from './keys.js';
 import type { Session, SessionDeps, SessionLease } from './session.js';
-import { hasLease, notPutAfter } from './txn.js';
 
 export interface QueueDeps extends SessionDeps {
   readonly session: Session;

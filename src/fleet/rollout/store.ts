@@ -7,7 +7,7 @@ import { ALIVE_PREFIX } from '../keys.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { slotsOf, waitingOf } from '../queue/keys.js';
 import type { QueueDeps, Slot } from '../queue/queue.js';
-import { hasLease, notPutAfter } from '../queue/txn.js';
+import { hasLease, notPutAfter } from '../records/compares.js';
 import { IgnoredRecord } from '../records/parse.js';
 import {
   blankRecord,

@@ -27,16 +27,28 @@ import { readyStatus } from './systemd.js';
 
 /**
  * Connects a renderer to the server, the coordination with other hosts, the supervised command, systemd and the
- * terminal, without starting it. The renderer is registered last, so it is closed first: a reload command that is still
- * running may need all the others.
+ * terminal, without starting it. The renderer's shutdown is registered last, so it comes first: a reload command that is
+ * still running may need all the others.
  */
 export async function createRenderer(server: DaemonServer, context: DaemonContext): Promise<RendererClient> {
   const { config, flags, clock, log, lifecycle, isInteractive, progress, unit } = context;
   const { member } = server;
   const { exec } = config;
   const supervised = exec && (await createSupervisor(exec, () => renderer.endOfReloads(), context));
-  const { store, slots, hooks, reports, requests, staleLists } = createFleetComponents(
+  const source = storeOf(sourceSpec(server.rendererFlags));
+  const store = lifecycle.add(new FleetStore({ member: server.keys, source, clock, log }));
+  lifecycle.add({ close: () => renderer.close() });
+  lifecycle.add({
+    // By then, the host is listed as stopped, so no wait lasts as long as the services take to end.
+    async close() {
+      if (!flags.ephemeral || reports === undefined) return;
+      await supervised?.stop();
+      await reports.leave(() => renderer.whyServicesMayRun());
+    },
+  });
+  const { slots, hooks, reports, requests, staleLists } = createFleetComponents(
     server,
+    store,
     {
       status: () => renderer.status(),
       briefStatus: () => renderer.briefStatus(),
@@ -60,18 +72,17 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
   // A proxy can read from a cluster with authentication only if it logs in.
   const isAuthEnabled = () => member?.authRules.isEnabled ?? flags.username !== '';
   const warnIfOpen = localAccessWarningListener(flags, { uid: process.geteuid?.(), isAuthEnabled, log });
-  const storeType = storeOf(sourceSpec(server.rendererFlags)).type;
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
     feed: server.feed,
     clusterClient: () => store.client(),
     storePosition: async () => {
-      if (storeType === 'etcdv3') return await clusterPosition(store.client(), clock);
-      return storeType === 'embedded' && member !== undefined ? memberPosition(member) : undefined;
+      if (source.type === 'etcdv3') return await clusterPosition(store.client(), clock);
+      return source.type === 'embedded' && member !== undefined ? memberPosition(member) : undefined;
     },
     newestRevision: async () =>
-      storeType === 'etcdv3'
+      source.type === 'etcdv3'
         ? await newestClusterRevision(await store.client())
         : await server.feed?.newest(),
     servesClients: servesKeys(flags),
@@ -119,7 +130,8 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
   lifecycle.onReload(() => {
     renderer.reload().catch((error) => log.error({}, `SIGHUP: ${messageOf(error)}`));
   });
-  return lifecycle.add(renderer);
+  lifecycle.add({ close: () => renderer.shutdown() });
+  return renderer;
 }
 
 function missingVariablesError(): ConfetdError {
@@ -132,14 +144,12 @@ function missingVariablesError(): ConfetdError {
 /** Creates the components that coordinate with other hosts: rollouts, hooks, reports, requests and list syncs. */
 function createFleetComponents(
   server: DaemonServer,
+  store: FleetStore,
   render: Pick<RendererClient, 'status' | 'briefStatus' | 'wait' | keyof Controls | 'verdict' | 'drainState'>,
   { flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;
   const name = fleetHostName(flags.name);
-  const store = lifecycle.add(
-    new FleetStore({ member, source: storeOf(sourceSpec(server.rendererFlags)), clock, log }),
-  );
   const slots: FleetSlots = lifecycle.add(
     new FleetSlots({ name: () => reports?.name ?? name, store, clock, log }),
   );
@@ -180,7 +190,7 @@ function createFleetComponents(
       onChange: () => reports?.changed(),
     }),
   );
-  return { store, slots, hooks, reports, requests, staleLists };
+  return { slots, hooks, reports, requests, staleLists };
 }
 
 /** Tells systemd and the terminal that every file has been rendered, or has failed, once. */

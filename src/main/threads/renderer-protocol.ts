@@ -55,6 +55,8 @@ export interface RendererMethods
   endOfReloads(): Promise<void>;
   /** Whether this host's load balancers are done with some servers. */
   drainState(query: DrainQuery): Promise<HostDrainState>;
+  /** Undefined if all services of this host have stopped. The only method that may be called after `shutdown`. */
+  whyServicesMayRun(): Promise<string | undefined>;
   /** For a hook of any host that waits for this host's files. */
   verdict: HookFiles['verdict'];
   reload: RendererSession['reload'];

@@ -1,5 +1,6 @@
 import { formatServerAddress, type ServerAddress } from '../../lib/index.js';
 import { cleanKey } from '../backends/index.js';
+import type { Configuration } from '../confdir/index.js';
 import { type FileSet, type ManagedFile, reloaderOf } from '../desired/index.js';
 import type { ReloadGroup } from '../reconcile/index.js';
 import type {
@@ -151,4 +152,29 @@ export function combine(states: readonly DrainState[]): DrainState {
     reason,
     ...(counts.length > 0 && { connections: counts.reduce((sum, count) => sum + count) }),
   };
+}
+
+/**
+ * Looks once whether all services of a configuration have stopped, so that no drain needs this host any more. Resolves with
+ * undefined if so, and otherwise says what still runs, or why confetd can't tell.
+ */
+export async function whyServicesMayRun(
+  { resources, problems, isEmpty, files: lastInEffect = [] }: Configuration,
+  { files, services }: Pick<DrainDeps, 'files' | 'services'>,
+): Promise<string | undefined> {
+  if (problems.some(({ severity }) => severity === 'error'))
+    return "conf.d has an error, so confetd doesn't know all services";
+  if (isEmpty && lastInEffect.length > 0) return "conf.d is empty, so confetd doesn't know the services";
+  const opaque = resources.find(({ service, reloadCmd }) => service === undefined && reloadCmd !== undefined);
+  if (opaque !== undefined)
+    return `the reload_cmd in ${opaque.position.file} doesn't show whether its service runs: use service instead`;
+  // The resources include each `for_each` without items, whose service may still have the old ones.
+  const specs = new Map(resources.flatMap(({ service }) => (service ? [[service.id, service]] : [])));
+  for (const [id, spec] of specs) {
+    const dests = [...files].filter(({ resource }) => resource.service?.id === id).map(({ dest }) => dest);
+    const { process } = services(spec);
+    const reason = process === undefined ? `${spec.name} may be running` : await process.whyNotStopped(dests);
+    if (reason !== undefined) return reason;
+  }
+  return undefined;
 }

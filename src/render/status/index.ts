@@ -8,7 +8,7 @@
 
 export { changeWarnings } from './change-warnings.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.js';
-export { type DrainQuery, type HostDrainState, observeDrain } from './drain.js';
+export { type DrainQuery, type HostDrainState, observeDrain, whyServicesMayRun } from './drain.js';
 export { encodeReason } from './encode.js';
 export { hookEvent, withHookOutcomes, withHooks } from './hooks.js';
 export { Progress } from './progress.js';

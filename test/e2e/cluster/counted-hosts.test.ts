@@ -1,10 +1,10 @@
 // Which members of a cluster `--wait` waits for, and what `status` says of them.
 
 import { mkdir, readdir } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
-import { directoryWith, eventually } from '../../support/daemon.js';
+import { Daemon, directoryWith, eventually, spawnConfetd } from '../../support/daemon.js';
 
 function confdir(): string {
   const dest = `${directoryWith({})}/web.conf`;
@@ -13,6 +13,30 @@ function confdir(): string {
     'templates/web.tmpl': '{{getv "/web" "none"}}\n',
   });
 }
+
+test('a renamed member leaves no stopped host behind', { timeout: CLUSTER_TEST_TIMEOUT_MS }, async () => {
+  const args = ['--confdir', confdir(), '--name=b'];
+  const member = await Daemon.start({ args });
+  const flags = [
+    '--backend=etcdv3',
+    `--node=${member.url}`,
+    '--watch',
+    '--name=other',
+    '--confdir',
+    confdir(),
+  ];
+  const other = spawnConfetd(flags);
+  onTestFinished(async () => {
+    await Promise.all([other.end('SIGKILL'), member.stop()]);
+  });
+  const records = async () => (await member.confetctl('get', '--prefix', '--keys-only', '/_confetd/')).stdout;
+  await eventually(async () => expect(await records()).toContain('members/b'));
+  await member.stop();
+  args.splice(-1, 1, '--name=lb2');
+  await member.restart();
+  await eventually(async () => expect(await records()).toContain('members/lb2'));
+  expect(await records()).not.toMatch(/\/b$/m);
+});
 
 describe('two members that report, one that does not, and one without files', {
   timeout: CLUSTER_TEST_TIMEOUT_MS,

@@ -32,12 +32,28 @@ export class WaitCheck {
     this.#answers.set(requestRevision, byHost.set(host, [...(byHost.get(host) ?? []), content]));
   }
 
+  /** Called when a host has deleted its records. */
+  left(host: string, serviceRuns: boolean): void {
+    if (serviceRuns)
+      this.#violations.add('a host leaves only after its service has stopped', `${host} has left`);
+  }
+
   /**
-   * Called with the replies to a wait for a revision. `reporting` are the hosts whose confetd has held its name throughout.
-   * Returns whether the wait has succeeded.
+   * Called with the replies to a wait for a revision. `reporting` are the hosts whose confetd has held its name throughout,
+   * and `gone` those that had left before, and haven't been replaced. Returns whether the wait has succeeded.
    */
-  ended(revision: number, replies: Replies<'wait'>, reporting: readonly string[]): boolean {
-    const { answered, silent, outage } = replies;
+  ended(
+    revision: number,
+    replies: Replies<'wait'>,
+    reporting: readonly string[],
+    gone: readonly string[],
+  ): boolean {
+    const { answered, silent, uncounted, outage } = replies;
+    for (const { name } of [...answered, ...silent, ...uncounted].filter((host) => gone.includes(host.name)))
+      this.#violations.add(
+        'no wait names a host that has left',
+        `the wait for revision ${revision} names ${name}`,
+      );
     const confirmed = answered.filter(({ answer }) => answer.state === 'up_to_date');
     // This holds for each answer, also if the wait fails because of another host.
     for (const { name } of confirmed) {

@@ -24,6 +24,9 @@ const FAULT_MS = 3_000;
 const FAULT_WITH_WAITS_MS = 10_000;
 /** With waits, one host joins within this time. */
 const JOIN_MS = 60_000;
+/** With waits, this share of the faults is a host that leaves. Its service may stop later than it waits for. */
+const LEAVE_PROBABILITY = 0.25;
+const MAX_SERVICE_STOP_MS = 15_000;
 /** Longer than the lease of a rollout slot. */
 const MAX_OUTAGE_MS = 30_000;
 /** About the number of file and service operations in one change. */
@@ -140,6 +143,10 @@ export class Fleet {
   #injectFault(host: RenderingHost): void {
     const prng = this.#prng;
     const outageMs = prng.float() ** 2 * MAX_OUTAGE_MS;
+    if (this.#waitCheck !== undefined && prng.chance(LEAVE_PROBABILITY)) {
+      host.leave(prng.float() ** 2 * MAX_SERVICE_STOP_MS);
+      return;
+    }
     switch (prng.below(12)) {
       case 0:
         host.kill();

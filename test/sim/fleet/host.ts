@@ -77,6 +77,7 @@ export class RenderingHost {
   /** The last content that the service has accepted. */
   #loaded: string | undefined;
   #isRetired = false;
+  #leftAs: string | undefined;
 
   constructor(world: World, check: RolloutCheck, options: HostOptions) {
     this.#world = world;
@@ -113,6 +114,15 @@ export class RenderingHost {
     return this.#incarnation?.presence?.reporter;
   }
 
+  get starts(): number {
+    return this.#incarnations;
+  }
+
+  /** The name under which the host has left, until its replacement starts. */
+  get leftAs(): string | undefined {
+    return this.#leftAs;
+  }
+
   /** Whether the service runs with the file in place. */
   get isHealthy(): boolean {
     return this.#service.running?.web === this.file;
@@ -125,6 +135,7 @@ export class RenderingHost {
     const api = new ClusterApi(this.#world, process, this.#prng);
     const { clock } = this.#world;
     this.#incarnations++;
+    this.#leftAs = undefined;
     this.#service.on(this.#files);
     this.#service.during = () => sleep(process, this.#randomDelayMs);
     this.#check.started(this.label, this.file);
@@ -344,8 +355,29 @@ export class RenderingHost {
     this.#loaded = this.#service.running?.web;
   }
 
-  /** Simulates SIGTERM. */
-  stop(): void {
+  /**
+   * Stops the host as with --ephemeral. Its service stops after `serviceMs`, which may be too late. If the host leaves, a
+   * new machine of the same name replaces it.
+   */
+  leave(serviceMs: number): void {
+    const incarnation = this.#incarnation;
+    const { waitCheck } = this.#options;
+    if (incarnation?.presence === undefined || waitCheck === undefined) return;
+    const { renderer, process, presence } = incarnation;
+    process.schedule(serviceMs, () => this.stopService());
+    this.stop(async () => {
+      if (await presence.reporter.leave(() => renderer.renderer.whyServicesMayRun())) {
+        waitCheck.left(presence.reporter.name, this.#service.status !== 'is stopped');
+        this.#leftAs = presence.reporter.name;
+        this.rebuild();
+      }
+      this.#service.status = 'runs';
+      this.#restartWith(this.#files);
+    });
+  }
+
+  /** Simulates SIGTERM. `lastStep` runs when the host has stopped reporting. */
+  stop(lastStep?: () => Promise<void>): void {
     const incarnation = this.#incarnation;
     if (incarnation === undefined) return;
     this.#trace('receives SIGTERM');
@@ -356,6 +388,7 @@ export class RenderingHost {
       await incarnation.presence?.reporter.close();
       await incarnation.slots.close();
       await incarnation.session.close();
+      await lastStep?.();
       if (this.#incarnation === incarnation) this.kill();
     };
     incarnation.process.enter(() => void shutDown());

@@ -19,6 +19,8 @@ export async function waitForHosts(
   const deps = { api: new ClusterApi(world, clock, random), clock, random };
   const request = { hosts: '', revision, change: { keys: [...keys], since: revision } };
   const before = hosts.map(({ reporter }) => (reporter?.reportedAs ? reporter : undefined));
+  const goneBefore = hosts.map(({ leftAs }) => leftAs);
+  const startsBefore = hosts.map(({ starts }) => starts);
   const replies = await askHosts('wait', request, { timeoutMs: TIMEOUT_MS, members: [] }, deps).catch(
     (error: unknown) =>
       world.trace.add('ops', `the wait for revision ${revision} fails: ${messageOf(error)}`),
@@ -28,7 +30,8 @@ export async function waitForHosts(
   const reporting = hosts.flatMap(
     ({ reporter }, at) => (reporter === before[at] && reporter?.reportedAs) || [],
   );
-  const isSuccess = check.ended(revision, replies, reporting);
+  const gone = hosts.flatMap(({ starts }, at) => (starts === startsBefore[at] && goneBefore[at]) || []);
+  const isSuccess = check.ended(revision, replies, reporting, gone);
   const states = [
     ...replies.answered.map(({ name, answer }) => `${name} ${answer.state}`),
     ...replies.silent.map(({ name, presence }) => `${name} silent and ${presence}`),

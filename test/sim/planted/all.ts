@@ -20,7 +20,7 @@ import {
 } from './raft.js';
 import { RENDERER_BUGS } from './renderer.js';
 import { exemptNewHosts, hideRolloutFailure, releaseSlotEarly, renderStaleKeys } from './rollouts.js';
-import { answerWithoutWaiting } from './waits.js';
+import { answerWithoutWaiting, leaveWithoutLooking } from './waits.js';
 import { progressBeforeStart, progressOvertakesEvents } from './watches.js';
 
 /** Bugs that lose data or reloads, or that change too many hosts. The simulator must find each of them. */
@@ -48,6 +48,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   renderStaleKeys,
   hideRolloutFailure,
   answerWithoutWaiting,
+  leaveWithoutLooking,
   exemptNewHosts,
   ...RENDERER_BUGS,
   ...HOOK_BUGS,

@@ -10,3 +10,11 @@ export const answerWithoutWaiting: PlantedBug = {
   seeds: 3,
   plant: () => wrap(Renderer.prototype, 'wait', () => async () => RenderWaitResponse.fromPartial({})),
 };
+
+/** A host with --ephemeral takes its services for stopped, because it is stopping itself. */
+export const leaveWithoutLooking: PlantedBug = {
+  name: 'leave beside a running service',
+  profile: 'waits',
+  seeds: 3,
+  plant: () => wrap(Renderer.prototype, 'whyServicesMayRun', () => async () => undefined),
+};

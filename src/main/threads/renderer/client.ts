@@ -35,6 +35,7 @@ import { RendererConnection, type RendererConnectionOptions } from './connection
 const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** A renderer that has run for this long resets the backoff. */
 const STABLE_AFTER_MS = 60_000;
+const SHUT_DOWN = 'it was shut down';
 const MAX_LOGGED_KEYS = 20;
 const MAX_LOGGED_KEY_LENGTH = 256;
 /** How often proposed keys are checked while other files are being rolled back, and how long such a rollback is awaited. */
@@ -231,15 +232,31 @@ export class RendererClient implements RenderControl {
     );
   }
 
-  async close(): Promise<void> {
+  /** Stops rendering, after the running reloads and hooks. The thread stays for {@link whyServicesMayRun}, until `close`. */
+  async shutdown(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#restartTimer?.cancel();
     await Promise.all([this.#previews.close(), this.#checks.close()]);
+    if (this.#downReason !== undefined) return;
     try {
-      if (this.#downReason === undefined)
-        await this.#connection?.shutdown(this.#options.flags['shutdown-timeout']);
+      await this.#connection?.call('shutdown', this.#options.flags['shutdown-timeout']);
     } finally {
+      this.#downReason ??= SHUT_DOWN;
+    }
+  }
+
+  /** Looks once whether this host's services have stopped. Resolves with undefined if so. Never rejects. */
+  async whyServicesMayRun(): Promise<string | undefined> {
+    if (this.#connection === undefined) return 'the renderer has never started';
+    return await this.#connection.call('whyServicesMayRun').catch(messageOf);
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.shutdown();
+    } finally {
+      this.#connection?.close(SHUT_DOWN);
       await this.#worker?.terminate();
     }
   }

@@ -83,11 +83,6 @@ export class RendererConnection {
     slots?.onAvailable((rollout) => this.#rpc.notify('slotAvailable', rollout));
   }
 
-  async shutdown(reloadTimeoutMs: number): Promise<void> {
-    await this.call('shutdown', reloadTimeoutMs);
-    this.close('it was shut down');
-  }
-
   /** Rejects all pending and future calls with `unavailable`. */
   close(reason: string): void {
     this.#rpc.close(new ConfetdError('unavailable', `confetd: the renderer has stopped: ${reason}`));

@@ -52,6 +52,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     retry: async (...args) => (await session()).retry(...args),
     shutdown: async (...args) => (await session()).shutdown(...args),
     drainState: async (query) => (await session()).renderer.drainState(query),
+    whyServicesMayRun: async () => (await session()).renderer.whyServicesMayRun(),
     verdict: async (...args) => (await session()).renderer.forHooks.verdict(...args),
     provenance: async (dests) => await (await session()).renderer.provenance(dests),
     origins: async () => (await session()).renderer.origins(),

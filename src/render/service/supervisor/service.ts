@@ -84,6 +84,12 @@ export class SupervisedService implements Service, ProcessMonitor {
     return (await this.#deps.program.state()).is === 'running';
   }
 
+  async whyNotStopped(): Promise<string | undefined> {
+    return (await this.#deps.program.state()).is === 'stopped'
+      ? undefined
+      : `${this.#spec.name} may be running`;
+  }
+
   async prepare(_files: readonly FileChange[], probes = defaultProbes(this.#spec)): Promise<Preparation> {
     const { os, program } = this.#deps;
     const { is } = await program.state();

@@ -49,6 +49,7 @@ export class ServiceCheck {
       prepare: (...args) => call('prepare', () => service.prepare(...args)),
       process: monitor && {
         runsSupervised: async () => false,
+        whyNotStopped: (...args) => call('whyNotStopped', () => monitor.whyNotStopped(...args)),
         recheck: (...args) => call('recheck', () => monitor.recheck(...args)),
       },
       configuration: configuration && {

@@ -28,11 +28,12 @@ interface HostOptions {
   readonly ttlMs?: number;
   /** Hosts on one machine see that an earlier process has exited. */
   readonly machine?: number;
+  readonly memberId?: bigint;
   readonly status?: DeepPartial<RenderStatusResponse>;
   readonly api?: (api: FleetApi) => Partial<FleetApi>;
 }
 
-function start(name: string, { ttlMs = 3_600_000, machine, status, api }: HostOptions = {}) {
+function start(name: string, { ttlMs = 3_600_000, machine, memberId, status, api }: HostOptions = {}) {
   const connection = store.connect();
   const pid = ++machines;
   const warnings: string[] = [];
@@ -46,7 +47,7 @@ function start(name: string, { ttlMs = 3_600_000, machine, status, api }: HostOp
     isDown: false,
   };
   const reporter = new HostReporter(
-    { name, version: '1.2.3', ttlMs },
+    { name, version: '1.2.3', ttlMs, memberId },
     {
       api: { ...connection.api, ...api?.(connection.api) },
       async status() {
@@ -377,6 +378,81 @@ describe('hosts come and go', () => {
       presence: ['web running', 'web~2 running'],
       summary: { state: 'up_to_date' },
     });
+  });
+});
+
+describe('a host that leaves', () => {
+  async function stopped(name = 'pod', options?: HostOptions) {
+    const host = start(name, { status: { resources: [{ dest: '/a', status: failed() }] }, ...options });
+    await advance(3_000);
+    await store.clock.until(host.reporter.close());
+    const leave = (look: () => Promise<string | undefined> = async () => undefined) =>
+      store.clock.until(host.reporter.leave(look));
+    return { ...host, leave };
+  }
+
+  test('deletes all its records in one revision, once its services have stopped', async () => {
+    const { leave } = await stopped();
+    const before = await records();
+    expect(before.keys).toEqual(['details/pod', 'hosts/pod', 'resources/pod']);
+    const untilMs = store.clock.monotonicMs() + 3_000;
+    expect(await leave(async () => (store.clock.monotonicMs() < untilMs ? 'it runs' : undefined))).toBe(true);
+    expect(await records()).toMatchObject({ keys: [], revision: before.revision + 1 });
+  });
+
+  test.each<[string, () => Promise<string>]>([
+    ['a service keeps running', async () => 'it runs'],
+    ['the look fails', () => Promise.reject(new Error('no /proc'))],
+    ['the look hangs', () => new Promise(() => {})],
+  ])('stays a stopped host if %s', async (_what, look) => {
+    expect(await (await stopped()).leave(look)).toBe(false);
+    expect((await records()).presence).toEqual(['pod stopped']);
+  });
+
+  test.each(['running', 'stopped'])('spares a %s host that has taken its name', async (presence) => {
+    const { leave } = await stopped();
+    const successor = start('pod');
+    await advance(7_000);
+    if (presence === 'stopped') await store.clock.until(successor.reporter.close());
+    expect(await leave()).toBe(false);
+    expect((await records()).presence).toEqual([`pod ${presence}`]);
+  });
+
+  test('waits for a store that was unreachable during its shutdown', async () => {
+    const host = start('pod');
+    await advance(3_000);
+    host.connection.cut();
+    await store.clock.until(host.reporter.close());
+    store.clock.schedule(1_000, () => host.connection.restore());
+    expect(await store.clock.until(host.reporter.leave(async () => undefined))).toBe(true);
+    expect((await records()).keys).toEqual([]);
+  });
+});
+
+describe('a member that is renamed', () => {
+  test.each(['stopped', 'killed'])('takes over from its former name, if it was %s', async (end) => {
+    const before = start('b', { memberId: 0xbn });
+    const other = start('c', { memberId: 0xcn });
+    await advance(3_000);
+    await store.clock.until(other.reporter.close());
+    if (end === 'stopped') await store.clock.until(before.reporter.close());
+    else before.connection.cut();
+    start('lb2', { memberId: 0xbn, status: { resources: [] } });
+    await advance(1_000);
+    const { presence, keys } = await records();
+    expect(presence).toEqual(['c stopped', 'lb2 running']);
+    expect(keys.filter((key) => /^members|\/b$/.test(key))).toEqual(['members/c', 'members/lb2']);
+  });
+
+  test('spares a host that has taken the former name', async () => {
+    const before = start('b', { memberId: 0xbn });
+    await advance(3_000);
+    await store.clock.until(before.reporter.close());
+    start('b');
+    await advance(7_000);
+    start('lb2', { memberId: 0xbn });
+    await advance(1_000);
+    expect((await records()).presence).toEqual(['b running', 'lb2 running']);
   });
 });
 

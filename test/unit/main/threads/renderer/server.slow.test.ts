@@ -93,6 +93,11 @@ async function declare(name: string, template: string, more = ''): Promise<void>
 
 const out = (name: string): Promise<string> => readFile(join(directory, `${name}.out`), 'utf8');
 
+async function shutDown(connection: RendererConnection, reloadTimeoutMs: number): Promise<void> {
+  await connection.call('shutdown', reloadTimeoutMs);
+  connection.close('it was shut down');
+}
+
 describe('a renderer behind a message port', () => {
   test('renders the member’s keys and their changes, checks and reloads, and reports the result', async () => {
     await declare(
@@ -130,7 +135,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
       },
     ]);
     expect(events.map(({ type }) => type)).toEqual(expect.arrayContaining(['written', 'reload', 'ready']));
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
     await expect(connection.call('status')).rejects.toThrow('the renderer has stopped');
   });
 
@@ -155,7 +160,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.install(4, { '/app/v': '7' });
     expect(await jumped).toMatchObject({ files: [{ revision: 7 }], timedOut: false });
     expect(await out('a')).toBe('7');
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
   });
 
   test('loads a changed configuration on reload, reports its errors, and keeps the last valid version', async () => {
@@ -177,12 +182,12 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     expect(configErrors).toEqual([]);
     expect(resources[0]?.status?.reason?.message).toContain('a.toml:1:');
     expect(setHooks.mock.calls.map(([hooks]) => hooks.length)).toEqual([0, 1]);
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
   });
 
   /** Starts from the state directory, as a new process would. */
   async function restarted(connection: RendererConnection): Promise<RendererConnection> {
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
     channel = new MessageChannel();
     const next = connect();
     await next.call('start', settings());
@@ -221,7 +226,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
       errors: [],
     });
     expect([await out('a'), await out('b')]).toEqual(['new 4', 'b2 3']);
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
   });
 
   test('keeps the last valid conf.d and templates while conf.d is empty, also across a restart', async () => {
@@ -242,7 +247,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     await connection.call('wait', store.revision, 10_000, {});
     expect(await out('a')).toBe('1');
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
   });
 
   test('continues with the last valid template of a for_each too, whose items are known only later', async () => {
@@ -264,7 +269,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
       expect.stringMatching(/w\.out: .*a\.hbs:1:/),
     ]);
     expect([await out('v'), await out('w')]).toEqual(['v 2', 'w 1']);
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
   });
 
   test('a wait for a key fails if a broken resource may read it, and warns otherwise', async () => {
@@ -295,14 +300,14 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/elsewhere'] })).errors).toEqual([
       expect.stringContaining('new.toml:1:'),
     ]);
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
   });
 
   test('saves the active configuration so that only its owner can read it', async () => {
     await declare('a', '{{getv "/app/v"}}');
     const connection = connect();
     await connection.call('start', settings());
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
     const { mode } = await stat(join(directory, 'state/configuration'));
     expect(mode & 0o777).toBe(0o600);
   });
@@ -323,7 +328,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await writeFile(join(directory, 'templates/a.hbs'), 'new {{getv "/app/v"}}');
     await rewritten;
     expect(await out('a')).toBe('new 1');
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
   });
 
   test('rejects a failed call with its code, and all pending calls when the connection closes', async () => {
@@ -347,6 +352,6 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     );
     summarizeWait(await connection.call('wait', 1, 10_000, {}));
     expect(await out('a')).toBe('from a file');
-    await connection.shutdown(1000);
+    await shutDown(connection, 1000);
   });
 });

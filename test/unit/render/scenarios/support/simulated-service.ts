@@ -172,6 +172,10 @@ export class SimulatedService implements Service, ProcessMonitor {
     return false;
   }
 
+  async whyNotStopped(): Promise<string | undefined> {
+    return this.status === 'is stopped' ? undefined : 'it is running';
+  }
+
   async recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, NotInEffect>> {
     return new Map(
       files.filter((file) => this.#isIgnored(file)).map(({ dest, notInEffect }) => [dest, notInEffect]),

@@ -1,0 +1,142 @@
+// Hosts with --ephemeral, beside real load balancers: when they take their records with them, and when they must not.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Child } from '../../support/child.js';
+import {
+  Daemon,
+  directoryWith,
+  eventually,
+  runConfetd,
+  spawnConfetd,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
+import { peer, peers } from '../../support/peers.js';
+import { Backend, Balancer } from './balancers.js';
+
+/** A store whose own host has no files, with one server. */
+async function startStore() {
+  const daemon = await Daemon.start({
+    args: ['--name=store', '--confdir', directoryWith({ 'conf.d/.keep': '' })],
+  });
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
+  const backend = await Backend.start();
+  await daemon.confetctl('put', '/web/a', JSON.stringify({ address: backend.address, off: false }));
+  const records = async () => (await daemon.confetctl('get', '--prefix', '--keys-only', '/_confetd/')).stdout;
+  async function startHost(directory: string, ...args: string[]): Promise<Child> {
+    const flags = ['--name=pod', '--confdir', directory, '--state-dir', join(directory, 'state'), ...args];
+    const host = spawnConfetd(['--backend=etcdv3', `--node=${daemon.url}`, '--watch', ...flags], {
+      cwd: directory,
+    });
+    onTestFinished(async () => {
+      await host.end('SIGKILL');
+    });
+    await eventually(async () => expect(await records()).toContain('hosts/pod'), { what: () => host.output });
+    return host;
+  }
+  /** A drain of a server that no load balancer has. */
+  const drain = (timeout: string) => daemon.confetctl('wait', '--drain=127.0.0.1:2', `--timeout=${timeout}`);
+  return { daemon, backend, records, startHost, drain };
+}
+
+async function startBalancer(name: Balancer['name'], ...flags: string[]) {
+  const store = await startStore();
+  const balancer = await Balancer.create(name);
+  const host = await store.startHost(balancer.directory, ...flags);
+  await waitForFile(join(balancer.directory, 'config'), () => true);
+  const service = await balancer.start();
+  expect(await store.daemon.confetctl('wait')).toMatchObject({ code: 0 });
+  return { ...store, balancer, host, service };
+}
+
+describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
+  test.each(['nginx', 'haproxy'] as const)('leaves if it stops after %s', async (name) => {
+    const { daemon, host, service, records } = await startBalancer(name, '--ephemeral');
+    await service.end('SIGTERM');
+    expect(await host.end('SIGTERM')).toMatchObject({ code: 0 });
+    expect(await records(), host.output).not.toContain('/pod');
+    for (const args of [['status'], ['put', '--wait', '/web/b', '{}']]) {
+      const { stdout, stderr } = await daemon.confetctl(...args);
+      expect(stdout + stderr).not.toContain('pod');
+    }
+  });
+
+  test('stays if only confetd stops, so that drains wait', async () => {
+    const { host, drain } = await startBalancer('nginx', '--ephemeral');
+    expect(await host.end('SIGTERM')).toMatchObject({ code: 0 });
+    expect(host.output).toContain('nginx is running as process');
+    expect(await drain('1s')).toMatchObject({ code: 1, stdout: expect.stringContaining('pod') });
+  });
+
+  test('stays while a worker outlives its master', async () => {
+    const { host, backend, balancer, records } = await startBalancer('nginx', '--ephemeral');
+    const master = Number(readFileSync(join(balancer.directory, 'pid'), 'utf8'));
+    const worker = Number(readFileSync(`/proc/${master}/task/${master}/children`, 'utf8'));
+    onTestFinished(() => void process.kill(worker, 'SIGKILL'));
+    await backend.hold(balancer);
+    process.kill(master, 'SIGKILL');
+    await host.end('SIGTERM');
+    expect(await records(), host.output).toContain('hosts/pod');
+  });
+
+  test('leaves after its supervised command has finished its last request, and delays no wait meanwhile', async () => {
+    const { daemon, backend, records, startHost } = await startStore();
+    const balancer = await Balancer.create('nginx');
+    const { directory } = balancer;
+    writeFiles(directory, { 'confetd.toml': '[exec]\nkill_signal = "SIGQUIT"\nkill_timeout = "100s"\n' });
+    const command = [`${peer('nginx')}`, '-c', join(directory, 'config'), '-g', 'daemon off;'];
+    const host = await startHost(
+      directory,
+      '--ephemeral',
+      `--config-file=${directory}/confetd.toml`,
+      '--',
+      ...command,
+    );
+    await eventually(() => balancer.get('/'), { what: () => host.output });
+    const { result } = await backend.hold(balancer);
+    const exit = host.end('SIGTERM');
+    await eventually(async () => expect((await daemon.confetctl('status')).stdout).toMatch(/stopped +pod/i));
+    expect(await daemon.confetctl('put', '--wait', '/other', 'x')).toMatchObject({ code: 0 });
+    backend.release();
+    expect([await result, (await exit).code]).toEqual(['done', 0]);
+    expect(await records(), host.output).not.toContain('/pod');
+  });
+
+  test('without the flag, it stays although its service has stopped', async () => {
+    const { host, service, drain } = await startBalancer('nginx');
+    await service.end('SIGTERM');
+    await host.end('SIGTERM');
+    expect(await drain('1s')).toMatchObject({ code: 1, stdout: expect.stringContaining('pod') });
+  });
+});
+
+test.each([
+  ['files that nothing reloads, and a hook', '[[hook]]\nkeys = ["/web"]\ncommand = "true"\n', undefined],
+  ['an error in conf.d', '[template]\nservice = "nginx"\nsrc =', 'conf.d has an error'],
+  [
+    'a reload_cmd',
+    '[template]\nsrc = "a.hbs"\ndest = "DIRECTORY/b"\nreload_cmd = "true"\n',
+    'the reload_cmd in',
+  ],
+])('a host with --ephemeral and %s', async (_what, second, reason) => {
+  const { startHost, records } = await startStore();
+  const directory = directoryWith({ 'templates/a.hbs': '{{getv "/web/a"}}' });
+  writeFiles(directory, {
+    'conf.d/a.toml': `[template]\nsrc = "a.hbs"\ndest = "${directory}/a"\n`,
+    'conf.d/b.toml': second.replace('DIRECTORY', directory),
+  });
+  const host = await startHost(directory, '--ephemeral');
+  await host.end('SIGTERM');
+  expect(host.output).toContain(reason ?? 'this host has left');
+  expect((await records()).includes('hosts/pod')).toBe(reason !== undefined);
+});
+
+test('a member refuses --ephemeral', async () => {
+  expect(await runConfetd(['--ephemeral'], { cwd: directoryWith({}) })).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('--ephemeral is not for a member'),
+  });
+});
