@@ -1,6 +1,7 @@
 import { compileGlob } from '../../lib/index.js';
 
 const MAX_PATTERN_LENGTH = 10_000;
+const MAX_READABLE_GLOBS = 10;
 
 /** The name that a host was given, without the suffix that it has while that name is taken: `web` for `web~2`. */
 export function withoutSuffix(host: string): string {
@@ -65,9 +66,29 @@ export function listedHosts(pattern: string, hosts: readonly string[]): readonly
   return hosts.filter((host) => isListed(host) || isListed(withoutSuffix(host)));
 }
 
-/** Narrows a pattern, so that it leaves out these hosts. */
-export function withoutHosts(pattern: string, hosts: readonly string[]): string {
-  return [pattern, ...hosts.map((host) => `!${patternFor([host])}`)].filter((part) => part !== '').join();
+/**
+ * Narrows the pattern of a wait, which selects `unwanted` and `others`, so that it selects only `others`. Undefined if
+ * there are none, or if the pattern would be too long.
+ *
+ * Leaving hosts out is better than listing the others, because the result then stays right while hosts come and go. So
+ * the others are listed only if that avoids a long pattern.
+ */
+export function withoutHosts(
+  pattern: string,
+  unwanted: readonly string[],
+  others: readonly string[],
+): string | undefined {
+  if (others.length === 0) return undefined;
+  const names = new Set(unwanted.map((host) => patternFor([host])));
+  const isNeeded = (glob: string) => !names.has(glob) || others.some(hostMatcher(withoutSuffix(glob)));
+  const narrow = (globs: readonly string[]): string[] => {
+    const remaining = unwanted.filter(hostMatcher(withoutSuffixes(globs.join())));
+    return [...globs, ...remaining.map((host) => `!${patternFor([host])}`)];
+  };
+  const excluding = narrow(globsOf(pattern).filter(isNeeded));
+  const isLong = excluding.length > Math.max(MAX_READABLE_GLOBS, others.length);
+  const result = (isLong ? narrow([patternFor(others)]) : excluding).join();
+  return result.length > MAX_PATTERN_LENGTH ? undefined : result;
 }
 
 /** Widens a pattern, so that a glob such as `web~2` selects all hosts that were given the name `web`. */

@@ -42,9 +42,17 @@ export interface Variant {
   readonly hosts: readonly string[];
 }
 
-/** Groups the hosts that aren't stopped by a field of their summaries. The most common value comes first. */
+/**
+ * Groups the hosts that aren't stopped by a field of their summaries. The most common value comes first. A host without
+ * files and hooks, such as a member that only holds the keys, has no configuration to compare.
+ */
 export function variantsOf(hosts: readonly Host[], field: 'version' | 'digest'): readonly Variant[] {
-  const known = hosts.filter(({ presence, summary }) => presence !== 'stopped' && summary?.[field]);
+  const known = hosts.filter(
+    ({ presence, summary }) =>
+      presence !== 'stopped' &&
+      summary?.[field] &&
+      (field === 'version' || summary.files + summary.hooks > 0),
+  );
   return [...groupBy(known, ({ summary }) => summary?.[field] ?? '')]
     .map(([value, same]) => ({ value, hosts: same.map(({ name }) => name) }))
     .sort((a, b) => b.hosts.length - a.hosts.length);

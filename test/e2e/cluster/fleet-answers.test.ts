@@ -10,7 +10,8 @@ import { Responder } from '../../../src/fleet/requests/responder.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/store/raft/prng.js';
-import { Daemon, runConfetctl } from '../../support/daemon.js';
+import { Daemon, eventually, runConfetctl } from '../../support/daemon.js';
+import { type FakeHost, fakeKeys } from '../../support/fleet-records.js';
 import { STORE_AT_REVISION } from '../../support/messages.js';
 
 type Answer = FleetAnswer<'wait'>;
@@ -33,7 +34,10 @@ afterAll(() => {
 });
 
 /** A host with undefined never answers. */
-async function startHosts(answers: Readonly<Record<string, Answer | undefined>>): Promise<void> {
+async function startHosts(
+  answers: Readonly<Record<string, Answer | undefined>>,
+  drains: Readonly<Record<string, FleetAnswer<'drain'>>> = {},
+): Promise<void> {
   for (const [name, answer] of Object.entries(answers)) {
     const leases = new ProcessLeases({ pid: 1, host: ++hostCount, isRunning: () => false }, 0);
     const lease = leases.next();
@@ -45,7 +49,7 @@ async function startHosts(answers: Readonly<Record<string, Answer | undefined>>)
         wait: async () => answer,
         files: async () => undefined,
         control: async () => undefined,
-        drain: async () => undefined,
+        drain: async () => drains[name],
       },
       deps,
     );
@@ -54,6 +58,14 @@ async function startHosts(answers: Readonly<Record<string, Answer | undefined>>)
       return client.leaseRevoke(lease);
     });
   }
+}
+
+/** Stores the records of hosts whose confetd doesn't run. */
+async function addAbsentHosts(hosts: readonly FakeHost[]): Promise<void> {
+  const { ID: lease } = await client.leaseGrant({ TTL: 600 });
+  stops.push(() => client.leaseRevoke(lease));
+  for (const [key, value] of hosts.flatMap((host) => [...fakeKeys(host)]))
+    if (value !== undefined) await client.put({ key: Buffer.from(key), value: Buffer.from(value), lease });
 }
 
 function found(
@@ -188,4 +200,58 @@ test('an offline host fails a wait, and the commands that leave it out or forget
   for (const line of commands)
     expect(await runConfetctl(line.replaceAll("'", '').split(' ')), line).toMatchObject({ code: 0 });
   expect(await put()).toMatchObject({ code: 0 });
+});
+
+test('a failed drain groups the hosts by their cause, and its commands work as printed', async () => {
+  await startHosts(
+    { lb: DONE, app: DONE },
+    { lb: { state: 'drained', applied: DONE }, app: { state: 'unconcerned', applied: DONE } },
+  );
+  await addAbsentHosts([
+    ...['pod1', 'pod2', 'pod3', 'pod4'].map((name) => ({ name, presence: 'stopped' as const })),
+    { name: 'm2', presence: 'stopped', summary: { member: 'abc' } },
+    { name: 'vm', presence: 'offline' },
+  ]);
+  const drain = (...flags: string[]) => daemon.confetctl('wait', '--drain=10.0.0.1:80', ...flags);
+  const { code, stdout, stderr } = await eventually(async () => {
+    const run = await drain('--timeout=1s');
+    expect(run.stderr).toContain('6 of 8 hosts');
+    return run;
+  });
+  expect([code, ...stdout.split('\n')]).toEqual([
+    1,
+    'app  has no load balancer',
+    'lb   drained',
+    'm2, pod1, pod2, pod3, pod4',
+    '    confetd is stopped, but the load balancer may still run',
+    'vm   confetd is offline, but the load balancer may still run',
+    '',
+  ]);
+  const error = stderr.slice(stderr.indexOf('Error:'));
+  expect(error.replaceAll(` --endpoints=${daemon.endpoint}`, '').split('\n')).toEqual([
+    "Error: 10.0.0.1:80 may still be in use: 6 of 8 hosts didn't drain it within 1s",
+    expect.stringMatching(/stopped member\. .* run: confetctl forget m2$/),
+    expect.stringMatching(/stopped hosts\. .* run: confetctl forget pod1 pod2 pod3 pod4$/),
+    expect.stringContaining('--ephemeral'),
+    expect.stringMatching(/offline host\. .* run: confetctl forget vm$/),
+    "To wait again, run: confetctl wait --drain=10.0.0.1:80 --hosts '!app'",
+    expect.stringMatching(/gets requests.* --hosts '!m2,!pod1,!pod2,!pod3,!pod4,!vm,!app'$/),
+    '',
+  ]);
+
+  // Neither a member nor a host that may only be cut off is a reason for the flag.
+  const narrow = (await drain('--hosts=m2,vm', '--timeout=1ms')).stderr;
+  expect(narrow).toContain('forget m2');
+  expect(narrow).not.toMatch(/--ephemeral|run instead/);
+
+  // The last command works at once. Waiting again works after the hosts have been forgotten.
+  const commands = [...error.matchAll(/: confetctl (.*)/g)].map(([, line = '']) => line);
+  for (const line of [...commands.slice(-1), ...commands])
+    expect(await runConfetctl(line.replaceAll("'", '').split(' ')), line).toMatchObject({ code: 0 });
+});
+
+test('hosts that fail a wait for the same reason share a line', async () => {
+  const failed: Answer = { state: 'failed', problems: [found('failed', '/a', 'exit 1')] };
+  await startHosts({ a: failed, b: DONE, c: failed, d: DONE });
+  expect((await put()).stdout).toBe('OK\na, c  failed: /a\nb     up to date\nd     up to date\n');
 });

@@ -133,7 +133,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a drain on a busy host', () => {
     await store.confetctl('put', '--wait', '/web/b', server(b.address));
     keepChanging(store.endpoint);
     register.signal('SIGTERM');
-    await register.printedOnStderr('haproxy: haproxy has 1 connection, nginx: nginx has 1 connection');
+    await register.printedOnStderr('haproxy: haproxy has 1 connection; nginx: nginx has 1 connection');
     await expectEnd(register, a);
   });
 });
@@ -198,7 +198,10 @@ describe.skipIf(!peers('nginx', 'haproxy'))('zero connections', () => {
 
     // The worker that had this idle server exits at the reload.
     await run('put', '--wait', '/web/successor', server(b.address.replace('127.0.0.1', '127.0.0.2')));
-    expect(await run('del', '--drain', '--strict', '/web/b')).toMatchObject({ exitCode: 0, stderr: '' });
+    expect(await run('del', '--drain', '--strict', '/web/b')).toMatchObject({
+      exitCode: 0,
+      stderr: expect.not.stringContaining('warning'),
+    });
   });
 
   test.each([

@@ -52,7 +52,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
     await store.confetctl('put', '--wait', '/web/b', server(b));
 
     const drain = new RunningCommand(['--endpoints', store.endpoint, 'del', '--drain', '/web/a']);
-    await drain.printedOnStderr('haproxy: haproxy has 1 connection, nginx: nginx has 1 connection');
+    await drain.printedOnStderr('haproxy: haproxy has 1 connection; nginx: nginx has 1 connection');
     // The key is gone, and with it the address.
     const repeated = await store.confetctl('del', '--drain', '/web/a');
     expect(repeated).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('--drain=HOST:PORT') });
@@ -78,7 +78,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
     const stopped = await store.confetctl(...resume, '--timeout=1s');
     expect(stopped).toMatchObject({
       exitCode: 1,
-      stdout: expect.stringMatching(/nginx +its confetd is (stopped|offline)/),
+      stdout: expect.stringMatching(/nginx +confetd is (stopped|offline)/),
     });
     expect(await store.confetctl(...resume, '--hosts=!nginx')).toMatchObject({ exitCode: 0 });
   });
@@ -220,8 +220,11 @@ test("what can't be drained or observed is a failure, and a warning for register
     'templates/web.tmpl': '{{range gets "/web/*"}}{{.Value}} {{end}}',
   });
   const daemon = await startDaemon(directory);
-  const fails = async (code: number, message: string, ...args: string[]) =>
-    expect(await daemon.confetctl(...args)).toMatchObject({ code, stderr: expect.stringContaining(message) });
+  const fails = async (code: number, message: string, ...args: string[]) => {
+    const run = await daemon.confetctl(...args);
+    const output = (run.stdout + run.stderr).replace(/\s+/g, ' ');
+    expect([run.code, output]).toEqual([code, expect.stringContaining(message)]);
+  };
   await daemon.confetctl('put', '/web/a', '127.0.0.1:1');
   await daemon.confetctl('put', '/web/b', 'blue');
 

@@ -1,4 +1,4 @@
-import { addressesInValue, byteText, goQuote } from '../../../lib/text/index.js';
+import { addressesInValue, byteText, goQuote, printableLine } from '../../../lib/text/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { isFailure, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
@@ -11,7 +11,7 @@ import { requestForChange } from '../wait/all-hosts.js';
 import type { ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.js';
 import { compareAddresses, limited, parseAddressList } from './addresses.js';
 import { requestDrain } from './request.js';
-import { awaitDrain, whyUndrained } from './wait.js';
+import { awaitDrain, nextSteps, whyUndrained } from './wait.js';
 
 export interface DrainSettings extends HostFlags {
   /** The value of `--drain=`; undefined if the addresses are those in the previous values. */
@@ -59,7 +59,10 @@ export async function prepareDrain(
       const problem = isInService ? undefined : whyUndrained(replies, timeoutMs);
       if (problem !== undefined)
         throw failure(
-          `${address} may still be in use: ${problem}\nTo wait again, run: ${waitCommand(invocation, { hosts, addresses: [address] })}`,
+          [
+            printableLine(`${address} may still be in use: ${problem}`),
+            ...nextSteps(invocation, request, replies),
+          ].join('\n'),
         );
       await invocation.deps.stderr(
         isInService

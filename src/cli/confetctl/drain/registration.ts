@@ -9,6 +9,7 @@ import type { HostFlags } from '../hosts/flags.js';
 import { NO_HOSTS } from '../hosts/reports.js';
 import { type KnownFleet, prepareRequest, selectHosts, whyUnmatched } from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
+import { absentHostsAdvice } from '../wait/again.js';
 import { requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
 import { whyUndrained } from './wait.js';
@@ -78,8 +79,9 @@ export async function drainRemoved(
     notDrained(messageOf(error)),
   );
   if (signal.aborted) return;
-  const result = problem === undefined ? 'drained' : `warning: ${problem}`;
-  await deps.stderr(`${printableLine(`${key}: ${result}`)}\n`);
+  const [warning, ...advice] = problem ?? [];
+  const result = warning === undefined ? 'drained' : `warning: ${warning}`;
+  for (const line of [result, ...advice]) await deps.stderr(`${printableLine(`${key}: ${line}`)}\n`);
   if (problem !== undefined && revision !== undefined && revision > 0)
     await Promise.all(globals.endpoints.map((endpoint) => waitUntilRendered(endpoint, revision)));
   const endMs = startMs + (problem === undefined ? minMs.drained : minMs.undrained);
@@ -100,16 +102,19 @@ export async function drainRemoved(
   }
 }
 
-function notDrained(reason: string): string {
-  return `not drained, so requests may fail: ${reason}`;
+/** A warning, and the lines that say what to do. */
+type Problem = readonly [string, ...string[]];
+
+function notDrained(reason: string, advice: readonly string[] = []): Problem {
+  return [`not drained, so requests may fail: ${reason}`, ...advice];
 }
 
-/** Resolves with a warning if the server may still be in use. */
+/** Resolves with a problem if the server may still be in use. */
 async function tryToDrain(
   invocation: Invocation,
   { key, revision, addresses, hosts, local, timeoutMs }: Removal,
   signal: AbortSignal,
-): Promise<string | undefined> {
+): Promise<Problem | undefined> {
   if (revision === undefined) return notDrained("the key couldn't be removed");
   const fleet = await prepare(invocation, { key, addresses, hosts, local });
   if (fleet.hosts.length === 0) return notDrained(NO_HOSTS);
@@ -117,5 +122,7 @@ async function tryToDrain(
   const request = { hosts: fleet.pattern, ...removal, addresses: [...addresses], stopsAnyway: true };
   const replies = await requestDrain(invocation, fleet, request, { timeoutMs, signal });
   const reason = whyUndrained(replies, timeoutMs) ?? whyUnmatched(fleet);
-  return reason === undefined ? whyUnverified(replies, request)[0] : notDrained(reason);
+  if (reason !== undefined) return notDrained(reason, absentHostsAdvice(invocation, replies));
+  const [unverified] = whyUnverified(replies, request);
+  return unverified === undefined ? undefined : [unverified];
 }

@@ -1,11 +1,13 @@
 // Asks the hosts to drain servers, and describes what they answer.
 
 import type { FleetAnswer, FleetRequest, Host, Replies } from '../../../fleet/index.js';
+import { groupBy } from '../../../lib/index.js';
 import type { Timer } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { ask, type KnownFleet, NO_ANSWER_TEXT } from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
+import { hostsByMessage } from '../wait/host-lines.js';
 import { describeAnswer, type HostResult } from '../wait/report.js';
 import { downBackendWarner } from './down-backends.js';
 
@@ -26,35 +28,41 @@ export async function requestDrain(
   const { deps } = invocation;
   const subject = `draining ${abbreviateList(request.addresses)}`;
   const progress = invocation.progress();
-  let status = '';
-  let printed = '';
+  let awaited: readonly HostDrain[] = [];
+  let printed: readonly HostDrain[] = [];
   let pause: Timer | undefined;
   const printLine = (): void => {
     pause = undefined;
-    if (progress.enabled || status === '' || status === printed) return;
-    printed = status;
-    void deps.stderr(`${printableLine(`${subject}: waiting for ${status}`)}\n`);
+    if (progress.enabled || awaited.length === 0 || hostsByMessage(awaited) === hostsByMessage(printed))
+      return;
+    // Stopped and offline hosts are named again only when nothing else is left to wait for.
+    const states = new Map(printed.map(({ name, state }) => [name, state]));
+    const news = awaited.filter(({ name, state }) => state === 'pending' || states.get(name) !== state);
+    printed = awaited;
+    const line = `${subject}: waiting for ${hostsByMessage(news.length > 0 ? news : awaited)}`;
+    void deps.stderr(`${printableLine(line)}\n`);
     pause = deps.clock.schedule(LINE_INTERVAL_MS, printLine);
   };
   const warned = new Set<string>();
   const warnOfDownBackends = downBackendWarner(invocation, request);
   const onProgress = (replies: Replies<'drain'>): void => {
     warnOfDownBackends(replies);
-    for (const [name, { failure }] of replies.pending) {
-      if (failure === undefined || warned.has(name)) continue;
-      warned.add(name);
-      const line = `warning: ${subject}: ${name}: ${failure}; waiting for its open connections all the same`;
+    for (const [failure, same] of groupBy([...replies.pending], ([, answer]) => answer.failure)) {
+      if (failure === undefined || warned.has(failure)) continue;
+      warned.add(failure);
+      const names = abbreviateList(same.map(([name]) => name));
+      const line = `warning: ${subject}: ${names}: ${failure}; waiting for its open connections all the same`;
       void deps.stderr(`${printableLine(line)}\n`);
     }
     const known = replies.silent.filter(
       ({ name, presence }) => presence !== 'running' || replies.pending.has(name),
     );
-    const awaited = known.map((host) => describeSilence(host, replies));
-    status = abbreviateList(awaited.map(({ name, message }) => `${name}: ${message}`));
+    awaited = known.map((host) => describeSilence(host, replies));
     if (pause === undefined) printLine();
   };
   progress.show(
-    (elapsedMs) => `${subject} for ${formatElapsed(elapsedMs)}: ${status || 'waiting for the hosts'}`,
+    (elapsedMs) =>
+      `${subject} for ${formatElapsed(elapsedMs)}: ${hostsByMessage(awaited) || 'waiting for the hosts'}`,
   );
   const replies = await ask(invocation, fleet, 'drain', request, { ...limits, onProgress }).finally(() => {
     pause?.cancel();
@@ -101,7 +109,7 @@ function describeSilence({ name, presence }: Host, { pending }: Replies<'drain'>
     return {
       name,
       state: presence,
-      message: `its confetd is ${presence}, but its load balancer may still run`,
+      message: `confetd is ${presence}, but the load balancer may still run`,
     };
   const { reason = NO_ANSWER_TEXT, connections } = pending.get(name) ?? {};
   return { name, state: 'pending', message: reason, connections };

@@ -1,29 +1,38 @@
-import { type FleetRequest, patternFor, type Replies } from '../../../fleet/index.js';
+import type { FleetRequest, Replies } from '../../../fleet/index.js';
 import { formatDuration, messageOf } from '../../../lib/index.js';
 import { plural, printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
-import { hostLines, printUncounted } from '../hosts/request.js';
+import { printUncounted } from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
 import type { Report } from '../invocation/report.js';
-import { absentHostsAdvice, waitCommand } from '../wait/again.js';
+import {
+  absentHostsAdvice,
+  leaveOut,
+  type RepeatedWait,
+  waitCommand,
+  waitForOthersCommand,
+} from '../wait/again.js';
 import type { FleetWait } from '../wait/all-hosts.js';
+import { hostLines, hostsByMessage } from '../wait/host-lines.js';
 import { isDone, judgeWait } from '../wait/judge.js';
 import { describeHosts, type HostDrain, requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
 
 const ADVICE: Readonly<Partial<Record<HostDrain['state'], string>>> = {
-  pending: 'An idle connection counts too, and so does a WebSocket. To end them, stop the server.',
   routed:
     'Another key may list the address, or the template may keep it. To drain only some servers, name them with --drain=ADDRESS.',
   unobservable: `Only the connections of service = "nginx" and service = "haproxy" can be seen. If a host balances no load, leave it out with --hosts '!NAME'. Otherwise use --wait, and allow time for the longest request.`,
 };
 
+const OPEN_CONNECTIONS =
+  'An idle connection counts too, and so does a WebSocket. To end them, stop the server.';
+
 const NEW_SERVER_DOWN =
   "A server that the change puts into service isn't up. Keep the old server running, and repair the new one or undo the change.";
 
 const WITHOUT_CHANGE =
-  "The command below waits only until nginx and HAProxy don't use the address. It succeeds even if they never had it, or if another service still uses it.";
+  "`wait --drain` waits only until nginx and HAProxy don't use the address. It succeeds even if they never had it, or if another service still uses it.";
 
 type Drain = FleetWait & { readonly request: FleetRequest<'drain'> };
 
@@ -43,16 +52,29 @@ export async function awaitDrain(invocation: Invocation, report: Report, drain: 
       throw failure(
         "a backend is left without a server that is up (--strict): don't stop the server, but put it back",
       );
-    const hosts = (replies && concernedHosts(replies)) || fleet.pattern;
-    const again = { ...request, ...strictness, confdir, hosts };
-    const advice = replies === undefined ? [] : absentHostsAdvice(invocation, again, replies);
-    const limit = request.change === undefined ? [] : [WITHOUT_CHANGE];
-    throw failure(
-      [messageOf(error), ...advice, ...limit, `To wait again, run: ${waitCommand(invocation, again)}`].join(
-        '\n',
-      ),
-    );
+    const again = { ...request, ...strictness, confdir, hosts: fleet.pattern };
+    throw failure([messageOf(error), ...nextSteps(invocation, again, replies)].join('\n'));
   }
+}
+
+/** The last lines of the error of a drain. `replies` is undefined if the hosts couldn't be asked. */
+export function nextSteps(
+  invocation: Invocation,
+  drain: RepeatedWait & Pick<FleetRequest<'drain'>, 'change'>,
+  replies: Replies<'drain'> | undefined,
+): readonly string[] {
+  // The commands leave out the hosts that have no load balancer. Without the keys of the change, such a host can't tell
+  // that its files have nothing to do with it.
+  const unconcerned =
+    replies?.answered.flatMap(({ name, answer }) => (answer.state === 'unconcerned' ? name : [])) ?? [];
+  const hosts = (replies && leaveOut(drain.hosts, replies, unconcerned)) ?? drain.hosts;
+  const others = replies && waitForOthersCommand(invocation, drain, replies, unconcerned);
+  return [
+    ...(replies === undefined ? [] : absentHostsAdvice(invocation, replies)),
+    ...(drain.change === undefined ? [] : [WITHOUT_CHANGE]),
+    `To wait again, run: ${waitCommand(invocation, { ...drain, hosts })}`,
+    ...(others === undefined ? [] : [`If no stopped or offline host gets requests, run instead: ${others}`]),
+  ];
 }
 
 async function judgeDrain(
@@ -63,7 +85,7 @@ async function judgeDrain(
 ): Promise<void> {
   const { addresses } = request;
   const results = describeHosts(replies);
-  const problem = whyUndrained(replies, timeoutMs);
+  const problem = whyUndrained(replies, timeoutMs, { namesHosts: false });
   const unverified = problem === undefined ? whyUnverified(replies, request) : [];
   const printMore = async (): Promise<void> => {
     await report('', { addresses: [...addresses], unverified: [...unverified] });
@@ -76,7 +98,13 @@ async function judgeDrain(
     );
     const lines = [
       `${abbreviateList(addresses)} may still be in use: ${problem}`,
-      ...(isUnhealthy ? [NEW_SERVER_DOWN] : new Set(results.flatMap(({ state }) => ADVICE[state] ?? []))),
+      ...(isUnhealthy
+        ? [NEW_SERVER_DOWN]
+        : new Set(
+            results.flatMap(({ state, connections }) =>
+              connections ? OPEN_CONNECTIONS : (ADVICE[state] ?? []),
+            ),
+          )),
     ];
     return lines.map(printableLine).join('\n');
   };
@@ -95,24 +123,21 @@ async function judgeDrain(
 }
 
 /**
- * Selects the hosts that have a load balancer; '' if all do. Without the keys of the change, a host can't tell that its
- * files have nothing to do with it.
+ * Undefined if a load balancer has been observed, and all hosts that count are done with the servers. A caller that prints
+ * the result of each host turns `namesHosts` off.
  */
-function concernedHosts(replies: Replies<'drain'>): string {
-  const results = describeHosts(replies);
-  const concerned = results.filter(({ state }) => state !== 'unconcerned').map(({ name }) => name);
-  return concerned.length < results.length ? patternFor(concerned) : '';
-}
-
-/** Undefined if a load balancer has been observed, and all hosts that count are done with the servers. */
-export function whyUndrained(replies: Replies<'drain'>, timeoutMs: number): string | undefined {
+export function whyUndrained(
+  replies: Replies<'drain'>,
+  timeoutMs: number,
+  { namesHosts = true } = {},
+): string | undefined {
   if (replies.outage !== undefined) return `the store can't be read: ${messageOf(replies.outage)}`;
   const results = describeHosts(replies);
   const open = results.filter((result) => !isDone(result));
   if (open.length > 0) {
     const within = replies.silent.length > 0 ? ` within ${formatDuration(timeoutMs)}` : '';
-    const details = abbreviateList(open.map(({ name, message }) => `${name}: ${message}`));
-    return `${open.length} of ${plural(results.length, 'host')} didn't drain it${within} (${details})`;
+    const details = namesHosts ? ` (${hostsByMessage(open)})` : '';
+    return `${open.length} of ${plural(results.length, 'host')} didn't drain it${within}${details}`;
   }
   if (results.some(({ state }) => state === 'drained')) return undefined;
   return results.length === 0

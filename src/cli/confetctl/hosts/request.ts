@@ -24,9 +24,7 @@ import { sleep } from '../../../lib/io/index.js';
 import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.js';
 import { AlarmType } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
-import { labeled } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
-import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { badArguments, type Invocation } from '../invocation/command.js';
 import { storeConnection, suggest } from '../invocation/suggestions.js';
 import { endpointHost, hostAt } from './endpoint.js';
@@ -34,8 +32,6 @@ import type { HostFlags } from './flags.js';
 import { askAbsentMembers } from './members.js';
 import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.js';
 
-/** With more hosts than this, those with the same result share a line. */
-const MAX_HOST_LINES = 10;
 const MAX_NAMED_HOSTS = 10;
 const POLL_MS = 500;
 
@@ -83,10 +79,12 @@ export async function prepareRequest(
   const { rendering, others } = await askAbsentMembers(invocation, asked, hosts);
   const running = [...(own === undefined ? [] : [own]), ...rendering];
   const unreporting = running.filter(({ name, reports }) => !reports && isSelected(name));
-  if (unreporting.length > 0) throw unreachable(kind, pattern, namesOf(unreporting));
+  const names = namesOf([...hosts, ...running]);
+  if (unreporting.length > 0)
+    throw unreachable(kind, pattern, namesOf(unreporting), names.filter(isSelected));
   return {
     pattern,
-    hosts: namesOf([...hosts, ...running]),
+    hosts: names,
     members: asked
       .filter(({ name }) => name !== '' && !others.includes(name))
       .map((member) => (hosts.find((host) => isHostOf(member, host)) ?? member).name),
@@ -151,11 +149,24 @@ function denial({ globals, deps }: Invocation, kind: RequestKind, isEndpointHost
   );
 }
 
-function unreachable(kind: RequestKind, pattern: string, names: readonly string[]): Error {
-  const alternative = kind === 'wait' ? `, or wait only for the endpoint's host with --local` : '';
+function unreachable(
+  kind: RequestKind,
+  pattern: string,
+  names: readonly string[],
+  selected: readonly string[],
+): Error {
+  const others = withoutHosts(
+    pattern,
+    names,
+    selected.filter((name) => !names.includes(name)),
+  );
+  const remedies = [
+    others === undefined ? 'remove that flag' : `ask only the other hosts with --hosts ${shellQuote(others)}`,
+    ...(kind === 'wait' ? ["wait only for the endpoint's host with --local"] : []),
+  ];
   return failure(
     printableLine(
-      `${abbreviateList(names)} can't be asked, because confetd runs with --report=false there: ask only the other hosts with --hosts ${shellQuote(withoutHosts(pattern, names))}${alternative}`,
+      `${abbreviateList(names)} can't be asked, because confetd runs with --report=false there: ${remedies.join(', or ')}`,
     ),
   );
 }
@@ -205,28 +216,6 @@ export async function sendRequest<Kind extends RequestKind>(
 
 export const NO_ANSWER_TEXT = 'no answer: it is still working, is suspended, or can’t write to the store';
 
-/** Formats a result for each host, in the given order. In a large fleet, the rarest results come last. */
-export function hostLines(results: readonly { readonly name: string; readonly message: string }[]): string {
-  const rows =
-    results.length <= MAX_HOST_LINES
-      ? results
-      : groupByMessage(results)
-          .sort((a, b) => b.names.length - a.names.length)
-          .map(({ names, message }) => ({ name: abbreviateList(names), message }));
-  const width = maxDisplayWidth(rows.map(({ name }) => name));
-  return rows
-    .flatMap(({ name, message }) => labeled(padToWidth(name, width), message))
-    .map((line) => `${printableLine(line)}\n`)
-    .join('');
-}
-
-function groupByMessage(
-  results: readonly { readonly name: string; readonly message: string }[],
-): { readonly names: readonly string[]; readonly message: string }[] {
-  const groups = groupBy(results, ({ message }) => message);
-  return [...groups].map(([message, same]) => ({ names: same.map(({ name }) => name), message }));
-}
-
 const UNCOUNTED_TEXT = {
   stopped: 'their confetd is stopped',
   removed: 'they have expired, or were removed',
@@ -236,9 +225,9 @@ const UNCOUNTED_TEXT = {
 
 /** Says which hosts and records weren't counted. */
 export async function printUncounted(invocation: Invocation, replies: Replies<RequestKind>): Promise<void> {
-  const uncounted = replies.uncounted.map(({ name, why }) => ({ name, message: UNCOUNTED_TEXT[why] }));
-  for (const { names, message } of groupByMessage(uncounted)) {
-    const line = `hosts not counted because ${message}: ${truncatedList(names, MAX_NAMED_HOSTS)}`;
+  for (const [why, hosts] of groupBy(replies.uncounted, ({ why }) => why)) {
+    const names = hosts.map(({ name }) => name);
+    const line = `hosts not counted because ${UNCOUNTED_TEXT[why]}: ${truncatedList(names, MAX_NAMED_HOSTS)}`;
     await invocation.deps.stderr(`${printableLine(line)}\n`);
   }
   await printIgnored(invocation, replies.ignored);

@@ -10,7 +10,6 @@ import { byteText } from '../../../lib/text/index.js';
 import type { Strictness } from '../../../success/index.js';
 import { reader, readHosts } from '../hosts/reports.js';
 import {
-  hostLines,
   type KnownFleet,
   NO_ANSWER_TEXT,
   printUncounted,
@@ -18,8 +17,9 @@ import {
   whyIncomplete,
 } from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
-import { absentHostsAdvice } from './again.js';
+import { absentHostsAdvice, waitForOthersCommand } from './again.js';
 import { type RequestedChange, waitRequestOf } from './change.js';
+import { hostLines } from './host-lines.js';
 import { describeAnswer, type HostResult, type WaitResult } from './report.js';
 
 /** How much is read to explain why hosts haven't answered. */
@@ -88,11 +88,14 @@ async function describeReplies(
     change,
     isInconclusive: replies.outage !== undefined,
     printMore: () => printUncounted(invocation, replies),
-    whyFailed: async () =>
-      [
+    whyFailed: async () => {
+      const others = waitForOthersCommand(invocation, { ...request, ...strictness, confdir }, replies);
+      return [
         await whyIncomplete(invocation, replies, { failed, task, timeoutMs }),
-        ...absentHostsAdvice(invocation, { ...request, ...strictness, confdir }, replies),
-      ].join('\n'),
+        ...absentHostsAdvice(invocation, replies),
+        ...(others === undefined ? [] : [`To wait only for the other hosts, run: ${others}`]),
+      ].join('\n');
+    },
   };
 }
 
@@ -120,7 +123,7 @@ function describeSilence(
   { digest }: FleetRequest<'wait'>,
 ): Omit<HostResult, 'name'> {
   if (presence === 'stopped')
-    return { state: 'offline', message: 'stopped: its services may still run with the old files' };
+    return { state: 'offline', message: 'stopped: the services may still run with the old files' };
   if (presence === 'offline') return { state: 'offline', message: 'offline: not running, or cut off' };
   const { summary, details } = report ?? {};
   if (digest !== undefined && summary !== undefined && summary.digest !== digest)

@@ -11,7 +11,6 @@ import type {
 import { stateName } from '../../../proto/index.js';
 import { verdictOf } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
-import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList } from '../../progress.js';
 import { deliveredLines } from '../files/hooks.js';
 import { shortenPath } from '../files/paths.js';
@@ -43,9 +42,9 @@ export async function awaitChange(
     const again = suggest(daemon, 'wait', `${revision}`, '--local');
     throw failure(`the wait has ended without a result: ${messageOf(error)}\nTo wait again, run: ${again}`);
   });
-  const { unread, latencyMs } = response;
+  const { unread } = response;
   const late = `it was not rendered within ${formatDuration(timeoutMs)}`;
-  const unchanged = `no file changed${unread ? '' : ': the contents are the same'}  ${formatMilliseconds(latencyMs)}`;
+  const unchanged = unread ? 'no file changed' : 'no file changed: the contents are the same';
   return { ...describe({ name, daemon }, answerOf(response, unread), late, unchanged), revision, change };
 }
 

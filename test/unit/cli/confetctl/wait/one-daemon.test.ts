@@ -146,7 +146,7 @@ describe('a daemon that renders', () => {
   test('put --wait reports that no file changed', async () => {
     response = RenderWaitResponse.fromPartial({ latencyMs: 0.4 });
     const { stdout, exitCode } = await run('put', '--wait', '/nobody', 'v');
-    expect([stdout, exitCode]).toEqual(['OK\nno file changed: the contents are the same  0.4 ms\n', 0]);
+    expect([stdout, exitCode]).toEqual(['OK\nno file changed: the contents are the same\n', 0]);
   });
 
   test('an error in another resource is only a warning', async () => {

@@ -145,6 +145,24 @@ DIFFERENT: the hosts have 2 configurations
     });
   });
 
+  test('compares the version of a host without files and hooks, but not its configuration', async () => {
+    const { ctl } = await fleet([
+      { name: 'lb' },
+      { name: 'member', files: [], summary: { digest: '000000000000', version: '0.9.0' } },
+    ]);
+    expect((await ctl('status')).stdout).toMatch(
+      /DIFFERENT: the hosts have 2 versions.*\ndigest of the configuration: 3f2a9c1b7d40\n$/s,
+    );
+  });
+
+  test('compares the configuration of a host that has only hooks', async () => {
+    const { ctl } = await fleet([
+      { name: 'lb' },
+      { name: 'app', files: [], summary: { digest: '000000000000', hooks: 1 } },
+    ]);
+    expect((await ctl('status')).stdout).toContain('DIFFERENT: the hosts have 2 configurations');
+  });
+
   test('fails for a list without a valid key, unless the arguments name something else', async () => {
     const warnings = [
       { dest: '/a', reason: { code: 'ListInvalid', message: 'no key is valid' } },
