@@ -10,6 +10,12 @@ export function toFatalError(error: unknown): ConfetdError {
   const text = messageOf(error);
   const cause = { cause: error };
   if (isAddonError(error)) return new ConfetdError('config', text, cause);
+  if (systemCode(error) === 'EACCES')
+    return new ConfetdError(
+      'disk',
+      `${text}: give the data directory to the account that runs confetd`,
+      cause,
+    );
   if (error instanceof BackendFullError || systemCode(error) !== undefined)
     return new ConfetdError('disk', `${text}: check the disk, then start again`, cause);
   return new ConfetdError('internal', `${text} (this is a bug in confetd: please report it)`, cause);

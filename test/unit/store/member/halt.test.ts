@@ -29,3 +29,10 @@ test('a full backend is a disk error, and an unexpected exception is an internal
   expect(toFatalError(new BackendFullError('no room')).code).toBe('disk');
   expect(toFatalError(new Error('oops')).code).toBe('internal');
 });
+
+test('a directory that the account may not write to is not blamed on the disk', () => {
+  const denied = Object.assign(new Error("EACCES: permission denied, mkdir '/data/member.tmp'"), {
+    code: 'EACCES',
+  });
+  expect(toFatalError(denied).message).toMatch(/member.tmp': give the data directory to the account/);
+});
