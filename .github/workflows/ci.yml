@@ -86,7 +86,7 @@ jobs:
         with:
           go-version-file: test/support/peers/go.mod
           cache-dependency-path: test/support/peers/**/go.sum
-      - if: contains(fromJSON('["run", "parts/timing", "parts/packaging", "parts/examples", "parts/peers"]'), matrix.script)
+      - if: contains(fromJSON('["run", "parts/timing", "parts/packaging", "parts/image", "parts/examples", "parts/peers"]'), matrix.script)
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -48,7 +48,6 @@ services:
   # A store proxy: this confetd holds no keys, and forwards its clients to a member that works.
   web:
     build: web
-    image: confetd-web
     restart: unless-stopped
     hostname: web
     volumes: ['web-data:/var/lib/confetd', 'nginx:/srv/nginx']
