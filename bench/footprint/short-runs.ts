@@ -84,9 +84,9 @@ function puts({ distributions, peers }: Programs, { endpoint }: Server): [Subjec
     subject,
     async (directory, sequence) => {
       const value = String(sequence);
-      const seconds = await runToExit(directory, ['--endpoints', endpoint, 'put', 'key', value], command);
+      const seconds = await runToExit(directory, ['--endpoints', endpoint, 'put', '/key', value], command);
       const client = await LoadClient.connect(endpoint);
-      const response = await client.call(PATHS.range, range('key')).finally(() => client.close());
+      const response = await client.call(PATHS.range, range('/key')).finally(() => client.close());
       const stored = Buffer.from(RangeResponse.decode(response).kvs[0]?.value ?? []).toString();
       if (stored !== value) throw new Error(`the key has the value “${stored}”, not “${value}”`);
       return seconds;

@@ -19,23 +19,37 @@ export async function keysInUse(
   revision: number,
   readHosts = readHostResources,
 ): Promise<readonly Buffer[]> {
-  const [local, wait, hosts = []] = await Promise.all([
-    hostAt(client).catch(() => undefined),
-    client.renderWait(revision, WAIT_MS, { keys, skipsHooks: true }).catch(() => undefined),
-    readHosts(client).catch(() => undefined),
-  ]);
-  const described = hosts.filter(({ resources }) => resources !== undefined);
+  const wait = await client.renderWait(revision, WAIT_MS, { keys, skipsHooks: true }).catch(() => undefined);
   // Only a wait that succeeds knows what the templates read. What a host may read is by default every key, including
   // those of other applications.
   const isKnown = wait?.timedOut === false && wait.problems.length === 0;
+  let mayOthersRead: ((name: string) => boolean) | undefined;
   const inUse: Buffer[] = [];
   for (const key of keys) {
     const name = cleanKey(byteText(key));
     const mayReadLocally = wait !== undefined && !wait.unreadKeys.includes(name);
-    if (!mayReadLocally && !mayReadElsewhere(described, local?.name ?? '', name)) continue;
-    if ((mayReadLocally && isKnown) || (await hasTopDirectory(client, key))) inUse.push(key);
+    if (!(mayReadLocally && isKnown) && !(await hasTopDirectory(client, key))) continue;
+    // The hosts' records are read last, because they grow with the fleet.
+    if (!mayReadLocally) {
+      mayOthersRead ??= await readOtherHosts(client, readHosts);
+      if (!mayOthersRead(name)) continue;
+    }
+    inUse.push(key);
   }
   return inUse;
+}
+
+/** Returns a function that says whether a host other than the client's endpoint may read a key. */
+async function readOtherHosts(
+  client: Client,
+  readHosts: typeof readHostResources,
+): Promise<(name: string) => boolean> {
+  const [local, hosts = []] = await Promise.all([
+    hostAt(client).catch(() => undefined),
+    readHosts(client).catch(() => undefined),
+  ]);
+  const described = hosts.filter(({ resources }) => resources !== undefined);
+  return (name) => mayReadElsewhere(described, local?.name ?? '', name);
 }
 
 /** For a key such as `web/servers/a`, whether the store has keys in `/web/`. */

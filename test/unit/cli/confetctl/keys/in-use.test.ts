@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { keysInUse } from '../../../../../src/cli/confetctl/keys/in-use.js';
 import type { Client } from '../../../../../src/client/index.js';
 import type { HostWithResources } from '../../../../../src/fleet/index.js';
@@ -24,4 +24,24 @@ test.each([
   const keys = ['foo', 'we', 'locks/a', 'web/servers/b'].map((key) => Buffer.from(key));
   const readHosts = async () => (who === 'another host' ? [OTHER] : []);
   expect((await keysInUse(store, keys, 2, readHosts)).map(String)).toEqual(['web/servers/b']);
+});
+
+test('reads the records of the hosts only if they decide about a warning, and then once', async () => {
+  const store = {
+    renderHost: () => Promise.reject(new Error('not a confetd')),
+    renderWait: () => Promise.reject(new Error('not a confetd')),
+    range: async ({ key }: { key: Buffer }) => ({ count: Number(String(key) === '/web/') }),
+  } as unknown as Client;
+  const readHosts = vi.fn(async () => [OTHER]);
+  const inUse = (...keys: string[]) =>
+    keysInUse(
+      store,
+      keys.map((key) => Buffer.from(key)),
+      2,
+      readHosts,
+    );
+  expect(await inUse('greeting', 'locks/a')).toEqual([]);
+  expect(readHosts).not.toHaveBeenCalled();
+  expect(await inUse('web/a', 'web/b')).toHaveLength(2);
+  expect(readHosts).toHaveBeenCalledOnce();
 });
