@@ -39,6 +39,7 @@ export {
   type FileSelection,
   isInvalidList,
   isProblem,
+  MAX_LISTED_PENDING,
   MAX_WAIT_KEYS,
   type PreviousFile,
   type ResourceCounters,

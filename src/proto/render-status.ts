@@ -12,6 +12,9 @@ import {
 /** The maximum number of `keys` in a `RenderWaitRequest`. */
 export const MAX_WAIT_KEYS = 1_000;
 
+/** See {@link FileSelection}. A host's report describes no more files than this. */
+export const MAX_LISTED_PENDING = 20;
+
 /** The states of a file or a hook as JSON and the labels of metrics spell them, the most severe first. */
 export const STATES = ['failed', 'blocked', 'paused', 'pending', 'up_to_date'] as const;
 export type State = (typeof STATES)[number];
@@ -63,27 +66,40 @@ export type PreviousFile = 'serving' | 'in_place' | 'missing' | 'unconfirmed';
 export interface BriefStatus extends Omit<RenderStatusResponse, 'resources'> {
   /** The files of the caller's {@link FileSelection}. */
   readonly notableFiles: readonly ResourceStatus[];
+  /** The number of pending files that the selections `unready` and `reported` leave out. */
+  readonly unlistedPending?: number;
   /** The number of all files. */
   readonly fileCount: number;
   /** With the selection `monitored`: those of each `for_each`, and of the other listed files. */
   readonly counters?: readonly ResourceCounters[];
 }
 
-/** The number of files in a state. The status must list at least those that aren't up to date. */
-export function countFiles({ notableFiles, fileCount }: BriefStatus, state: State): number {
-  const unlisted = state === 'up_to_date' ? fileCount - notableFiles.length : 0;
-  return unlisted + notableFiles.filter(({ status }) => stateName(status) === state).length;
+/** The number of files in a state. The selection must include those that aren't up to date. */
+export function countFiles(
+  { notableFiles, unlistedPending = 0, fileCount }: BriefStatus,
+  state: State,
+): number {
+  const unlisted: Partial<Record<State, number>> = {
+    pending: unlistedPending,
+    up_to_date: fileCount - notableFiles.length - unlistedPending,
+  };
+  return (unlisted[state] ?? 0) + notableFiles.filter(({ status }) => stateName(status) === state).length;
 }
 
 /**
  * The files that a {@link BriefStatus} lists.
  * - `unready`: those that aren't up to date.
  * - `notable`, the default: also those with a warning.
+ * - `reported`: the same, for a host's reports.
  * - `monitored`: also the others that have metrics of their own. See docs/reference/metrics.md.
  *
- * Only `notable` and `all` come with `declared`, which takes a pass over all files.
+ * At a start, all files are pending. So `unready` and `reported`, which are asked for again and again, list only the
+ * first {@link MAX_LISTED_PENDING} files that are merely pending, and count the others.
+ *
+ * Only `notable`, `reported` and `all` come with `declared`, which takes a pass over all files.
  */
-export type FileSelection = 'none' | 'unready' | 'notable' | 'monitored' | 'all' | { readonly dest: string };
+export type FileSelection =
+  'none' | 'unready' | 'notable' | 'reported' | 'monitored' | 'all' | { readonly dest: string };
 
 /** The counters of a file, or the sums over the files of a `for_each`, whose `dest` is that of conf.d. */
 export type ResourceCounters = Pick<

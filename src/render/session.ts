@@ -207,7 +207,7 @@ export class RendererSession {
 
   /** Unlike `status`, examines no file and no service. */
   summary(): RenderSummary {
-    return this.renderer.summary(this.#completed(this.renderer.briefStatus()));
+    return this.renderer.summary(this.#completed(this.renderer.briefStatus('reported')));
   }
 
   /** Like {@link Renderer.why}. With `reveal`, `resource` may name a hook, whose last output is then returned. */

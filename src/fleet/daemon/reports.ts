@@ -10,7 +10,7 @@ import type { FleetStore, LocalMember } from './store.js';
 export interface FleetReportsOptions extends Omit<HostReporterOptions, 'memberId'> {
   readonly store: FleetStore;
   readonly member: LocalMember | undefined;
-  readonly render: { briefStatus(): Promise<BriefStatus> };
+  readonly render: { briefStatus(files: 'reported'): Promise<BriefStatus> };
   readonly log: Log;
 }
 
@@ -86,7 +86,7 @@ export class FleetReports {
     if (signal.aborted) return;
     this.#reporter = new HostReporter(
       { ...this.#options, memberId },
-      { ...deps, status: () => render.briefStatus(), log },
+      { ...deps, status: () => render.briefStatus('reported'), log },
     );
   }
 }

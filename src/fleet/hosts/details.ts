@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { withoutVolatile } from '../../lib/text/index.js';
-import { isInvalidList, STATES, type State, stateName } from '../../proto/index.js';
+import { isInvalidList, MAX_LISTED_PENDING, STATES, type State, stateName } from '../../proto/index.js';
 import { caveatOf } from '../../success/index.js';
 import { RevisionSchema, TimeSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
@@ -77,7 +77,7 @@ export const NO_DETAILS: HostDetails = {
 };
 
 /** With these bounds, the record has about 100 KB at most. */
-const MAX_FILES = 20;
+const MAX_FILES = MAX_LISTED_PENDING;
 const MAX_HOOKS = 10;
 const MAX_ERRORS = 5;
 const MAX_WARNINGS = 5;

@@ -40,8 +40,13 @@ export function buildReport(status: ReportedStatus): HostReport {
   };
 }
 
-/** Gives the same report as the whole status, because files without a reason or a warning are only counted. */
+/** Gives the same report as the whole status, because a report only counts the files that the brief status leaves out. */
 export function buildReportFromBrief(status: BriefStatus): HostReport {
-  const report = buildReport({ ...status, resources: status.notableFiles });
-  return { ...report, summary: { ...report.summary, files: status.fileCount } };
+  const { notableFiles, unlistedPending = 0, fileCount } = status;
+  const { summary, details, resources } = buildReport({ ...status, resources: notableFiles });
+  return {
+    summary: { ...summary, files: fileCount, problems: summary.problems + unlistedPending },
+    details: { ...details, counts: { ...details.counts, pending: details.counts.pending + unlistedPending } },
+    resources,
+  };
 }

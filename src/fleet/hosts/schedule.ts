@@ -21,6 +21,8 @@ interface Fact {
 type Facts = ReadonlyMap<string, Fact>;
 
 const SOURCE = 'source';
+/** The pending files that the status only counts. */
+const UNLISTED = 'unlisted';
 
 /** Decides when a host writes its status. All times are those of the monotonic clock. */
 export class ReportSchedule {
@@ -87,15 +89,19 @@ export class ReportSchedule {
   }
 
   #isNewlyPending(subject: string): boolean {
+    // A file that is listed now may be among those that the store has counted.
+    if (this.#written?.has(UNLISTED)) return false;
     return this.#facts.get(subject)?.attempt !== undefined && !this.#written?.get(subject)?.attempt;
   }
 }
 
 function factsOf(brief: BriefStatus): Facts {
-  const { notableFiles, hooks, configErrors, sourceError, filesKnown, changedRevision } = brief;
+  const { notableFiles, hooks, configErrors, sourceError, filesKnown, changedRevision, unlistedPending } =
+    brief;
   const facts = new Map<string, Fact>(configErrors.map((text) => [withoutVolatile(text), { text: 'error' }]));
   if (sourceError !== '') facts.set(SOURCE, { text: 'lost' });
   if (!filesKnown) facts.set('files', { text: 'unknown', attempt: `files ${changedRevision}` });
+  if (unlistedPending) facts.set(UNLISTED, { text: String(unlistedPending), attempt: UNLISTED });
   const items = [
     ...notableFiles.map((file) => [`file ${file.dest}`, file, file.cause?.keys[0]?.revision] as const),
     ...hooks.map((hook) => [`hook ${hook.name}`, hook, undefined] as const),

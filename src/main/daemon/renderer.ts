@@ -51,7 +51,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     store,
     {
       status: () => renderer.status(),
-      briefStatus: () => renderer.briefStatus(),
+      briefStatus: (files) => renderer.briefStatus(files),
       wait: (...args) => renderer.wait(...args),
       pause: (...args) => renderer.pause(...args),
       resume: (dest) => renderer.resume(dest),

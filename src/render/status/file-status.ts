@@ -38,7 +38,7 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
   const status = {
     ...findingsOf(file, input, options),
     triesNewerChange: file.triesNewerChange && !file.isSuperseded && configFailure === undefined,
-    appliedRevision: isCurrent ? revision : file.matchedRevision || (applied?.revision ?? 0),
+    appliedRevision: isCurrent ? revision : lastAppliedRevision(file),
     retryAt:
       retryAtMs === undefined ? undefined : clock.wallMs() + Math.max(0, retryAtMs - clock.monotonicMs()),
   };
@@ -70,6 +70,17 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
 export function isNotable(file: ManagedFile, schedule: Schedule, options: WarningOptions): boolean {
   const { reason, warnings } = findingsOf(file, schedule, options);
   return reason !== undefined || warnings.length > 0;
+}
+
+/** Whether a file is pending, and has no warning. */
+export function isMerelyPending(file: ManagedFile, schedule: Schedule, options: WarningOptions): boolean {
+  const { reason, warnings } = findingsOf(file, schedule, options);
+  return stateOf(reason) === 'Pending' && warnings.length === 0;
+}
+
+/** The newest revision that the file on disk is known to match; 0 if there is none. */
+export function lastAppliedRevision(file: ManagedFile): number {
+  return file.matchedRevision || (file.record.value.applied?.revision ?? 0);
 }
 
 /** Whether an alert may be about a file: it is notable, its last reload has failed, or its certificate expires soon. */

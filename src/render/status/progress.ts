@@ -4,7 +4,7 @@ import type {
   RenderWaitResponse,
   ResourceStatus,
 } from '../../proto/generated/render.js';
-import type { BriefStatus, FileSelection } from '../../proto/index.js';
+import { type BriefStatus, type FileSelection, MAX_LISTED_PENDING } from '../../proto/index.js';
 import type { Mirror } from '../backends/index.js';
 import {
   type ConfigError,
@@ -34,7 +34,7 @@ import {
 import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { changeWarnings } from './change-warnings.js';
 import { type ConfigFailure, configFailureOfFile, isLoadError, toldBy } from './config-failure.js';
-import { isNotable, needsAttention, statusOf } from './file-status.js';
+import { isMerelyPending, isNotable, lastAppliedRevision, needsAttention, statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
 import { previousFileOf } from './previous-file.js';
 import { encodeProblem, encodeProblems, type Notice } from './problems.js';
@@ -197,7 +197,8 @@ export class Progress {
   }
 
   status(): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
-    return this.#statusOfFiles('all');
+    const { unlistedPending: _, ...status } = this.#statusOfFiles('all');
+    return status;
   }
 
   briefStatus(selection: FileSelection = 'notable'): Omit<BriefStatus, 'sensitiveSubtrees'> {
@@ -228,6 +229,7 @@ export class Progress {
           ]),
         );
       case 'notable':
+      case 'reported':
         return heldOr((file) => isNotable(file, controller.scheduleOf(file), options));
       case 'monitored': {
         const nowMs = clock.wallMs();
@@ -243,18 +245,41 @@ export class Progress {
     }
   }
 
-  #statusOfFiles(selection: FileSelection): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
+  /** Leaves out the files that are merely pending, except for the first ones. */
+  #withFewPending(files: readonly ManagedFile[], held: ReadonlyMap<string, unknown>): readonly ManagedFile[] {
+    const { controller, feed, mirror, options } = this.#deps;
+    // A file that is ahead of the keys shows the host's reporter that the store may have been restored.
+    const isAhead = (file: ManagedFile): boolean =>
+      feed.loaded && lastAppliedRevision(file) > mirror.revision;
+    let pending = 0;
+    return files.filter(
+      (file) =>
+        held.has(file.dest) ||
+        isAhead(file) ||
+        !isMerelyPending(file, controller.scheduleOf(file), options) ||
+        ++pending <= MAX_LISTED_PENDING,
+    );
+  }
+
+  #statusOfFiles(
+    selection: FileSelection,
+  ): Omit<RenderStatusResponse, 'sensitiveSubtrees'> & Pick<BriefStatus, 'unlistedPending'> {
     const { controller, feed, loader, reporter } = this.#deps;
     const { errors, warnings } = loader;
     const held = this.#heldBack(controller.files, errors);
     const told = toldBy([...held.values()]);
+    const selected = this.#select(selection, held);
+    const listed =
+      selection === 'unready' || selection === 'reported' ? this.#withFewPending(selected, held) : selected;
     return {
-      resources: this.#select(selection, held).map((file) => this.#statusOf(file, held.get(file.dest))),
+      resources: listed.map((file) => this.#statusOf(file, held.get(file.dest))),
+      ...(listed.length < selected.length && { unlistedPending: selected.length - listed.length }),
       ...feed.state.fields,
       configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
       configErrorCount: errors.length,
       staleLists: [],
-      declared: selection === 'notable' || selection === 'all' ? this.#declared() : [],
+      declared:
+        selection === 'notable' || selection === 'reported' || selection === 'all' ? this.#declared() : [],
       skippedKeys: this.#skippedKeys(),
       changedRevision: Math.max(0, Math.min(this.#changedRevision, this.#expandedRevision())),
       filesKnown: this.#areFilesKnown,

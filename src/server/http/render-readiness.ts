@@ -9,8 +9,8 @@ const MAX_LINES = 1_000;
 /**
  * `/readyz/render`: status 200 if every file is up to date, no hook has failed, the
  * key source is reachable, and conf.d and the templates have no errors. Otherwise 503 with a line for each file that
- * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. `?dest=PATH` checks
- * only one file and its configuration, with status 404 if no resource has this destination; `?verbose` lists all files.
+ * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. Of many pending
+ * files, only the first ones have a line. `?dest=PATH` checks only one file and its configuration, with status 404 if no resource has this destination; `?verbose` lists all files.
  */
 export function formatRenderReadiness(status: BriefStatus | string, query: URLSearchParams): Reply {
   const readiness = evaluate(status, query.get('dest'), isFlagSet(query.get('verbose')));
@@ -33,7 +33,7 @@ function evaluate(
   verbose: boolean,
 ): { readonly status: number; readonly lines: readonly string[] } {
   if (typeof status === 'string') return { status: 503, lines: [tsvField(status)] };
-  const { notableFiles, filesKnown, configErrors } = status;
+  const { notableFiles, unlistedPending = 0, filesKnown, configErrors } = status;
   const selected = dest === null ? notableFiles : notableFiles.filter((resource) => resource.dest === dest);
   const notReady = selected.filter((resource) => stateName(resource.status) !== 'up_to_date');
   const hooks = dest === null ? status.hooks.map((hook) => ({ ...hook, dest: `hook ${hook.name}` })) : [];
@@ -51,6 +51,7 @@ function evaluate(
   const lost = status.sourceState === 'lost' && !starting;
   const lines = [
     ...shown,
+    ...(unlistedPending > 0 ? [`more pending files\t${unlistedPending}`] : []),
     ...(lost ? [`source lost\t${tsvField(status.sourceError)}`] : []),
     ...(starting ? [`the keys are not loaded yet${sourceErrorSuffix(status)}`] : []),
     ...errors,

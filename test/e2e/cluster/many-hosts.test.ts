@@ -82,7 +82,7 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
       { name, version: '1', ttlMs: 3_600_000 },
       {
         api: counted,
-        status: async () => rig.renderer.briefStatus(),
+        status: async () => rig.renderer.briefStatus('reported'),
         leases: createLeases(at),
         clock,
         random: new Prng(at),

@@ -197,7 +197,7 @@ export class RenderingHost {
     if (waitCheck === undefined) return undefined;
     const reporter = new HostReporter(
       { name, version: 'sim', ttlMs: REPORT_TTL_MS },
-      { ...ports, status: async () => (await started).briefStatus() },
+      { ...ports, status: async () => (await started).briefStatus('reported') },
     );
     const handler = waitHandler({ wait: async (...args) => (await started).wait(...args) });
     const wait: Handlers['wait'] = async (request, revision, signal) => {

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/report.js';
 import { Status_State } from '../../../src/proto/generated/render.js';
@@ -11,6 +12,7 @@ import {
   type SessionWaitOptions,
 } from '../../../src/render/session.js';
 import type { WaitOptions } from '../../../src/render/status/index.js';
+import { formatRenderReadiness } from '../../../src/server/http/render-readiness.js';
 import { briefOf } from '../../support/brief-status.js';
 import { hook } from './hooks/rig.js';
 import { Rig, resource, sourceOf } from './scenarios/support/rig.js';
@@ -97,6 +99,29 @@ test('the brief status only counts the files that are up to date, and leaves the
   expect(await unready()).toEqual(['edited', 'bad']);
   expect(brief).toEqual(briefOf(whole));
   expect(buildReportFromBrief(brief)).toEqual(buildReport(whole));
+  await session.shutdown(0);
+});
+
+test('reports and health checks count many pending files, and describe only the first ones', async () => {
+  const names = Array.from({ length: 50 }, (_, index) => `file${index}`);
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('zbad', '$/missing');
+  for (const name of names) rig.template(name, '$/a');
+  const resources = [...names.map((name) => resource(name, { reloadCmd: 'reload' })), resource('zbad')];
+  const session = await startSession(rig, async () => ({ resources }));
+  const reloaded = new AbortController();
+  rig.onRun = () => once(reloaded.signal, 'abort').then(() => 0);
+  rig.source.sendSnapshot();
+  await settle(rig);
+
+  const brief = await session.briefStatus('reported');
+  expect([brief.notableFiles.length, brief.unlistedPending]).toEqual([21, 30]);
+  expect(brief.notableFiles.map(({ name }) => name)).toContain('zbad');
+  expect(buildReportFromBrief(brief)).toEqual(buildReport(await session.status()));
+  expect(session.summary().text).toContain('files: 1 failed, 50 pending');
+  const { body } = formatRenderReadiness(await session.briefStatus('unready'), new URLSearchParams());
+  expect(String(body).trimEnd().split('\n').slice(21)).toEqual(['more pending files\t30']);
+  rig.onRun = async () => 0;
+  reloaded.abort();
   await session.shutdown(0);
 });
 

@@ -75,11 +75,15 @@ export class AnswerCheck {
   }
 
   #checkUnready({ renderer }: Daemon['session']): void {
-    const listed = new Set(renderer.briefStatus('unready').notableFiles.map(({ dest }) => dest));
+    const { notableFiles, unlistedPending = 0 } = renderer.briefStatus('unready');
+    const listed = new Set(notableFiles.map(({ dest }) => dest));
+    let counted = 0;
     for (const { dest, status } of renderer.status().resources)
       this.#world.check(
-        'a health check lists each file that is not up to date',
-        stateName(status) === 'up_to_date' || listed.has(dest),
+        'a health check lists or counts each file that is not up to date',
+        stateName(status) === 'up_to_date' ||
+          listed.has(dest) ||
+          (stateName(status) === 'pending' && ++counted <= unlistedPending),
         `${dest} is missing`,
       );
   }

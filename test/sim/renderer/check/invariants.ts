@@ -24,7 +24,7 @@ export const INVARIANTS = [
   'a successful one-shot is true',
   'an unrelated file fails no wait',
   'an unrelated file delays no wait',
-  'a health check lists each file that is not up to date',
+  'a health check lists or counts each file that is not up to date',
 
   'retries slow down',
   'a shutdown leaves nothing',

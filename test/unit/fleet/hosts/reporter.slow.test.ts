@@ -45,6 +45,7 @@ function start(name: string, { ttlMs = 3_600_000, machine, memberId, status, api
       ...status,
     },
     isDown: false,
+    unlistedPending: 0,
   };
   const reporter = new HostReporter(
     { name, version: '1.2.3', ttlMs, memberId },
@@ -52,7 +53,10 @@ function start(name: string, { ttlMs = 3_600_000, machine, memberId, status, api
       api: { ...connection.api, ...api?.(connection.api) },
       async status() {
         if (renderer.isDown) throw new Error('the renderer is not running');
-        return briefOf(RenderStatusResponse.fromPartial(renderer.status));
+        return {
+          ...briefOf(RenderStatusResponse.fromPartial(renderer.status)),
+          unlistedPending: renderer.unlistedPending,
+        };
       },
       leases: new ProcessLeases({ pid, host: machine ?? 100 + pid, isRunning: () => false }, 0),
       clock: store.clock,
@@ -128,6 +132,21 @@ describe('the cost of a change', () => {
       await advance(100);
     }
     expect((await records()).revision - revision - 100).toBeLessThanOrEqual(12);
+  });
+
+  test('is one write a second while a host works through files that its status only counts', async () => {
+    const host = start('web');
+    await advance(3_000);
+    const { revision } = await records();
+    for (let index = 0; index < 10; index++) {
+      host.renderer.unlistedPending = 100 - index;
+      host.set({ resources: [{ dest: `/${index}`, status: pending() }] });
+      await advance(700);
+    }
+    expect((await records()).revision - revision).toBeLessThanOrEqual(7);
+    host.renderer.unlistedPending = 5;
+    await advance(2_500);
+    expect((await records()).summary).toMatchObject({ state: 'pending', problems: 6 });
   });
 
   test('is no more if the host is always busy with another fast change', async () => {

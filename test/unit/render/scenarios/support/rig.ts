@@ -297,10 +297,14 @@ export class Rig {
 
   /** The list for health checks is cached, so each scenario that looks at the status also checks that list. */
   #checkUnready(): void {
-    const listed = new Set(this.renderer.briefStatus('unready').notableFiles.map(({ dest }) => dest));
-    for (const { dest, status } of this.renderer.status().resources)
-      if (stateName(status) !== 'up_to_date' && !listed.has(dest))
+    const { notableFiles, unlistedPending = 0 } = this.renderer.briefStatus('unready');
+    const listed = new Set(notableFiles.map(({ dest }) => dest));
+    let counted = 0;
+    for (const { dest, status } of this.renderer.status().resources) {
+      if (stateName(status) === 'up_to_date' || listed.has(dest)) continue;
+      if (stateName(status) !== 'pending' || ++counted > unlistedPending)
         throw new Error(`a health check misses ${dest}`);
+    }
   }
 
   async #run(spec: CommandSpec, options: CommandOptions): Promise<CommandResult> {
