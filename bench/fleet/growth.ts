@@ -12,7 +12,6 @@ import { MeasuredEtcd, until } from './etcd.js';
 
 const SITE = {
   name: '{{name}}',
-  keys: ['/sites/{{name}}'],
   engine: 'tmpl',
   template: '{{getv (getenv "CONFETD_ITEM")}}',
   settings: ['for_each = "/sites/*"'],

@@ -58,7 +58,8 @@ class HostStore extends FleetStore {
 
 /**
  * A host with its own connection, and the real renderer, hooks and parts of the fleet. Its disk, its service and its
- * commands are simulated. The file `app` has the key /app, `web` has /web and a rollout, and a cluster hook has /hook.
+ * commands are simulated. The file `app` reads the key /app, `web` reads /web and has a rollout, and a cluster hook has
+ * /hook. As in the starters, the files have no `keys`, so the host follows all keys.
  */
 export class SimulatedHost {
   /**
@@ -137,10 +138,7 @@ export class SimulatedHost {
 
   async start(): Promise<void> {
     const rollout = { name: 'web', parallel: 1, healthyForMs: 0 };
-    const resources = [
-      resource('app', { subtrees: ['/app'] }),
-      resource('web', { subtrees: ['/web'], service: SPEC, rollout }),
-    ];
+    const resources = [resource('app'), resource('web', { service: SPEC, rollout })];
     this.#rig.template('app', '$/app').template('web', '$/web');
     await this.#renderer.start();
     await this.#renderer.setConfiguration({ resources, hooks: [], problems: [] });

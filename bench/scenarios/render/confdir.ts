@@ -4,8 +4,8 @@ import { join } from 'node:path';
 export interface Sample {
   /** Name of the resource, its template and its destination. */
   readonly name: string;
-  /** The keys that the template can read. */
-  readonly keys: readonly string[];
+  /** The keys that the template can read; by default all. */
+  readonly keys?: readonly string[];
   readonly template: string;
   /** The template language; by default Handlebars. */
   readonly engine?: 'hbs' | 'tmpl';
@@ -23,7 +23,7 @@ export async function writeConfdir(directory: string, samples: readonly Sample[]
       '[template]',
       `src = ${JSON.stringify(`${name}.${engine}`)}`,
       `dest = ${JSON.stringify(destination(directory, name))}`,
-      `keys = ${JSON.stringify(keys)}`,
+      ...(keys === undefined ? [] : [`keys = ${JSON.stringify(keys)}`]),
       ...settings,
     ];
     await writeFile(join(directory, 'conf.d', `${name}.toml`), `${resource.join('\n')}\n`);

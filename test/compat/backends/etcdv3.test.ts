@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
@@ -6,10 +6,10 @@ import { Event } from '../../../src/proto/generated/etcd_kv.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
 import { WatchPosition } from '../../../src/render/backends/etcdv3/position.js';
 import { readNewest } from '../../../src/render/backends/etcdv3/read.js';
-import type { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
-import { type RealEtcd, startEtcd } from '../../support/etcd.js';
+import { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
+import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { FUTURE_REVISION } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
+import { etcdWithV2, peer } from '../../support/peers.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
 import { etcdV3Source } from './relayed-source.js';
 
@@ -306,6 +306,70 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     await big.close();
     expect(pairs).toHaveLength(50_000);
   });
+});
+
+describe.each([
+  ['a current etcd', peer('etcd')],
+  ['an older etcd', etcdWithV2()],
+])('a subscription of all keys in %s', (_, program) => {
+  /** Both sides of the reserved keys have too many keys to read them for each change. */
+  async function setup() {
+    const etcd = await startEtcdProgram(program ?? '');
+    const options = { ...ports, endpoints: [etcd.endpoint] };
+    const client = new Client(options);
+    onTestFinished(async () => {
+      client.close();
+      await etcd.stop();
+    });
+    const keys = Array.from({ length: 400 }, (_, n) => `${n % 2 === 0 ? '/A' : '/a'}/${n}`);
+    await putAll(
+      client,
+      [...keys, '/_confetd/hosts/old'].map((key) => [key, ''] as const),
+    );
+    const subscribe = async (source: EtcdV3Source): Promise<Recorder> => {
+      onTestFinished(() => source.close());
+      const recorder = new Recorder();
+      source.subscribe([''], recorder);
+      await recorder.until(() => recorder.snapshots.length === 1);
+      return recorder;
+    };
+    return { etcd, options, client, subscribe };
+  }
+
+  test.skipIf(program === undefined)('gets whole transactions, and no record of a host', async () => {
+    const { options, client, subscribe } = await setup();
+    const recorder = await subscribe(etcdV3Source(options));
+    for (let n = 0; n < 200; n++) {
+      const keys = [['/A/x', '/a/x', '/_confetd/hosts/web'], ['/A/y'], ['/a/y']][n % 3] ?? [];
+      await client.txn({ success: keys.map((key) => put(key, String(n))) });
+    }
+    await recorder.until(() => recorder.state.get('/A/y') === '199');
+    expect([...recorder.state.keys()].filter((key) => key.startsWith('/_confetd/'))).toEqual([]);
+    for (const { changes } of recorder.batches) {
+      const revisionsOf = (key: string) =>
+        changes.flatMap((change) =>
+          change.type === 'put' && change.pair.key === key ? change.pair.modRevision : [],
+        );
+      expect(revisionsOf('/A/x')).toEqual(revisionsOf('/a/x'));
+    }
+  });
+
+  test.skipIf(program === undefined)(
+    'reads the other keys for each change only before etcd 3.5.13',
+    async () => {
+      const { etcd, options, client, subscribe } = await setup();
+      const own = new Client(options);
+      const recorder = await subscribe(new EtcdV3Source({ ...options, client: own }));
+      const range = vi.spyOn(own, 'range');
+      for (let n = 0; n < 40; n++) {
+        const { header } = await client.put({ key: bytes(n % 2 === 0 ? '/A/x' : '/a/x'), value: bytes('') });
+        await recorder.until(() => recorder.revision === header?.revision);
+      }
+      const { version } = await client.status(etcd.endpoint);
+      const isOld = version.localeCompare('3.5.13', 'en', { numeric: true }) < 0;
+      expect(range.mock.calls.filter(([{ minModRevision }]) => minModRevision).length >= 20).toBe(isOld);
+    },
+  );
 });
 
 describe('etcdv3 source without a server', () => {

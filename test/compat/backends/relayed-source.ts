@@ -24,6 +24,8 @@ export function etcdV3Source(options: ClientOptions & { readonly pageSize?: numb
         .then(() => methods.encodedRange(...structuredClone(args)))
         .then((result) => structuredClone(result)),
     watch: (...args) => void opened.then(() => methods.watch(...structuredClone(args))),
+    requestProgress: (id) => void opened.then(() => methods.requestProgress(id)),
+    clusterStatus: (endpoint) => opened.then(() => methods.clusterStatus(endpoint)),
     cancel: (...args) => void opened.then(() => methods.cancel(...args)),
   });
   return new EtcdV3Source({ ...options, client: relayed });

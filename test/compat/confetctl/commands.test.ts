@@ -225,6 +225,18 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     expect(await run('del', 'mykey')).toMatchObject({ exitCode: 0, stdout: '0\n', stderr });
   });
 
+  test('exec-watch leaves out the hosts’ records, unless it is given their directory', async () => {
+    const args = ['--prefix', '--after-index', await currentRevision(), '--', 'printenv', 'CONFETD_KEY'];
+    for (const key of ['/_confetd/hosts/web', '/Before', '/past']) await etcdctl('put', key, '1');
+    const [all, records] = [start('exec-watch', '/', ...args), start('exec-watch', '/_confetd/', ...args)];
+    await Promise.all([all.printed('/Before\n'), all.printed('/past\n'), records.printed('/hosts/web\n')]);
+    all.interrupt();
+    records.interrupt();
+    expect((await all.result).stdout.split('\n').sort()).toEqual(['', '/Before', '/past']);
+    await records.result;
+    await etcdctl('del', '/_confetd/hosts/web');
+  });
+
   test('exec-watch --recursive watches only the directory, and a missing command is rejected', async () => {
     const rev = String(Number(await currentRevision()) + 1);
     const watch = start(

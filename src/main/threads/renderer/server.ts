@@ -26,6 +26,8 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     range: (...args) => rpc.call('range', ...args),
     encodedRange: (...args) => rpc.call('encodedRange', ...args),
     watch: (...args) => rpc.notify('watch', ...args),
+    requestProgress: (id) => rpc.notify('requestProgress', id),
+    clusterStatus: (endpoint) => rpc.call('clusterStatus', endpoint),
     cancel: (...args) => rpc.notify('cancel', ...args),
   });
   let started: Promise<RendererSession> | undefined;

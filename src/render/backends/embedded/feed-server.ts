@@ -4,7 +4,9 @@ import {
   byteStringToUtf8,
   ConfetdError,
   messageOf,
+  RESERVED_DIRECTORY,
   utf8ToByteString,
+  withoutReserved,
 } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
@@ -200,7 +202,8 @@ class FeedSubscription implements FeedSink {
     pending.revision = revision;
     pending.committedAtMs = committedAtMs ?? pending.committedAtMs;
     for (const { type, kv } of events) {
-      if (kv.key === '' || !inKeyRanges(this.#byteSubtrees, kv.key)) continue;
+      if (kv.key === '' || kv.key.startsWith(RESERVED_DIRECTORY)) continue;
+      if (!inKeyRanges(this.#byteSubtrees, kv.key)) continue;
       pending.changes.push(
         type === 'put'
           ? { type, pair: decodePair(kv, this.#feed) }
@@ -241,7 +244,7 @@ class FeedSubscription implements FeedSink {
     }
     let limit = PAGE_PAIRS;
     for (const [index, range] of [
-      ...keyRanges(this.#subtrees),
+      ...keyRanges(this.#subtrees).flatMap(withoutReserved),
       ...slashlessRanges(this.#subtrees),
     ].entries()) {
       if (index % RANGES_PER_ITERATION === RANGES_PER_ITERATION - 1) await clock.yield();

@@ -1,5 +1,5 @@
 import type { WatchHandle, WatchListener, WatchOptions } from '../../../client/index.js';
-import type { RangeRequest, RangeResponse } from '../../../proto/generated/etcd_rpc.js';
+import type { RangeRequest, RangeResponse, StatusResponse } from '../../../proto/generated/etcd_rpc.js';
 
 export interface RangeOptions {
   readonly signal: AbortSignal;
@@ -14,6 +14,7 @@ export interface RangeOptions {
 export interface ClusterClient {
   range(request: Partial<RangeRequest>, options: RangeOptions): Promise<RangeResponse>;
   encodedRange(request: Partial<RangeRequest>, options: RangeOptions): Promise<Buffer>;
-  watch(options: WatchOptions, listener: WatchListener): Pick<WatchHandle, 'close'>;
+  watch(options: WatchOptions, listener: WatchListener): WatchHandle;
+  status(endpoint: string): Promise<StatusResponse>;
   close(): void;
 }

@@ -16,11 +16,14 @@ import { inKeyRanges, revisionOfChange } from '../subtree.js';
 import type { ClusterClient } from './client.js';
 import { withLease } from './decode.js';
 import { addChange, type Fingerprint } from './fingerprint.js';
+import type { ProgressRequests } from './progress-requests.js';
 import type { ClusterSnapshot } from './read.js';
 import { MAX_CONCURRENT_RANGES, rangeFields, type Span } from './spans.js';
 
 /** With more changes than this waiting for one watcher, the watchers that are ahead of it are paused. */
 const MAX_PENDING_CHANGES = 10_000;
+/** A watcher with more keys than this is asked for its progress, because a read would scan them all. */
+const MAX_SCANNED_KEYS = 100;
 const LAGGING_WATCHER_BACKOFF: Backoff = { initialMs: 5, maxMs: 1_000 };
 
 export interface WatchPositionDeps {
@@ -38,14 +41,15 @@ export interface Watcher {
   readonly span: Span;
   revision: number;
   count: number;
+  /** Set once the server has created the watcher. */
+  progressRequests?: ProgressRequests;
 }
 
 /**
  * Merges the events of several watchers into whole revisions, and delivers each to the listener once.
  *
  * etcd doesn't order the events of different watchers, so a revision is complete only when each watcher has reached it,
- * or a read shows that its keys haven't changed. A progress request would be cheaper than that read, but older versions
- * of etcd respond to it ahead of pending events, and its gRPC proxy doesn't respond at all.
+ * or a read shows that its keys haven't changed. Where the server allows it, a progress request replaces a large read.
  */
 export class WatchPosition {
   readonly origin: string;
@@ -150,6 +154,8 @@ export class WatchPosition {
   }
 
   async #deliverIfComplete(revision: number): Promise<boolean> {
+    const large = this.watchers.filter((each) => each.revision < revision && each.count > MAX_SCANNED_KEYS);
+    if (large.length > 0) await Promise.all(large.map((watcher) => watcher.progressRequests?.request()));
     const behind = this.watchers.filter((watcher) => watcher.revision < revision);
     const before = behind.map((watcher) => ({ ...watcher }));
     const isUnchanged = await mapConcurrently(before, MAX_CONCURRENT_RANGES, (watcher) =>

@@ -1,8 +1,13 @@
 // A daemon has one client for its cluster. It is in the main thread, where no render delays the renewal of a lease, and
 // the renderer's thread uses it through a relay. Pages of keys stay encoded, so that the renderer's thread decodes them.
-import type { WatchEnd, WatchListener, WatchOptions } from '../../../client/index.js';
+import type { WatchEnd, WatchHandle, WatchListener, WatchOptions } from '../../../client/index.js';
 import { ConfetdError, codeOf, Mutex, messageOf } from '../../../lib/index.js';
-import type { RangeRequest, RangeResponse, WatchResponse } from '../../../proto/generated/etcd_rpc.js';
+import type {
+  RangeRequest,
+  RangeResponse,
+  StatusResponse,
+  WatchResponse,
+} from '../../../proto/generated/etcd_rpc.js';
 import type { ClusterClient, RangeOptions } from './client.js';
 
 /** Limit for the messages of one watch that haven't been acknowledged; later notices are sent together. */
@@ -26,6 +31,8 @@ export interface RelayMethods {
   range(id: number, request: Partial<RangeRequest>, requireLeader: boolean): Promise<RangeResponse>;
   encodedRange(id: number, request: Partial<RangeRequest>, requireLeader: boolean): Promise<Uint8Array>;
   watch(id: number, options: WatchOptions): void;
+  requestProgress(id: number): void;
+  clusterStatus(endpoint: string): Promise<StatusResponse>;
   /** Aborts a read, which then rejects, or closes a watch. */
   cancel(id: number, reason?: string): void;
 }
@@ -41,6 +48,7 @@ export class RelayServer {
   readonly #deps: RelayServerDeps;
   /** Cancels a read or a watch, by its ID. */
   readonly #active = new Map<number, (reason?: string) => void>();
+  readonly #watches = new Map<number, WatchHandle>();
   #client: ClusterClient | undefined;
 
   readonly methods: RelayMethods = {
@@ -64,10 +72,14 @@ export class RelayServer {
         },
       );
       this.#active.set(id, () => handle.close());
+      this.#watches.set(id, handle);
     },
+    requestProgress: (id) => this.#watches.get(id)?.requestProgress(),
+    clusterStatus: (endpoint) => this.#requireClient().status(endpoint),
     cancel: (id, reason) => {
       this.#active.get(id)?.(reason);
       this.#active.delete(id);
+      this.#watches.delete(id);
     },
   };
 
@@ -157,11 +169,15 @@ export class RelayedClient implements ClusterClient {
     );
   }
 
-  watch(options: WatchOptions, listener: WatchListener): { close(): void } {
+  watch(options: WatchOptions, listener: WatchListener): WatchHandle {
     const id = ++this.#lastId;
     this.#watches.set(id, { listener, mutex: new Mutex() });
     this.#port.watch(id, options);
-    return { close: () => this.#closeWatch(id) };
+    return { requestProgress: () => this.#port.requestProgress(id), close: () => this.#closeWatch(id) };
+  }
+
+  status(endpoint: string): Promise<StatusResponse> {
+    return this.#port.clusterStatus(endpoint);
   }
 
   /** Passes notices to the listener of a watch, after all earlier ones. Resolves when it has processed them. */

@@ -18,6 +18,7 @@ import {
 import { outermostSubtrees } from '../subtree.js';
 import type { ClusterClient } from './client.js';
 import { WatchPosition } from './position.js';
+import { ProgressRequests } from './progress-requests.js';
 import { type ClusterSnapshot, readAt, readAtPosition, readNewest, readResumed } from './read.js';
 import type { RestoreDetector } from './restores.js';
 import { rangeFields } from './spans.js';
@@ -237,8 +238,8 @@ async function listAndWatch(
       return position;
     }
     let uncreated = spans.length;
-    const handles = position.watchers.map((watcher) =>
-      client.watch(
+    const handles = position.watchers.map((watcher) => {
+      const handle = client.watch(
         {
           ...rangeFields(watcher.span.bounds),
           startRevision: snapshot.revision + 1,
@@ -247,20 +248,27 @@ async function listAndWatch(
           seen: { revision: snapshot.revision, raftTerm },
         },
         {
-          created: (_response, endpoint) => {
+          created: ({ header }, endpoint) => {
+            const send = (): void => handle.requestProgress();
+            const memberId = header?.memberId;
+            watcher.progressRequests = new ProgressRequests({ client, clock, endpoint, memberId, send });
             if (--uncreated > 0) return;
             outage = undefined;
             listener.connected(endpoint);
           },
           events: ({ events }) => position.events(watcher, events),
           // Progress notifications advance an idle watch, so that its revision isn't compacted.
-          progress: ({ header }) => position.progress(watcher, header?.revision ?? 0),
+          progress: ({ header }) => {
+            position.progress(watcher, header?.revision ?? 0);
+            watcher.progressRequests?.onResponse();
+          },
           lost: fail,
           // A compaction isn't an outage, because the keys can be loaded again.
           ended: ({ kind, reason }) => (kind === 'compacted' ? ended.abort() : fail(reason)),
         },
-      ),
-    );
+      );
+      return handle;
+    });
     onWatch(position);
     // The keys of another subscription may show a restore that these keys don't.
     const onRestore = (): void => ended.abort();

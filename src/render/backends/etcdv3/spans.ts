@@ -1,9 +1,18 @@
-import { codeOf, type KeyRange, mapConcurrently, toBytes } from '../../../lib/index.js';
+import {
+  codeOf,
+  type KeyRange,
+  mapConcurrently,
+  RESERVED,
+  toBytes,
+  withoutReserved,
+} from '../../../lib/index.js';
 import type { RangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import type { Subtree } from '../source.js';
 import { keyRanges, slashlessRanges, spanningRange } from '../subtree.js';
 
 export const MAX_CONCURRENT_RANGES = 8;
+/** Watched in place of subtrees that have only reserved keys, since a watch also shows that the store is reachable. */
+const UNUSED_KEY: KeyRange = { key: RESERVED.key, end: '' };
 
 /** Neighboring ranges that one watcher can follow, because the user may also read the keys between them. */
 export interface Span {
@@ -15,15 +24,17 @@ export interface Span {
 
 /**
  * Covers the subtrees with as few spans as the user's permissions allow: a span that is denied is split in halves.
- * Keys with and without a leading slash never share a span, which would contain most of the store. `count` returns the
- * number of keys in a range.
+ * Keys with and without a leading slash never share a span, which would contain most of the store. Nor do keys before
+ * and after the reserved ones, or each host would receive the reports of all others. `count` returns the number of keys
+ * in a range.
  * @throws `permission_denied` if one of the {@link keyRanges} is denied.
  */
 export async function findSpans(
   subtrees: readonly Subtree[],
   count: (range: KeyRange) => Promise<number>,
 ): Promise<readonly Span[]> {
-  const required = new Set(keyRanges(subtrees));
+  const required = new Set(keyRanges(subtrees).flatMap(withoutReserved));
+  if (required.size === 0 && subtrees.length > 0) required.add(UNUSED_KEY);
   const optional = slashlessRanges(subtrees);
   const spans: Span[] = [];
 
@@ -42,7 +53,8 @@ export async function findSpans(
 
   let candidates: readonly (readonly KeyRange[])[] = [
     optional.filter(({ key }) => key < '/'),
-    [...required],
+    [...required].filter(({ key }) => key < RESERVED.end),
+    [...required].filter(({ key }) => key >= RESERVED.end),
     optional.filter(({ key }) => key > '/'),
   ]
     .filter((ranges) => ranges.length > 0)

@@ -1,12 +1,12 @@
 import { flag } from '../../../../lib/flags/index.js';
-import { Mutex } from '../../../../lib/index.js';
+import { Mutex, RESERVED_DIRECTORY, toBytes, withoutReserved } from '../../../../lib/index.js';
 import { unlessAborted } from '../../../../lib/io/index.js';
 import { bytesOf, byteText } from '../../../../lib/text/index.js';
 import { type Event, Event_EventType } from '../../../../proto/generated/etcd_kv.js';
 import { changeOfPut, type HookEvent, hookEnvironment } from '../../../../render/hooks/index.js';
 import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { goQuote } from '../../../output/text.js';
-import { keyRange, utf8 } from '../../invocation/arguments.js';
+import { keyRange, type RangeSelector, utf8 } from '../../invocation/arguments.js';
 import { badArguments, command } from '../../invocation/command.js';
 import { type CliDeps, describeExit } from '../../invocation/deps.js';
 import { warnOfOutage } from '../../invocation/majority.js';
@@ -18,7 +18,7 @@ export const execWatch = command({
   description:
     'exec-watch exists for scripts that were written for etcdctl. For anything new, prefer a [[hook]] in conf.d, which retries a failed command, and continues after a restart.\n\n' +
     'The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX, without quotes, and in the variables of a hook. A key or value that has a NUL, isn’t UTF-8 or is longer than 64 KiB leaves its variable unset. If the command fails, exec-watch continues with the next change; if it can’t be started, the watch ends.\n\n' +
-    'Unlike in etcdctl, the action is always `set` or `delete`, hidden keys count too, and deleting a directory runs the command for each of its keys. For etcdctl’s behavior, set ETCDCTL_API=2. Watching `foo` also watches `/foo`; the order holds within each spelling.\n\n' +
+    'Unlike in etcdctl, the action is always `set` or `delete`, hidden keys count too, and deleting a directory runs the command for each of its keys. For etcdctl’s behavior, set ETCDCTL_API=2. Watching `foo` also watches `/foo`; the order holds within each spelling. The hosts’ records in /_confetd/ are left out unless you name that directory. A prefix such as `/` is therefore watched in two parts, the keys before and after that directory, and the order holds within each.\n\n' +
     'After a lost connection, exec-watch continues where it was, or exits with 5 if the store has compacted that revision. For an idle key, the revision can be 20 minutes old, so keep a longer history. The records of --discovery-srv are read only at the start.',
   examples: [
     ['confetctl exec-watch /web/ --prefix -- ./sync.sh', 'run a script when a key below /web/ changes'],
@@ -41,7 +41,10 @@ export const execWatch = command({
     const interrupted = deps.interruptSignal();
     const client = await invocation.client();
     const mutex = new Mutex();
-    const follow = (name: Buffer, handlers?: Pick<WatchHandlers, 'warn'>): ActiveWatch => {
+    const follow = (
+      name: Buffer,
+      handlers?: Pick<WatchHandlers, 'warn'>,
+    ): Omit<ActiveWatch, 'requestProgress'> => {
       const range = keyRange(name, undefined, { prefix: prefix || recursive });
       const event = async (received: Event): Promise<void> => {
         const change = toHookEvent(received);
@@ -49,8 +52,16 @@ export const execWatch = command({
           await runCommand(exec, change, deps);
       };
       // Without progress notifications, the watch of an idle key would resume at a revision that is long compacted.
-      const options = { ...range, startRevision, prevKv: true, progressNotify: true };
-      return startWatch(client, options, { ...handlers, event }, mutex);
+      const options = { startRevision, prevKv: true, progressNotify: true };
+      const watches = partsToWatch(range).map((part, index) =>
+        startWatch(client, { ...part, ...options }, { ...(index === 0 && handlers), event }, mutex),
+      );
+      return {
+        ended: Promise.race(watches.map(({ ended }) => ended)),
+        close: () => {
+          for (const watch of watches) watch.close();
+        },
+      };
     };
     const given = follow(utf8(key), { warn: (line) => warnOfOutage(invocation, line) });
     const otherKey = withLeadingSlash(utf8(key));
@@ -71,6 +82,16 @@ export const execWatch = command({
     }
   },
 });
+
+/** Leaves out the reserved keys, which change with each report of each host, unless the range names their directory. */
+function partsToWatch(range: RangeSelector): readonly RangeSelector[] {
+  const [key, end] = [range.key.toString('latin1'), range.rangeEnd.toString('latin1')];
+  if (`${key}/`.startsWith(RESERVED_DIRECTORY)) return [range];
+  return withoutReserved({ key, end }).map((part) => ({
+    key: toBytes(part.key),
+    rangeEnd: toBytes(part.end),
+  }));
+}
 
 /** Rejects only if the command can't be started. */
 async function runCommand(exec: readonly string[], event: HookEvent, deps: CliDeps): Promise<void> {

@@ -114,6 +114,17 @@ describe('the embedded source', () => {
     expect(newest()).toEqual([{ type: 'newest', id: 1, revision: 2 }]);
   });
 
+  test('sends no record of a host to the renderer, but its revision', async () => {
+    const channel = new Channel();
+    channel.store.put({ '/_confetd/hosts/a': '1', '/A': '1', '/a': '1' });
+    channel.subscribe('');
+    await runEventLoop();
+    channel.store.put({ '/_confetd/hosts/b': '1' });
+    await runEventLoop();
+    expect(JSON.stringify(channel.messages)).not.toContain('_confetd');
+    expect([channel.actual('').length, channel.mirror.revision]).toEqual([2, channel.store.revision]);
+  });
+
   test('delivers the keys of a subtree that lack the leading slash', async () => {
     const channel = new Channel();
     channel.store.put({ 'user.rpc/1': 'a', 'user.rpcs/1': 'x' });

@@ -23,8 +23,9 @@ async function relay() {
     encodedRange: neverResponds,
     watch: (_options, listener) => {
       upstream.push(listener);
-      return { close: closeWatch };
+      return { close: closeWatch, requestProgress: () => {} };
     },
+    status: () => new Promise(() => {}),
     close: () => {},
   };
   let messages = 0;

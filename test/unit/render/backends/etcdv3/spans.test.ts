@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { KeyRange } from '../../../../../src/lib/bytes.js';
-import { mergeRanges } from '../../../../../src/render/backends/etcdv3/spans.js';
+import { isInRange } from '../../../../../src/lib/keyspace.js';
+import { findSpans, mergeRanges } from '../../../../../src/render/backends/etcdv3/spans.js';
 import { keyRanges } from '../../../../../src/render/backends/subtree.js';
 
 const sortedRanges = (subtrees: readonly string[]): readonly KeyRange[] =>
@@ -11,6 +12,21 @@ const keysIn = (ranges: readonly KeyRange[], keys: readonly string[]): readonly 
   ranges.flatMap(({ key, end }) =>
     keys.filter((one) => (end === '' ? one === key : one >= key && one < end)),
   );
+
+test.each([[['']], [['/App', '/app']], [['/_', '/_z']], [['/_confetd', '/a']], [['/_confetd/hosts']]])(
+  'the spans of %j have all keys of the subtrees, but no record of a host',
+  async (subtrees) => {
+    const spans = await findSpans(subtrees, async () => 0);
+    const isWatched = (key: string) => spans.some(({ bounds }) => isInRange({ key, end: '' }, bounds));
+    expect(['/_confetd/alive/web', '/_confetd/hosts/web'].filter(isWatched)).toEqual([]);
+    const keys = subtrees
+      .filter((path) => !path.startsWith('/_confetd'))
+      .flatMap((path) => [`${path}/A`, `${path}/a`]);
+    expect(keys.filter(isWatched)).toEqual(keys);
+    // The keys without a leading slash may be denied, and a subscription needs a watcher.
+    expect(spans.some(({ bounds }) => bounds.key.startsWith('/'))).toBe(true);
+  },
+);
 
 describe('merged ranges', () => {
   test('end only before a key that is in none of the ranges', () => {
