@@ -68,14 +68,19 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
 
 /** Whether the status of a file has a reason or a warning, apart from errors in its configuration. */
 export function isNotable(file: ManagedFile, schedule: Schedule, options: WarningOptions): boolean {
-  const { reason, warnings } = findingsOf(file, schedule, options);
-  return reason !== undefined || warnings.length > 0;
+  return newsOf(file, schedule, options) !== 'none';
 }
 
-/** Whether a file is pending, and has no warning. */
-export function isMerelyPending(file: ManagedFile, schedule: Schedule, options: WarningOptions): boolean {
+/** What there is to say about a file: nothing, that it is pending, or more, such as a problem or a warning. */
+export function newsOf(
+  file: ManagedFile,
+  schedule: Schedule,
+  options: WarningOptions,
+): 'none' | 'pending' | 'more' {
   const { reason, warnings } = findingsOf(file, schedule, options);
-  return stateOf(reason) === 'Pending' && warnings.length === 0;
+  if (warnings.length > 0) return 'more';
+  if (reason === undefined) return 'none';
+  return stateOf(reason) === 'Pending' ? 'pending' : 'more';
 }
 
 /** The newest revision that the file on disk is known to match; 0 if there is none. */

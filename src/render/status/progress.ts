@@ -34,7 +34,7 @@ import {
 import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { changeWarnings } from './change-warnings.js';
 import { type ConfigFailure, configFailureOfFile, isLoadError, toldBy } from './config-failure.js';
-import { isMerelyPending, isNotable, lastAppliedRevision, needsAttention, statusOf } from './file-status.js';
+import { isNotable, lastAppliedRevision, needsAttention, newsOf, statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
 import { previousFileOf } from './previous-file.js';
 import { encodeProblem, encodeProblems, type Notice } from './problems.js';
@@ -211,7 +211,10 @@ export class Progress {
     return { ...brief, counters: [...plain, ...files.itemCounters(loader.configuration?.resources ?? [])] };
   }
 
-  /** `held` has the destinations of the files that an error in the configuration holds back. */
+  /**
+   * `held` has the destinations of the files that an error in the configuration holds back. For `unready` and
+   * `reported`, `#abridge` narrows the result.
+   */
   #select(selection: FileSelection, held: ReadonlyMap<string, unknown>): readonly ManagedFile[] {
     const { controller, options, clock } = this.#deps;
     const { files } = controller;
@@ -229,7 +232,6 @@ export class Progress {
           ]),
         );
       case 'notable':
-      case 'reported':
         return heldOr((file) => isNotable(file, controller.scheduleOf(file), options));
       case 'monitored': {
         const nowMs = clock.wallMs();
@@ -240,25 +242,24 @@ export class Progress {
             needsAttention(file, controller.scheduleOf(file), options, nowMs),
         );
       }
+      case 'reported':
       case 'all':
         return [...files];
     }
   }
 
-  /** Leaves out the files that are merely pending, except for the first ones. */
-  #withFewPending(files: readonly ManagedFile[], held: ReadonlyMap<string, unknown>): readonly ManagedFile[] {
+  /** Keeps the notable files, but of those that are merely pending, only the first ones. */
+  #abridge(files: readonly ManagedFile[], held: ReadonlyMap<string, unknown>) {
     const { controller, feed, mirror, options } = this.#deps;
     // A file that is ahead of the keys shows the host's reporter that the store may have been restored.
     const isAhead = (file: ManagedFile): boolean =>
       feed.loaded && lastAppliedRevision(file) > mirror.revision;
     let pending = 0;
-    return files.filter(
-      (file) =>
-        held.has(file.dest) ||
-        isAhead(file) ||
-        !isMerelyPending(file, controller.scheduleOf(file), options) ||
-        ++pending <= MAX_LISTED_PENDING,
-    );
+    const listed = files.filter((file) => {
+      const news = held.has(file.dest) ? 'more' : newsOf(file, controller.scheduleOf(file), options);
+      return news === 'pending' ? isAhead(file) || ++pending <= MAX_LISTED_PENDING : news === 'more';
+    });
+    return { listed, unlistedPending: Math.max(0, pending - MAX_LISTED_PENDING) };
   }
 
   #statusOfFiles(
@@ -269,11 +270,13 @@ export class Progress {
     const held = this.#heldBack(controller.files, errors);
     const told = toldBy([...held.values()]);
     const selected = this.#select(selection, held);
-    const listed =
-      selection === 'unready' || selection === 'reported' ? this.#withFewPending(selected, held) : selected;
+    const { listed, unlistedPending } =
+      selection === 'unready' || selection === 'reported'
+        ? this.#abridge(selected, held)
+        : { listed: selected, unlistedPending: 0 };
     return {
       resources: listed.map((file) => this.#statusOf(file, held.get(file.dest))),
-      ...(listed.length < selected.length && { unlistedPending: selected.length - listed.length }),
+      ...(unlistedPending > 0 && { unlistedPending }),
       ...feed.state.fields,
       configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
       configErrorCount: errors.length,

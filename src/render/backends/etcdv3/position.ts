@@ -155,7 +155,7 @@ export class WatchPosition {
 
   async #deliverIfComplete(revision: number): Promise<boolean> {
     const large = this.watchers.filter((each) => each.revision < revision && each.count > MAX_SCANNED_KEYS);
-    if (large.length > 0) await Promise.all(large.map((watcher) => watcher.progressRequests?.request()));
+    if (large.length > 0) await Promise.all(large.flatMap((each) => each.progressRequests?.request() ?? []));
     const behind = this.watchers.filter((watcher) => watcher.revision < revision);
     const before = behind.map((watcher) => ({ ...watcher }));
     const isUnchanged = await mapConcurrently(before, MAX_CONCURRENT_RANGES, (watcher) =>
