@@ -9,6 +9,7 @@ import type {
   DrainRequest,
   DrainState,
   LoadBalancer,
+  ServiceSpec,
   Services,
 } from '../service/index.js';
 
@@ -155,11 +156,12 @@ export function combine(states: readonly DrainState[]): DrainState {
 }
 
 /**
- * Looks once whether all services of a configuration have stopped, so that no drain needs this host any more. Resolves with
- * undefined if so, and otherwise says what still runs, or why confetd can't tell.
+ * Looks once whether the services in `specs` have stopped, and whether the configuration may have others. Resolves with
+ * undefined if no drain needs this host any more, and otherwise says what still runs, or why confetd can't tell.
  */
 export async function whyServicesMayRun(
   { resources, problems, isEmpty, files: lastInEffect = [] }: Configuration,
+  specs: ReadonlyMap<string, ServiceSpec>,
   { files, services }: Pick<DrainDeps, 'files' | 'services'>,
 ): Promise<string | undefined> {
   if (problems.some(({ severity }) => severity === 'error'))
@@ -168,8 +170,6 @@ export async function whyServicesMayRun(
   const opaque = resources.find(({ service, reloadCmd }) => service === undefined && reloadCmd !== undefined);
   if (opaque !== undefined)
     return `the reload_cmd in ${opaque.position.file} doesn't show whether its service runs: use service instead`;
-  // The resources include each `for_each` without items, whose service may still have the old ones.
-  const specs = new Map(resources.flatMap(({ service }) => (service ? [[service.id, service]] : [])));
   for (const [id, spec] of specs) {
     const dests = [...files].filter(({ resource }) => resource.service?.id === id).map(({ dest }) => dest);
     const { process } = services(spec);

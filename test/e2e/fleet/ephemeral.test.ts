@@ -71,6 +71,19 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
     expect(await drain('1s')).toMatchObject({ code: 1, stdout: expect.stringContaining('pod') });
   });
 
+  test('stays while a service runs whose resource has been removed', async () => {
+    const { host, balancer, records } = await startBalancer('nginx', '--ephemeral');
+    const { directory } = balancer;
+    writeFiles(directory, {
+      'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "${directory}/other"\n`,
+    });
+    host.signal('SIGHUP');
+    await waitForFile(join(directory, 'other'), () => true);
+    await host.end('SIGTERM');
+    expect(await records(), host.output).toContain('hosts/pod');
+    expect(host.output).toContain('nginx is running as process');
+  });
+
   test('stays while a worker outlives its master', async () => {
     const { host, backend, balancer, records } = await startBalancer('nginx', '--ephemeral');
     const master = Number(readFileSync(join(balancer.directory, 'pid'), 'utf8'));
