@@ -209,6 +209,7 @@ export function confdirOptions(flags: DaemonFlags): LoadOptions {
 export function renderOptions(flags: DaemonFlags) {
   return {
     skipsUnavailable: flags.demo,
+    isEphemeral: flags.ephemeral,
     strict: flags.strict,
     syncOnly: flags['sync-only'],
     keepStage: flags['keep-stage-file'],

@@ -2,6 +2,7 @@ import type { Log } from '../../lib/io/index.js';
 import type { HookFiles } from '../../render/hooks/index.js';
 import { controlHandler } from '../requests/control.js';
 import { type DrainedRenderer, drainHandler } from '../requests/drain.js';
+import { withServiceGrace } from '../requests/ephemeral.js';
 import { filesHandler } from '../requests/files.js';
 import { Responder, type ResponderDeps } from '../requests/responder.js';
 import { waitHandler } from '../requests/wait.js';
@@ -10,6 +11,7 @@ import type { FleetStore } from './store.js';
 export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'soleName' | 'flushReport'> {
   readonly store: Pick<FleetStore, 'open'>;
   readonly render: DrainedRenderer & Parameters<typeof controlHandler>[0] & Pick<HookFiles, 'verdict'>;
+  readonly isEphemeral?: boolean;
   readonly log: Log;
 }
 
@@ -26,14 +28,16 @@ export class FleetRequests {
   async start(): Promise<void> {
     if (this.#state !== 'new') return;
     this.#state = 'opening';
-    const { store, render, ...others } = this.#options;
+    const { store, render, isEphemeral, ...others } = this.#options;
     const deps = await store.open();
     if (deps === undefined || this.#state !== 'opening') return;
+    const wait = waitHandler(render);
+    const drain = drainHandler(render, deps.clock);
     const handlers = {
-      wait: waitHandler(render),
+      wait: isEphemeral ? withServiceGrace<'wait'>(wait, deps.clock) : wait,
       files: filesHandler(render, deps.clock),
       control: controlHandler(render),
-      drain: drainHandler(render, deps.clock),
+      drain: isEphemeral ? withServiceGrace(drain, deps.clock) : drain,
     };
     this.#state = new Responder(handlers, { ...others, ...deps });
   }

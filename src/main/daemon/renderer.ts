@@ -176,6 +176,7 @@ function createFleetComponents(
         name: () => reports.reportedAs,
         soleName: () => reports.soleName,
         flushReport: (hasProblems) => reports.flush(hasProblems),
+        isEphemeral: flags.ephemeral,
         store,
         render,
         log,

@@ -15,6 +15,8 @@ export interface RenderOptions {
   readonly acceptSource: boolean;
   /** A command starts once the files are there. Until then, it is no surprise that a service isn't running. */
   readonly startsCommand: boolean;
+  /** The host comes and goes, and its services start after confetd and stop before it. The log doesn't warn about that. */
+  readonly isEphemeral?: boolean;
   /** For the commands that are suggested to an operator: see `Situation`. */
   readonly storeFlags?: readonly string[] | undefined;
   /** Set by a daemon, whose advice says when it overwrites an edit by hand. */

@@ -46,7 +46,13 @@ export interface ReporterDeps {
   readonly policy: Pick<Policy, 'logsLikeConfd' | 'retries'>;
   readonly options: Pick<
     RenderOptions,
-    'diffs' | 'diffContext' | 'startsCommand' | 'skipsUnavailable' | 'storeFlags' | 'resyncIntervalMs'
+    | 'diffs'
+    | 'diffContext'
+    | 'startsCommand'
+    | 'isEphemeral'
+    | 'skipsUnavailable'
+    | 'storeFlags'
+    | 'resyncIntervalMs'
   >;
   /** Neither may throw. */
   readonly onEvent?: ((event: RenderEvent) => void) | undefined;
@@ -416,7 +422,8 @@ export class Reporter implements Listener {
     this.#reloadFailures.set(group, failure);
     const found = activationWarning(command, result);
     const warning = found && markExpected(found, this.#deps.options);
-    const isExpected = warning !== undefined && 'isExpected' in warning;
+    const isExpected =
+      warning?.code === 'NotRunning' && (warning.isExpected || this.#deps.options.isEphemeral);
     for (const other of result.notInEffect?.keys() ?? []) {
       const otherFile = group.managedFiles.get(other);
       if (otherFile !== undefined) this.#reportNotInEffect(otherFile);

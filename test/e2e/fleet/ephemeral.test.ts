@@ -64,6 +64,32 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
     }
   });
 
+  test('fails no strict change between the end of its service and its own', async () => {
+    const { daemon, balancer, host, service, startHost } = await startBalancer('nginx', '--ephemeral');
+    const next = await Balancer.create('nginx');
+    await startHost(next.directory, '--name=next');
+    await waitForFile(join(next.directory, 'config'), () => true);
+    await next.start();
+    await service.end('SIGTERM');
+    const server = JSON.stringify({ address: '127.0.0.1:3', off: true });
+    const put = daemon.confetctl('put', '--wait', '--strict', '/web/b', server);
+    await waitForFile(join(balancer.directory, 'config'), (text) => text.includes('127.0.0.1:3 '));
+    // The host has answered a later request, so it could have answered the first.
+    await daemon.confetctl('wait', '--hosts=pod');
+    await host.end('SIGTERM');
+    expect(await put).toMatchObject({ code: 0 });
+    expect(host.output).not.toMatch(/warn.*nginx/i);
+  });
+
+  test('fails a strict wait if it stays without its service', async () => {
+    const { daemon, service } = await startBalancer('nginx', '--ephemeral');
+    await service.end('SIGTERM');
+    expect(await daemon.confetctl('wait', '--strict', '--hosts=pod')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('a service is stopped'),
+    });
+  });
+
   test('stays if only confetd stops, so that drains wait', async () => {
     const { host, drain } = await startBalancer('nginx', '--ephemeral');
     expect(await host.end('SIGTERM')).toMatchObject({ code: 0 });
