@@ -57,7 +57,11 @@ spec:
           # Push the image to your registry, and name it here.
           image: confetd
           imagePullPolicy: IfNotPresent
+          # Further settings. Unlike a change of this file, a change of the ConfigMap restarts no member.
+          envFrom: [{ configMapRef: { name: confetd, optional: true } }]
           env:
+            # The members only hold keys, so no command should wait for their files.
+            - { name: CONFETD_NO_RENDER, value: 'true' }
             - { name: ETCD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: DOMAIN, value: 'confetd-members.$(NAMESPACE).svc' }

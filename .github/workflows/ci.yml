@@ -11,7 +11,7 @@ on:
       script:
         description: The script in .ci/ to run
         type: choice
-        options: [run, nightly, parts/benchmark, parts/timing, parts/nodes, parts/packaging, parts/image, parts/examples, parts/peers, parts/long-run, parts/seeds]
+        options: [run, nightly, parts/benchmark, parts/timing, parts/nodes, parts/packaging, parts/image, parts/kubernetes, parts/examples, parts/peers, parts/long-run, parts/seeds]
 
 permissions:
   contents: read
@@ -64,7 +64,7 @@ jobs:
       matrix:
         script: >-
           ${{ fromJSON((github.event_name == 'schedule' || inputs.script == 'nightly')
-          && '["parts/benchmark", "parts/timing", "parts/nodes", "parts/packaging", "parts/image", "parts/examples", "parts/peers", "parts/long-run", "parts/seeds"]'
+          && '["parts/benchmark", "parts/timing", "parts/nodes", "parts/packaging", "parts/image", "parts/kubernetes", "parts/examples", "parts/peers", "parts/long-run", "parts/seeds"]'
           || format('["{0}"]', inputs.script || 'run')) }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.script == 'run' && 120 || 360 }}
@@ -81,12 +81,12 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - if: matrix.script != 'parts/nodes' && matrix.script != 'parts/image' && matrix.script != 'parts/long-run'
+      - if: matrix.script != 'parts/nodes' && matrix.script != 'parts/image' && matrix.script != 'parts/kubernetes' && matrix.script != 'parts/long-run'
         uses: actions/setup-go@v5
         with:
           go-version-file: test/support/peers/go.mod
           cache-dependency-path: test/support/peers/**/go.sum
-      - if: contains(fromJSON('["run", "parts/timing", "parts/packaging", "parts/image", "parts/examples", "parts/peers"]'), matrix.script)
+      - if: contains(fromJSON('["run", "parts/timing", "parts/packaging", "parts/image", "parts/kubernetes", "parts/examples", "parts/peers"]'), matrix.script)
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -1,92 +1,63 @@
+// A quick test of the guide's commands, in namespaces. test/nightly/kubernetes/ runs its manifest under a real kubelet.
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { parse } from 'yaml';
+import { expect, test } from 'vitest';
+import { parseAllDocuments } from 'yaml';
 import { Child } from '../../support/child.js';
-import { Daemon, eventually, scratch } from '../../support/daemon.js';
+import { childrenOf } from '../../support/container.js';
+import { eventually, scratch } from '../../support/daemon.js';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { peers } from '../../support/peers.js';
 import { CONFETD } from '../../support/programs.js';
+import { Backend } from '../fleet/balancers.js';
 import { Reader } from './reader.js';
 
-interface Container {
-  readonly command: readonly string[];
-  readonly volumeMounts: readonly [{ readonly mountPath: string }];
-}
+test.skipIf(!canEnterMachine() || !peers('nginx'))(
+  'a sidecar reloads the nginx of another container, and leaves after it',
+  async () => {
+    const reader = await Reader.open('sidecar', [8080]);
+    const store = await reader.startDaemon(['--no-render']);
+    const [deployment] = parseAllDocuments(
+      readFileSync(join(reader.directory, 'web.yaml'), 'utf8').replaceAll('confetd:2379', store.endpoint),
+    );
+    const { initContainers, containers } = deployment?.toJS().spec.template.spec ?? {};
+    const volume = scratch();
+    chmodSync(volume, 0o755);
 
-interface PodSpec {
-  readonly shareProcessNamespace: boolean;
-  readonly initContainers: readonly Container[];
-  readonly containers: readonly [nginx: Container, confetd: Container];
-}
+    // The containers share their processes and the volume, and each has its own mounts.
+    const namespaces = ['--pid', '--fork', '--kill-child', '--mount-proc'];
+    const pod = new Child('unshare', [...namespaces, 'sh', '-c', 'echo ready; exec sleep infinity']);
+    await pod.printed('ready');
+    const start = ({ command: [program = '', ...args] }: { command: readonly string[] }): Child => {
+      const enter = [`--pid=/proc/${pod.pid}/ns/pid_for_children`, 'unshare', '--mount-proc'];
+      const script = `mount -t tmpfs none /srv; mount --mkdir --bind ${volume} /srv/nginx; exec "$@"`;
+      const words = [...(program === 'confetd' ? CONFETD : [program]), ...args];
+      const env = { CONFETD_CONFDIR: reader.directory, CONFETD_NAME: 'web-1' };
+      return new Child('nsenter', [...enter, 'sh', '-ec', script, 'sh', ...words], { env });
+    };
+    const stop = async ({ pid, exited }: Child): Promise<void> => {
+      for (const child of childrenOf(pid)) process.kill(child, 'SIGTERM');
+      await exited;
+    };
 
-const NEW_NAMESPACES = ['--pid', '--fork', '--kill-child', '--mount-proc'];
+    const firstRender = start(initContainers[0]);
+    expect((await firstRender.exited).code, firstRender.output).toBe(0);
+    const sidecar = start(initContainers[1]);
+    await eventually(async () =>
+      expect(await store.confetctl('wait', '--hosts=web-1')).toMatchObject({ code: 0 }),
+    );
+    const nginx = start(containers[0]);
+    const [, port] = /listen (\d+)/.exec(readFileSync(join(volume, 'nginx.conf'), 'utf8')) ?? [];
+    const get = async () =>
+      await (await fetch(`http://127.0.0.1:${port}`, { headers: { connection: 'close' } })).text();
+    await eventually(async () => expect(await get()).toContain('502'));
 
-/** Runs the page's pod as a kubelet would: each container has its own mounts, and by default its own processes. */
-async function startPod(overrides: Partial<PodSpec> = {}) {
-  const reader = await Reader.open('sidecar', [8080]);
-  const store = await Daemon.start({ args: ['--no-render'] });
-  onTestFinished(async () => {
-    await store.stop();
-  });
-  const manifest = readFileSync(join(reader.directory, 'pod.yaml'), 'utf8');
-  const spec: PodSpec = { ...parse(manifest.replaceAll('etcd:2379', store.endpoint)).spec, ...overrides };
-  const volume = scratch();
-  chmodSync(volume, 0o755);
+    const { address } = await Backend.start();
+    expect(await store.confetctl('put', '--wait', '--strict', '/web/a', address)).toMatchObject({ code: 0 });
+    expect(await get()).toBe('well');
 
-  const children: Child[] = [];
-  onTestFinished(async () => {
-    await Promise.all(children.map((child) => child.end('SIGKILL')));
-  });
-  const start = (program: string, args: readonly string[]): Child => {
-    const child = new Child(program, args, { env: { CONFETD_CONFDIR: reader.directory } });
-    children.push(child);
-    return child;
-  };
-  const pause = start('unshare', [...NEW_NAMESPACES, 'sh', '-c', 'echo ready; exec sleep infinity']);
-  await pause.printed('ready');
-  const run = ({ command: [program = '', ...args], volumeMounts: [{ mountPath }] }: Container): Child => {
-    const script = `mount -t tmpfs none /srv; mkdir ${mountPath}; mount --bind ${volume} ${mountPath}; exec "$@"`;
-    const words = program === 'confetd' ? CONFETD : [program];
-    const inside = ['sh', '-ec', script, 'sh', ...words, ...args];
-    const enter = [`--pid=/proc/${pause.pid}/ns/pid_for_children`, 'unshare', '--mount-proc'];
-    return spec.shareProcessNamespace
-      ? start('nsenter', [...enter, ...inside])
-      : start('unshare', [...NEW_NAMESPACES, ...inside]);
-  };
-
-  for (const init of spec.initContainers.map(run)) expect((await init.exited).code, init.output).toBe(0);
-  const [nginx, confetd] = spec.containers;
-  // In this order, nginx writes its PID file while confetd runs, so that it can't be taken for a leftover.
-  const sidecar = run(confetd);
-  await sidecar.printed('Starting confd');
-  run(nginx);
-  const [, port] = /listen (\d+)/.exec(reader.block('templates/nginx.conf.hbs')) ?? [];
-  const get = async () => await (await fetch(`http://127.0.0.1:${port}`)).text();
-  await eventually(async () => expect(await get()).toBe('hello\n'));
-  const put = async () => {
-    const { stdout, stderr } = await reader.run(reader.block('put'), { ETCDCTL_ENDPOINTS: store.endpoint });
-    reader.expectOutput('put', stdout + stderr);
-  };
-  return { store, sidecar, get, put, read: (name: string) => readFileSync(join(volume, name), 'utf8') };
-}
-
-describe.skipIf(!canEnterMachine() || !peers('nginx'))('a sidecar', () => {
-  test('reloads the nginx of another container, and keeps a bad file from it', async () => {
-    const { store, sidecar, get, put, read } = await startPod();
-    await put();
-    await sidecar.printed('nginx uses the files');
-    await eventually(async () => expect(await get()).toBe('hi\n'));
-    await store.confetctl('put', '/web/greeting', '" "');
-    await sidecar.printed('Config check failed');
-    expect(read('nginx.conf')).toContain('"hi\\n"');
-  });
-
-  test('that can’t see nginx says what to set, and starts no second one', async () => {
-    const { sidecar, get, put, read } = await startPod({ shareProcessNamespace: false });
-    await put();
-    await sidecar.printed('shareProcessNamespace');
-    expect(await get()).toBe('hello\n');
-    expect(read('error.log')).not.toContain('Address already in use');
-  });
-});
+    await stop(nginx);
+    await stop(sidecar);
+    expect(sidecar.output).toContain('this host has left');
+  },
+);
