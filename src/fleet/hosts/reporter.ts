@@ -157,7 +157,10 @@ export class HostReporter {
   async #deleteRecords(): Promise<string | undefined> {
     // The store may have been unreachable for `close`.
     await this.#claim.release().catch(() => undefined);
-    return (await this.#writer.deleteAll()) ? undefined : `another process has reported as ${this.name}`;
+    if (await this.#writer.deleteAll()) return undefined;
+    return this.#writer.hasWritten
+      ? `another process has reported as ${this.name}`
+      : "an earlier process has written them, and this one hasn't reported yet";
   }
 
   async #run(): Promise<void> {

@@ -155,21 +155,38 @@ export function combine(states: readonly DrainState[]): DrainState {
   };
 }
 
+/** What conf.d has had reloaded since the start. Removing its resources doesn't stop a service. */
+export class DeclaredServices {
+  /** By ID. */
+  readonly specs = new Map<string, ServiceSpec>();
+  /** By destination, the file in conf.d that has given it a `reload_cmd`, unless it has got a service since. */
+  readonly reloadCommands = new Map<string, string>();
+
+  add({ resources }: Configuration): void {
+    for (const { dest, service, reloadCmd, position } of resources) {
+      if (service !== undefined) {
+        this.specs.set(service.id, service);
+        this.reloadCommands.delete(dest);
+      } else if (reloadCmd !== undefined) this.reloadCommands.set(dest, position.file);
+    }
+  }
+}
+
 /**
- * Looks once whether the services in `specs` have stopped, and whether the configuration may have others. Resolves with
+ * Looks once whether the declared services have stopped, and whether the configuration may have others. Resolves with
  * undefined if no drain needs this host any more, and otherwise says what still runs, or why confetd can't tell.
  */
 export async function whyServicesMayRun(
-  { resources, problems, isEmpty, files: lastInEffect = [] }: Configuration,
-  specs: ReadonlyMap<string, ServiceSpec>,
+  { problems, isEmpty, files: lastInEffect = [] }: Configuration,
+  { specs, reloadCommands }: DeclaredServices,
   { files, services }: Pick<DrainDeps, 'files' | 'services'>,
 ): Promise<string | undefined> {
   if (problems.some(({ severity }) => severity === 'error'))
     return "conf.d has an error, so confetd doesn't know all services";
   if (isEmpty && lastInEffect.length > 0) return "conf.d is empty, so confetd doesn't know the services";
-  const opaque = resources.find(({ service, reloadCmd }) => service === undefined && reloadCmd !== undefined);
+  const [opaque] = reloadCommands.values();
   if (opaque !== undefined)
-    return `the reload_cmd in ${opaque.position.file} doesn't show whether its service runs: use service instead`;
+    return `the reload_cmd in ${opaque} doesn't show whether its service runs: use service instead`;
   for (const [id, spec] of specs) {
     const dests = [...files].filter(({ resource }) => resource.service?.id === id).map(({ dest }) => dest);
     const { process } = services(spec);

@@ -8,7 +8,13 @@
 
 export { changeWarnings } from './change-warnings.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.js';
-export { type DrainQuery, type HostDrainState, observeDrain, whyServicesMayRun } from './drain.js';
+export {
+  DeclaredServices,
+  type DrainQuery,
+  type HostDrainState,
+  observeDrain,
+  whyServicesMayRun,
+} from './drain.js';
 export { encodeReason } from './encode.js';
 export { hookEvent, withHookOutcomes, withHooks } from './hooks.js';
 export { Progress } from './progress.js';

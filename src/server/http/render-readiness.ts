@@ -10,7 +10,8 @@ const MAX_LINES = 1_000;
  * `/readyz/render`: status 200 if every file is up to date, no hook has failed, the
  * key source is reachable, and conf.d and the templates have no errors. Otherwise 503 with a line for each file that
  * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. Of many pending
- * files, only the first ones have a line. `?dest=PATH` checks only one file and its configuration, with status 404 if no resource has this destination; `?verbose` lists all files.
+ * files, only the first ones have a line. `?dest=PATH` checks only one file and its configuration, with status 404
+ * if no resource has this destination; `?verbose` lists all files.
  */
 export function formatRenderReadiness(status: BriefStatus | string, query: URLSearchParams): Reply {
   const readiness = evaluate(status, query.get('dest'), isFlagSet(query.get('verbose')));

@@ -173,6 +173,21 @@ test.each([
   expect((await records()).includes('hosts/pod')).toBe(reason !== undefined);
 });
 
+test('a host with --ephemeral stays although its reload_cmd has been removed', async () => {
+  const { startHost, records } = await startStore();
+  const directory = directoryWith({ 'templates/a.hbs': '{{getv "/web/a"}}' });
+  const resource = (dest: string) => `[template]\nsrc = "a.hbs"\ndest = "${directory}/${dest}"\n`;
+  writeFiles(directory, { 'conf.d/a.toml': `${resource('a')}reload_cmd = "true"\n` });
+  const host = await startHost(directory, '--ephemeral');
+  await waitForFile(join(directory, 'a'), () => true);
+  writeFiles(directory, { 'conf.d/a.toml': resource('b') });
+  host.signal('SIGHUP');
+  await waitForFile(join(directory, 'b'), () => true);
+  await host.end('SIGTERM');
+  expect(await records(), host.output).toContain('hosts/pod');
+  expect(host.output).toContain('the reload_cmd in');
+});
+
 test('a member refuses --ephemeral', async () => {
   expect(await runConfetd(['--ephemeral'], { cwd: directoryWith({}) })).toMatchObject({
     code: 2,

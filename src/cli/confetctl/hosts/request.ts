@@ -218,7 +218,7 @@ export const NO_ANSWER_TEXT = 'no answer: it is still working, is suspended, or 
 
 const UNCOUNTED_TEXT = {
   stopped: 'their confetd is stopped',
-  removed: 'they have expired, or were removed',
+  removed: 'they have left or expired, or were removed',
   unreported: 'they are members that don’t report',
   excluded: '--hosts leaves them out',
 };

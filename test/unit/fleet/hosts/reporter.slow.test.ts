@@ -37,6 +37,7 @@ function start(name: string, { ttlMs = 3_600_000, machine, memberId, status, api
   const connection = store.connect();
   const pid = ++machines;
   const warnings: string[] = [];
+  const infos: string[] = [];
   const renderer = {
     status: {
       filesKnown: true,
@@ -61,7 +62,11 @@ function start(name: string, { ttlMs = 3_600_000, machine, memberId, status, api
       leases: new ProcessLeases({ pid, host: machine ?? 100 + pid, isRunning: () => false }, 0),
       clock: store.clock,
       random: new Prng(pid),
-      log: { ...silentLog, warn: (_fields, message) => warnings.push(message) },
+      log: {
+        ...silentLog,
+        warn: (_fields, message) => warnings.push(message),
+        info: (_fields, message) => infos.push(message),
+      },
     },
   );
   const set = (fields: DeepPartial<RenderStatusResponse>): void => {
@@ -69,7 +74,7 @@ function start(name: string, { ttlMs = 3_600_000, machine, memberId, status, api
     reporter.changed();
   };
   const setFile = (file: Status): void => set({ resources: [{ dest: '/a', status: file }] });
-  return { reporter, connection, renderer, warnings, set, setFile };
+  return { reporter, connection, renderer, warnings, infos, set, setFile };
 }
 
 const advance = (ms: number) => store.clock.advance(ms);
@@ -435,6 +440,15 @@ describe('a host that leaves', () => {
     if (presence === 'stopped') await store.clock.until(successor.reporter.close());
     expect(await leave()).toBe(false);
     expect((await records()).presence).toEqual([`pod ${presence}`]);
+  });
+
+  test('spares the records of its predecessor if it stops before its first report, and says so', async () => {
+    await stopped();
+    const { reporter, infos } = start('pod');
+    await store.clock.until(reporter.close());
+    expect(await store.clock.until(reporter.leave(async () => undefined))).toBe(false);
+    expect((await records()).presence).toEqual(['pod stopped']);
+    expect(infos.at(-1)).toContain("this one hasn't reported yet");
   });
 
   test('waits for a store that was unreachable during its shutdown', async () => {
