@@ -38,7 +38,7 @@ export {
   writeByteString,
 } from './bytes.js';
 export { coalesced, Mutex, mapConcurrently } from './concurrency.js';
-export { crc32c, crc32cOfString } from './crc32c.js';
+export { crc32c } from './crc32c.js';
 export { formatDuration, formatSeconds, parseDuration } from './duration.js';
 export {
   ConfetdError,

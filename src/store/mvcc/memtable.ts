@@ -1,5 +1,5 @@
 import type { ByteString } from '../../lib/index.js';
-import type { Row, RowRange, TableName, Write } from './backend/backend.js';
+import { type Row, type RowRange, TABLES, type TableName, type Write } from './backend/backend.js';
 import { type OrderedMap, orderedMap } from './ordered-map.js';
 import { EMPTY_VALUE } from './record.js';
 
@@ -40,11 +40,14 @@ export class Memtable {
     this.#bytes += value?.length ?? 0;
   }
 
-  /** All rows as one batch. */
+  /**
+   * All rows as one batch, in the order of `TABLES`. A deletion moves a value from `latest` to `past`, and in this order, the
+   * copy reuses the pages of the original. Otherwise, deleting all keys would double the database.
+   */
   writes(): Write[] {
     const writes: Write[] = [];
-    for (const [table, rows] of this.#tables) {
-      rows.forEachPair((key, value) => {
+    for (const table of TABLES) {
+      this.#tables.get(table)?.forEachPair((key, value) => {
         writes.push({ table, key, value: value ?? undefined });
       });
     }
@@ -55,8 +58,8 @@ export class Memtable {
    * The same rows one at a time, for callers that can't afford to build the whole list. Nothing may be set meanwhile.
    */
   *iterateWrites(): Generator<Write, void, void> {
-    for (const [table, rows] of this.#tables) {
-      for (const [key, value] of rows.entries()) yield { table, key, value: value ?? undefined };
+    for (const table of TABLES) {
+      for (const [key, value] of this.#tables.get(table)?.entries() ?? []) yield { table, key, value: value ?? undefined };
     }
   }
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { crc32c, crc32cOfString } from '../../../src/lib/crc32c.js';
+import { crc32c } from '../../../src/lib/crc32c.js';
 
 /** Bit by bit, from the definition. */
 function slow(crc: number, bytes: Uint8Array): number {
@@ -45,7 +45,6 @@ describe('crc32c', () => {
     fc.assert(
       fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
         expect(crc32c(crc32c(0, a), b)).toBe(crc32c(0, Buffer.concat([a, b])));
-        expect(crc32cOfString(crc32c(0, a), Buffer.from(b).toString('latin1'))).toBe(crc32c(crc32c(0, a), b));
       }),
     );
   });

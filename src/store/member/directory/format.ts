@@ -1,11 +1,8 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
 
-/**
- * Increased whenever the versions before and after can't read each other's data directory. Up to format 3, the database
- * was one of LMDB.
- */
-const FORMAT = 4;
+/** Increased whenever the versions before and after can't read each other's data directory. */
+const FORMAT = 5;
 /** Contains the format and a newline. It isn't part of the database, because opening that already writes to it. */
 const FORMAT_FILE = 'FORMAT';
 
@@ -21,26 +18,23 @@ export function writeFormat(disk: Disk, snapDirectory: string): Promise<void> {
  */
 export async function checkFormat(disk: Disk, snapDirectory: string): Promise<void> {
   const path = `${snapDirectory}/${FORMAT_FILE}`;
-  if (!(await disk.exists(path))) {
-    // Directories before format 3 don't have the file. Nor does etcd's, which is explained when it can't be opened.
-    if (await hasDatabase(disk, snapDirectory)) throw olderFormatError(snapDirectory);
-    return;
-  }
-  const text = (await readFile(disk, path)).toString();
+  const exists = await disk.exists(path);
+  // A new directory has no format yet. Nor has etcd's, which is explained when it can't be opened.
+  if (!exists && !(await hasDatabase(disk, snapDirectory))) return;
+  const text = exists ? (await readFile(disk, path)).toString() : '';
   if (!/^\d{1,6}\n$/.test(text)) {
     throw new ConfetdError(
       'data_dir',
-      `${path} is damaged: it must contain a number; restore the whole data directory from one backup, or give --data-dir another directory`,
+      `${path} is damaged or missing: it must contain a number; restore the whole data directory from one backup, or give --data-dir another directory`,
     );
   }
   const format = Number(text);
-  if (format > FORMAT) {
+  if (format !== FORMAT) {
     throw new ConfetdError(
       'data_dir',
-      `${snapDirectory} was written by a newer confetd (format ${format}, this one reads ${FORMAT}); start that version`,
+      `${snapDirectory} was written by ${format > FORMAT ? 'a newer' : 'an older'} confetd (format ${format}, this one reads ${FORMAT}); start that version`,
     );
   }
-  if (format < FORMAT) throw olderFormatError(snapDirectory);
 }
 
 /** confetd's databases are directories, whereas etcd's is a file. */
@@ -49,11 +43,4 @@ async function hasDatabase(disk: Disk, snapDirectory: string): Promise<boolean> 
   const names = (await list(snapDirectory)).filter((name) => name.startsWith('db'));
   const contents = await Promise.all(names.map((name) => list(`${snapDirectory}/${name}`)));
   return contents.some((files) => files.length > 0);
-}
-
-function olderFormatError(snapDirectory: string): ConfetdError {
-  return new ConfetdError(
-    'data_dir',
-    `${snapDirectory} was written by an older confetd, in a format that this one can't read, and was left unchanged: start the older version and run \`confetctl snapshot save FILE\`, then run \`confetctl snapshot restore FILE --data-dir NEW-DIRECTORY\` with this version`,
-  );
 }

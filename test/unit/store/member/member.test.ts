@@ -121,7 +121,7 @@ describe('fatal errors', () => {
   });
 
   test.each([
-    ['5\n', 'was written by a newer confetd (format 5'],
+    ['6\n', 'was written by a newer confetd (format 6'],
     ['3\n', 'was written by an older confetd'],
     ['', 'FORMAT is damaged'],
   ])('a directory of format %j', async (format, message) => {

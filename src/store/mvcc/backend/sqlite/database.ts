@@ -1,4 +1,5 @@
 // The database file: how it is opened, and which tables it has.
+import { existsSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { TABLES } from '../backend.js';
 import { type Connection, connectToMemory } from './driver.js';
@@ -6,13 +7,12 @@ import { CorruptionError } from './errors.js';
 
 /**
  * While this file is in use, only SQLite may open it: closing any descriptor of a file releases all of the process's
- * locks on it (fcntl(2)). SQLite keeps its write-ahead log and that log's index beside it, with the suffixes `-wal` and
- * `-shm`.
+ * locks on it (fcntl(2)). SQLite keeps its write-ahead log beside it, with the suffix `-wal`.
  */
 export const DATABASE_FILE = 'state.db';
 
-/** `ro` only reads, and `rwc` reads, writes and creates a missing file (https://sqlite.org/uri.html). */
-type Mode = 'ro' | 'rwc';
+/** `rw` opens an existing file, and `rwc` creates a missing one. */
+type Mode = 'rw' | 'rwc';
 
 /**
  * Opens the database in a directory, under the name `state`. The connection must end with {@link disconnect}.
@@ -24,8 +24,9 @@ type Mode = 'ro' | 'rwc';
 export function connect(directory: string, mode: Mode): Connection {
   const connection = connectToMemory();
   try {
-    // The first setting reports a damaged page earlier. The second keeps keys out of /tmp.
-    connection.exec('PRAGMA cell_size_check = ON; PRAGMA temp_store = MEMORY');
+    // The first setting reports a damaged page earlier. The second keeps keys out of /tmp. With the third, a table that
+    // somebody has added can't forbid a deletion in ours.
+    connection.exec('PRAGMA cell_size_check = ON; PRAGMA temp_store = MEMORY; PRAGMA foreign_keys = OFF');
     attach(connection, 'state', directory, mode);
     return connection;
   } catch (error) {
@@ -34,11 +35,18 @@ export function connect(directory: string, mode: Mode): Connection {
   }
 }
 
-/** Adds the database in a directory to a connection. */
+/**
+ * Adds the database in a directory to a connection. Fails with `BUSY` if another process has it open.
+ *
+ * With `unix-excl` (https://sqlite.org/vfs.html), this process locks all others out until its last connection closes, and
+ * keeps the index of the write-ahead log in its own memory. That doesn't work for a read-only file, so readers too open the
+ * file for writing.
+ */
 export function attach(connection: Connection, name: string, directory: string, mode: Mode): void {
-  connection
-    .prepare(`ATTACH ? AS ${name}`)
-    .run(`${pathToFileURL(`${directory}/${DATABASE_FILE}`).href}?mode=${mode}`);
+  const path = `${directory}/${DATABASE_FILE}`;
+  // SQLite would let every account read a new file. The write-ahead log inherits this mode.
+  if (mode === 'rwc' && !existsSync(path)) writeFileSync(path, '', { flag: 'wx', mode: 0o600 });
+  connection.prepare(`ATTACH ? AS ${name}`).run(`${pathToFileURL(path).href}?mode=rw&vfs=unix-excl`);
 }
 
 /** Discards the open transaction, if there is one. After some errors, SQLite has done that already. */
@@ -85,8 +93,21 @@ export function readSchema(connection: Connection): string[] {
     .map(({ sql }) => sql);
 }
 
-/** @throws {@link CorruptionError} unless `state` has exactly the tables that {@link createTables} creates. */
+/**
+ * Checks that `state` has the tables that {@link createTables} creates. An operator may have added objects, such as the
+ * statistics of `ANALYZE`. Only a trigger or a unique index on one of our tables can change what a batch writes.
+ * @throws {@link CorruptionError}
+ */
 export function checkSchema(connection: Connection): void {
-  if (readSchema(connection).join() !== schema('').join())
+  const found = readSchema(connection);
+  if (!schema('').every((statement) => found.includes(statement)))
     throw new CorruptionError('its list of tables is wrong');
+  const added = connection
+    .prepare<{ object: string }>(`
+      SELECT upper(type) || ' ' || name AS object FROM state.sqlite_schema
+      WHERE (type = 'trigger' OR sql LIKE 'CREATE UNIQUE INDEX %')
+        AND tbl_name COLLATE NOCASE IN ('history', '${TABLES.join("', '")}')`)
+    .get();
+  if (added !== undefined)
+    throw new CorruptionError(`an added object could change its rows: first try \`DROP ${added.object}\` in sqlite3`);
 }

@@ -3,14 +3,14 @@ import { DamagedStateError } from '../backend.js';
 
 /** Result codes, from https://sqlite.org/rescode.html. The low byte of an extended code is its primary code. */
 export const ResultCode = {
+  /** Another process has a lock on the file. */
+  BUSY: 5,
   CORRUPT: 11,
   FULL: 13,
   NOTADB: 26,
   /** The file ends within a page. */
   IOERR_SHORT_READ: 522,
   IOERR_WRITE: 778,
-  /** The index of the write-ahead log can't grow. */
-  IOERR_SHMSIZE: 4_874,
 } as const;
 
 /** An error with a result code, in the form in which the bindings throw it. */
@@ -66,6 +66,13 @@ export function openError(directory: string, cause: unknown): ConfetdError {
       directory,
       cause,
       'Check the disk, unless the directory was copied while confetd was running: only `confetctl snapshot save` backs up a running member',
+    );
+  }
+  if (resultCode(cause) === ResultCode.BUSY) {
+    return new ConfetdError(
+      'unavailable',
+      `another process has opened the database in ${directory}, such as sqlite3 or a second confetd: end that process, and start again`,
+      { cause },
     );
   }
   const reason = resultCode(cause) === ResultCode.FULL ? OUT_OF_SPACE : messageOf(cause);

@@ -15,7 +15,8 @@ export class SqliteReader {
   readonly #tables = new Map<TableName, TableReader>();
 
   constructor(directory: string) {
-    this.#connection = connect(directory, 'ro');
+    this.#connection = connect(directory, 'rw');
+    this.#connection.exec('PRAGMA query_only = ON');
   }
 
   get(table: TableName, key: ByteString): Buffer | undefined {

@@ -4,12 +4,13 @@
  *   the length of the key (2 bytes)     the checksum of the table's name and the key (4)
  *   the length of the value (4)         that checksum, continued over the value (4)
  *
- * SQLite has no checksums of its own. With the first one, a key can be verified without the cost of its value. With the
+ * Both checksums are CRC-32; SQLite has none of its own. With the first, a key can be verified without its value. With the
  * lengths, many rows can be joined into one buffer and split again, which is how they travel to the writing thread and
  * back from a query.
  */
 import { crc32 } from 'node:zlib';
-import { type ByteString, crc32c, crc32cOfString } from '../../../../lib/index.js';
+import portable from 'crc-32';
+import type { ByteString } from '../../../../lib/index.js';
 import { EMPTY_VALUE } from '../../record.js';
 import { TABLES, type TableName, type Write } from '../backend.js';
 
@@ -19,18 +20,18 @@ const VALUE_LENGTH_AT = 6;
 const ROW_CHECKSUM_AT = 10;
 export const HEADER_BYTES = 14;
 
-/** From this length on, zlib's CRC-32 is used: it is several times as fast as JavaScript, but a call costs 150 ns. */
+/** zlib computes the same checksum several times as fast as JavaScript, but a call costs 150 ns, which pays from this length on. */
 const NATIVE_BYTES = 192;
 
 /** Each table's checksums begin with its name, so that a row that appears in another table is invalid. */
-const SEEDS = new Map(TABLES.map((table) => [table, crc32cOfString(0, table)]));
+const SEEDS = new Map(TABLES.map((table) => [table, portable.bstr(table)]));
 
 export function keyChecksum(table: TableName, key: ByteString): number {
-  return crc32cOfString(SEEDS.get(table) ?? 0, key);
+  return portable.bstr(key, SEEDS.get(table)) >>> 0;
 }
 
 export function rowChecksum(ofKey: number, value: Uint8Array): number {
-  return value.length < NATIVE_BYTES ? crc32c(ofKey, value) : crc32(value, ofKey);
+  return value.length < NATIVE_BYTES ? portable.buf(value, ofKey) >>> 0 : crc32(value, ofKey);
 }
 
 export interface Header {

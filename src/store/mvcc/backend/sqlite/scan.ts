@@ -22,7 +22,7 @@ export type Steps = Generator<void, void, void>;
  * @throws {@link CorruptionError}, or SQLite's error, at the first damage.
  */
 export function* verifyDatabase(directory: string): Steps {
-  const connection = connect(directory, 'ro');
+  const connection = connect(directory, 'rw');
   try {
     checkBookkeeping(connection);
     for (const table of TABLES) yield* verifyTable(connection, table);
@@ -37,7 +37,7 @@ export function* verifyDatabase(directory: string): Steps {
  * @throws like {@link verifyDatabase}, and SQLite's error if the copy can't be written.
  */
 export function* copyDatabase(directory: string, target: string): Steps {
-  const connection = connect(directory, 'ro');
+  const connection = connect(directory, 'rw');
   const attached = ['state'];
   try {
     attach(connection, 'copy', target, 'rwc');

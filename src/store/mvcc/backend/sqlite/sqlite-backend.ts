@@ -35,6 +35,7 @@ import { DATABASE_FILE } from './database.js';
 import { failureError, isCorruption, OUT_OF_SPACE, openError, ResultCode, resultCode } from './errors.js';
 import { SqliteReader } from './reader.js';
 import { encodeBatch } from './row-format.js';
+import { checkSqlite } from './self-test.js';
 import { WriterThread } from './writer-thread.js';
 
 /** A database up to this size is verified before it is used, which takes tens of milliseconds. */
@@ -87,7 +88,8 @@ export class SqliteBackend implements Backend {
 
   /**
    * Opens the database in a directory, or creates it.
-   * @throws {@link DamagedStateError}, `data_dir` if it can't be opened, and `unavailable` if the signal aborts that.
+   * @throws {@link DamagedStateError}, `data_dir` if it can't be opened, and `unavailable` if another process has it open
+   * or the signal aborts.
    */
   static open(options: SqliteOptions): Promise<SqliteBackend> {
     return SqliteBackend.#open(options, 'own');
@@ -124,6 +126,7 @@ export class SqliteBackend implements Backend {
     try {
       await disk.makeDirectory(directory);
       backend = new SqliteBackend(options);
+      checkSqlite();
       await backend.#writer.call('open', origin === 'own');
       reader = new SqliteReader(directory);
       const wasDamaged = await disk.exists(marker);
@@ -135,8 +138,8 @@ export class SqliteBackend implements Backend {
       if (!verifiesFirst && onFailure !== undefined) backend.#verifyInBackground();
       return backend;
     } catch (error) {
-      await backend?.close();
       reader?.close();
+      await backend?.close();
       throw openError(directory, error);
     }
   }
@@ -194,9 +197,9 @@ export class SqliteBackend implements Backend {
   }
 
   async #close(): Promise<void> {
-    const reader = this.#reader;
+    // The last connection to close makes a checkpoint, which is work for the writing thread.
+    this.#reader?.close();
     this.#reader = undefined;
-    reader?.refresh();
     this.#options.signal?.removeEventListener('abort', this.#abortScans);
     this.#abortScans();
     if (this.#isWriting) {
@@ -204,14 +207,8 @@ export class SqliteBackend implements Backend {
       this.#writer.abandon();
     } else {
       await this.#background;
-      // The checkpoint only tidies up: the batches are durable without it.
-      if (reader !== undefined && this.#failure === undefined)
-        await this.#writer.call('checkpoint').catch(() => {});
       await this.#writer.stop();
     }
-    // The reader closes last. A writer that does removes the index of the write-ahead log, and a start on a full disk
-    // would have no space for a new one.
-    reader?.close();
   }
 
   #read<Result>(read: (reader: SqliteReader) => Result): Result {
@@ -284,28 +281,13 @@ export class SqliteBackend implements Backend {
   }
 }
 
-/** The databases of older members are LMDB's, which have this number at this offset. */
-const OLD_FORMAT = { magic: 0xbeefc0de, at: 24 };
-
-/** Passes on the chunks of a received database, unless it has the old format, or the signal aborts. */
+/** Passes on the chunks of a received database, until the signal aborts. */
 async function* receive(
   chunks: AsyncIterable<Buffer>,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Buffer> {
-  let isFirst = true;
   for await (const chunk of chunks) {
     if (signal?.aborted) throw stateClosedError();
-    if (
-      isFirst &&
-      chunk.length >= OLD_FORMAT.at + 4 &&
-      chunk.readUInt32LE(OLD_FORMAT.at) === OLD_FORMAT.magic
-    ) {
-      throw new ConfetdError(
-        'data_loss',
-        "the snapshot comes from an older confetd, in a format that this one can't read: run `confetctl snapshot save FILE` with the older version, then start all members with this version from `confetctl snapshot restore FILE`",
-      );
-    }
-    isFirst = false;
     yield chunk;
   }
 }

@@ -25,7 +25,7 @@ type RowQuery = Statement<{ readonly joined: Uint8Array | null }>;
  * sides of a result are verified too, and must be in order.
  *
  * Each query returns a single blob, because the bindings allocate a buffer for each blob, and that costs several times
- * as much as SQLite needs to find a row.
+ * as much as SQLite needs to find a row. `self-test.ts` checks what that assumes of SQLite.
  */
 export class TableReader {
   readonly #table: TableName;

@@ -2,7 +2,10 @@ import { HISTORY_TABLES, type TableName } from '../backend.js';
 import type { Connection, Statement } from './driver.js';
 import { type EncodedWrite, HEADER_BYTES } from './row-format.js';
 
-/** What a row takes besides its key, header and value: its number and its cell, in the table and in the index. */
+/**
+ * What a row takes besides its key, header and value: its number and its cell, in the table and in the index. This follows
+ * from SQLite's file format, and can't be tuned: the stored size of the history includes it.
+ */
 const ROW_OVERHEAD_BYTES = 20;
 
 /**

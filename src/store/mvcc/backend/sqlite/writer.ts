@@ -65,7 +65,7 @@ export class SqliteWriter {
     connection.exec('DELETE FROM state.history WHERE false');
     // If the last process died before a sync, or the sync failed, some batches are only in the page cache. The
     // checkpoint writes them again and syncs them, before the member relies on them.
-    this.checkpoint();
+    this.#checkpoint();
   }
 
   /** Adds a slice to the open batch. After the last slice, the batch is durable. An error discards the whole batch. */
@@ -81,14 +81,14 @@ export class SqliteWriter {
       rollBack(connection);
       const explained = this.#explain(error);
       // The discarded batch still takes space in the write-ahead log, and the member's own log may need it.
-      if (resultCode(explained) === ResultCode.FULL) this.checkpoint();
+      if (resultCode(explained) === ResultCode.FULL) this.#checkpoint();
       throw explained;
     }
-    if (isLast) this.checkpoint(CHECKPOINT_BYTES);
+    if (isLast) this.#checkpoint(CHECKPOINT_BYTES);
   }
 
   /** Moves the write-ahead log into the database and empties it, if it is larger than `minBytes`. */
-  checkpoint(minBytes = 0): void {
+  #checkpoint(minBytes = 0): void {
     // A copy reads an older state, which a checkpoint must not overwrite.
     if (this.#copiesInProgress > 0) return;
     if (statSync(`${this.#directory}/${DATABASE_FILE}-wal`).size <= minBytes) return;
@@ -120,7 +120,7 @@ export class SqliteWriter {
     this.#isAborted = true;
   }
 
-  /** No other call may be in progress. */
+  /** No other call may be in progress. As the last connection, this one makes a checkpoint, and removes the write-ahead log. */
   close(): void {
     if (this.#openConnection !== undefined) disconnect(this.#openConnection);
     this.#openConnection = undefined;
@@ -149,12 +149,11 @@ export class SqliteWriter {
   }
 
   /**
-   * Gives a write that failed for lack of space the result code `FULL`. SQLite does that only for ENOSPC in its main files.
+   * Gives a write that failed for lack of space the result code `FULL`. SQLite does that only for ENOSPC.
    * It reports an exceeded disk quota as an I/O error without the system's code, so we write a small file to learn that.
    */
   #explain(error: unknown): unknown {
-    const code = resultCode(error);
-    if (code !== ResultCode.IOERR_WRITE && code !== ResultCode.IOERR_SHMSIZE) return error;
+    if (resultCode(error) !== ResultCode.IOERR_WRITE) return error;
     const probe = `${this.#directory}/probe`;
     try {
       writeFileSync(probe, Buffer.alloc(PROBE_BYTES));

@@ -87,14 +87,3 @@ test(`a damaged copy is either refused or right, and never crashes the process (
   }
   expect(refusals).toBeGreaterThan(repeats(200));
 });
-
-test('a database of LMDB, from an older member, is refused with the way out', async () => {
-  // The start of such a file: the header of its first page, the magic number, and the version.
-  const file = Buffer.alloc(2 * PAGE_BYTES);
-  file.write('000000000000000000000000000000000000080000000000dec0efbe02000000', 'hex');
-  const options = sqliteOptions(join(await temporaryDirectory(), 'received'));
-  await expect(SqliteBackend.import(inChunks(file), options)).rejects.toMatchObject({
-    code: 'data_loss',
-    message: expect.stringMatching(/older confetd.*`confetctl snapshot save.*`confetctl snapshot restore/),
-  });
-});

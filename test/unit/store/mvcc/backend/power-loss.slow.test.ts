@@ -10,7 +10,7 @@ import { repeats, SEED } from '../../../../support/nightly.js';
 import { ALL, inThisThread, openDatabase, PAGE_BYTES, temporaryDirectory } from './databases.js';
 import { batchOf, lastBatchIn } from './numbered-batches.js';
 
-/** The files that outlast a power loss. SQLite rebuilds the one that ends with `-shm`. */
+/** The files that outlast a power loss. */
 const FILES = ['state.db', 'state.db-wal', 'state.db-journal'];
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
 
