@@ -59,7 +59,8 @@ export class Memtable {
    */
   *iterateWrites(): Generator<Write, void, void> {
     for (const table of TABLES) {
-      for (const [key, value] of this.#tables.get(table)?.entries() ?? []) yield { table, key, value: value ?? undefined };
+      for (const [key, value] of this.#tables.get(table)?.entries() ?? [])
+        yield { table, key, value: value ?? undefined };
     }
   }
 

@@ -36,7 +36,7 @@ export function putVersion(rows: TableAccess, kv: KeyValue, previous: Buffer | u
     return Previous.NONE;
   }
   const runBytes = moveToPast(rows, key, previous, modRevision);
-  if (runBytes === RUN_VERSIONS * NUMBER_BYTES) {
+  if (runBytes >= RUN_VERSIONS * NUMBER_BYTES) {
     rows.put('latest', key, encodeRecord(kv));
     return storeRun(rows, key, previous, modRevision, runBytes);
   }

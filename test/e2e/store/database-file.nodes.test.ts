@@ -65,7 +65,12 @@ test('harmless objects in a stopped database are no damage', async () => {
   )();
   await daemon.restart();
   expect(await daemon.confetctl('del', '/a')).toMatchObject({ stdout: '1\n' });
-  expect(await daemon.confetctl('defrag')).toMatchObject({ code: 0 });
+  expect(await daemon.confetctl('snapshot', 'save', join(directoryWith({}), 'saved'))).toMatchObject({
+    code: 0,
+  });
+  await daemon.stop();
+  // Outdated statistics would make searches slow.
+  expect(() => visit(daemon, 'SELECT * FROM notes, state.sqlite_stat1')).toThrow(/no such table.*stat1/);
 });
 
 test.each([

@@ -109,5 +109,7 @@ export function checkSchema(connection: Connection): void {
         AND tbl_name COLLATE NOCASE IN ('history', '${TABLES.join("', '")}')`)
     .get();
   if (added !== undefined)
-    throw new CorruptionError(`an added object could change its rows: first try \`DROP ${added.object}\` in sqlite3`);
+    throw new CorruptionError(
+      `an added object could change its rows: first try \`DROP ${added.object}\` in sqlite3`,
+    );
 }

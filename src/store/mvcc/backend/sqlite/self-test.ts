@@ -19,7 +19,8 @@ export function checkSqlite(): void {
   try {
     connection.exec("ATTACH ':memory:' AS state");
     if (readsCorrectly(connection)) return;
-    const { version } = connection.prepare<{ version: string }>('SELECT sqlite_version() AS version').get() ?? {};
+    const { version } =
+      connection.prepare<{ version: string }>('SELECT sqlite_version() AS version').get() ?? {};
     throw new ConfetdError(
       'config',
       `confetd can't use SQLite ${version} of Node.js ${process.version}, which joins binary rows differently; the database wasn't opened: use confetd's executable, or another version of Node.js`,

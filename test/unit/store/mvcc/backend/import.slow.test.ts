@@ -7,7 +7,7 @@ import { Prng } from '../../../../../src/store/raft/prng.js';
 import { repeats, SEED } from '../../../../support/nightly.js';
 import { openFiles } from '../../../../support/open-files.js';
 import { sqliteOptions } from '../backends.js';
-import { ALL, createDatabase, inChunks, inThisThread, PAGE_BYTES, temporaryDirectory } from './databases.js';
+import { ALL, createDatabase, inChunks, inThisThread, PAGE_BYTES } from './databases.js';
 
 const contents = (backend: Backend) => TABLES.map((table) => backend.range(table, ALL));
 
