@@ -1,10 +1,12 @@
-import { type FileHandle, open, readFile } from 'node:fs/promises';
-import { ConfetdError, isAddonError, messageOf } from '../errors.js';
+import { constants, type FileHandle, open, readFile } from 'node:fs/promises';
+import { ConfetdError, isAddonError, messageOf, systemError } from '../errors.js';
 import { errnoName, libc } from '../linux/libc.js';
 
 // flock(2)
 const LOCK_EX = 2;
 const LOCK_NB = 4;
+// lockf(3)
+const F_TEST = 3;
 
 /** A data directory that is locked by this process. */
 export interface DirectoryLock {
@@ -39,6 +41,22 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
         'user can write to',
       { cause: error },
     );
+  }
+}
+
+/**
+ * Whether another process has a POSIX write lock on any part of a file. Needs only the permission to read. Releases this
+ * process's own POSIX locks on the file.
+ */
+export async function isWriteLocked(path: string): Promise<boolean> {
+  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    if (libc.lockf(file.fd, F_TEST, 0) === 0) return false;
+    const failure = errnoName();
+    if (failure === 'EACCES' || failure === 'EAGAIN') return true;
+    throw systemError(failure, "can't tell whether the file is in use: copy it to a local disk");
+  } finally {
+    await file.close();
   }
 }
 

@@ -9,7 +9,7 @@ export { blockingDisk } from './blocking-disk.js';
 export { BurstCache } from './burst-cache.js';
 export { type CompleteFiles, completeFiles, isUnfinishedFileError } from './complete-files.js';
 export { Debouncer, QUIET_PERIOD_MS } from './debouncer.js';
-export { lockDirectory } from './directory-lock.js';
+export { isWriteLocked, lockDirectory } from './directory-lock.js';
 export { NodeDisk } from './disk.js';
 export { readdir, realpath, stat } from './fs-promises.js';
 export { isOnRemoteMount, isolate } from './mounts/isolate.js';

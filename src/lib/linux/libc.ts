@@ -30,6 +30,7 @@ export const libc = {
     'int inotify_add_watch(int fd, const char *path, uint32_t mask)',
   ),
   inotify_init1: declare<[number]>('int inotify_init1(int flags)'),
+  lockf: declare<[number, number, number]>('int lockf(int fd, int command, long bytes)'),
   memfd_create: declare<[string, number]>('int memfd_create(const char *name, unsigned int flags)'),
   pipe: declare<[Int32Array]>('int pipe(int *ends)'),
   pipe2: declare<[Int32Array, number]>('int pipe2(int *ends, int flags)'),

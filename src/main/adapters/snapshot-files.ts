@@ -1,11 +1,18 @@
+import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { SnapshotFiles } from '../../cli/index.js';
 import { readMemberIdentity } from '../../config/index.js';
 import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
+import { ConfetdError } from '../../lib/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { NodeClock, NodeRandom } from '../../lib/node/index.js';
 import { parseInitialCluster } from '../../store/cluster/index.js';
-import { archiveUnusedMember, findUnusedMember, prepareDirectory } from '../../store/index.js';
+import {
+  archiveUnusedMember,
+  findUnusedMember,
+  prepareDirectory,
+  stagingDirectory,
+} from '../../store/index.js';
 import {
   fileError,
   openSnapshot,
@@ -16,6 +23,7 @@ import {
   snapshotStatus,
 } from '../../store/snapshot/index.js';
 import { sqliteStateDeps } from './sqlite-state.js';
+import { convertDatabase, findDatabase } from './stopped-database.js';
 
 const disk = new NodeDisk();
 
@@ -25,9 +33,11 @@ export const snapshotFiles: SnapshotFiles = {
 
   save: (path, chunks) => saveSnapshot(disk, path, chunks, 'remote'),
 
-  status: (path) => inspect(path, 'optional', snapshotStatus),
-
-  members: (path, skipHashCheck) => inspect(path, skipHashCheck ? 'ignored' : 'required', snapshotMembers),
+  async status(path) {
+    if ((await findDatabase(disk, path)) !== undefined) throw notSnapshotError(path);
+    const file = await openSnapshot(disk, path, 'optional');
+    return await inspect(path, file, snapshotStatus).finally(() => file.close());
+  },
 
   async restore(path, options) {
     const { name, advertisePeerUrls, clusterToken, bumpRevision, dropAuth } = options;
@@ -35,43 +45,77 @@ export const snapshotFiles: SnapshotFiles = {
     const initialCluster = options.initialCluster || singleMember;
     const cluster = parseInitialCluster({ initialCluster, token: clusterToken, name, advertisePeerUrls });
     const directory = resolve(options.dataDir);
-    const file = await openSnapshot(disk, path, options.skipHashCheck ? 'ignored' : 'required');
+    const scratch = scratchDirectory(directory);
+    const database = await findDatabase(disk, path);
+    if (database !== undefined && !options.skipHashCheck) throw notSnapshotError(path);
+    let file: SnapshotFile | undefined;
+    const open = async (snapshot: string) => {
+      file = await openSnapshot(disk, snapshot, options.skipHashCheck ? 'ignored' : 'required');
+      options.checkMembers?.(await inspect(path, file, snapshotMembers));
+      return file;
+    };
     try {
+      // A snapshot is checked before anything is created, whereas a database needs the directory for its copy.
+      const source = database ?? (await open(path));
+      const isFromDatabase = typeof source === 'string';
       await prepareDirectory(disk, directory);
+      rejectTemporarySource(database ?? (await realpath(path)), await realpath(directory));
       const lock = await lockDirectory(directory);
       try {
+        await disk.remove(scratch);
+        const snapshot = isFromDatabase ? await open(await convertDatabase(disk, source, scratch)) : source;
         const deps = { ...sqliteStateDeps(disk), clock: new NodeClock(), log: silentLog };
         const date = new Date().toISOString().replace(/:|\.\d+/g, '');
         const movesMember = options.moveOldData && (await disk.exists(`${directory}/member`));
         const oldMemberPath = movesMember ? `${directory}/member.${date}` : undefined;
-        if (!movesMember && (await findUnusedMember(directory, deps)) !== undefined)
+        // This opens the present member and deletes an earlier unused one, and either may be the source.
+        if (!movesMember && !isFromDatabase && (await findUnusedMember(directory, deps)) !== undefined)
           await archiveUnusedMember(directory, deps);
         const revision = await restoreMember(
-          file.database,
+          snapshot.database,
           { directory, cluster, clusterToken, bumpRevision, dropAuth, oldMemberPath },
           { ...deps, random: new NodeRandom() },
         );
-        return { directory, revision, oldMemberPath };
+        return { directory, revision, oldMemberPath, isFromDatabase };
       } finally {
-        await lock.release();
+        await file?.close();
+        file = undefined;
+        await disk.remove(scratch).finally(() => lock.release());
       }
     } finally {
-      await file.close();
+      await file?.close();
     }
   },
 };
 
+/** Where a database is converted. Unlike /tmp, the data directory is private, and meant for data of this size. */
+function scratchDirectory(directory: string): string {
+  return `${directory}/restore.tmp`;
+}
+
+/** Both paths must be real paths. */
+function rejectTemporarySource(source: string, directory: string): void {
+  for (const temporary of [scratchDirectory(directory), stagingDirectory(directory)]) {
+    if (`${source}/`.startsWith(`${temporary}/`))
+      throw new ConfetdError('data_dir', `a restore deletes ${temporary}, which holds its source: rename it`);
+  }
+}
+
+function notSnapshotError(path: string): ConfetdError {
+  return new ConfetdError(
+    'data_loss',
+    `${path} holds a member's database, not a snapshot: if you have no snapshot, stop the member, and use \`confetctl snapshot restore\` with --skip-hash-check`,
+  );
+}
+
 async function inspect<T>(
   path: string,
-  digest: Parameters<typeof openSnapshot>[2],
+  file: SnapshotFile,
   read: (database: SnapshotFile['database']) => Promise<T>,
 ): Promise<T> {
-  const file = await openSnapshot(disk, path, digest);
   try {
     return await read(file.database);
   } catch (error) {
     throw fileError(path, error);
-  } finally {
-    await file.close();
   }
 }

@@ -26,9 +26,10 @@ export {
   randomId,
   stagingDirectory,
 } from './directory/data-directory.js';
+export { checkFormat } from './directory/format.js';
 export type { DirectoryIdentity } from './directory/identity.js';
 export { moveMember } from './directory/move-member.js';
-export type { StateDirectoryDeps } from './directory/state-directory.js';
+export { readCurrent, type StateDirectoryDeps } from './directory/state-directory.js';
 export { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from './directory/unused-member.js';
 export { Member } from './member.js';
 export type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.js';

@@ -64,8 +64,8 @@ export interface ExportOptions {
   readonly openScratch: () => Promise<DiskFile>;
   /** etcd refuses to start with a database whose cluster version is newer than its own. */
   readonly clusterVersion: string;
-  /** The `storeOrigin` of the state's revisions. */
-  readonly origin: string;
+  /** The `storeOrigin` of the state's revisions; undefined if the state may lack the store's last writes. */
+  readonly origin: string | undefined;
   /** Called regularly; it can throw to cancel the export. */
   readonly check: () => void;
 }
@@ -125,6 +125,7 @@ async function writeKeys(options: ExportOptions, writer: BoltWriter): Promise<vo
  * key that says so.
  */
 async function writePredecessor({ state, origin }: ExportOptions, writer: BoltWriter): Promise<void> {
+  if (origin === undefined) return;
   if (!new Alarms({ range: (range) => state.range('alarms', range) }).isRaised(FROZEN_ALARM)) return;
   const last = readApplied(state).revision;
   const revision = last + 1;

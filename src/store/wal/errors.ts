@@ -1,5 +1,11 @@
 import { ConfetdError, messageOf } from '../../lib/index.js';
 
+/** What to do about a log that is damaged or lost, the best remedy first. */
+export const LOST_LOG_ADVICE =
+  'If other members are healthy, remove this member from its cluster and add it again with an empty --data-dir. ' +
+  "Otherwise restore a snapshot. The last resort is the member's database, which may lack the last writes: " +
+  '`confetctl snapshot restore DATA-DIRECTORY --skip-hash-check --data-dir NEW-DIRECTORY`';
+
 /**
  * For a record that is missing or was damaged after it was written: truncating the log there would lose acknowledged
  * entries.
@@ -8,8 +14,7 @@ export function corruptError(path: string, offset: number, description: string):
   return new ConfetdError(
     'wal_corrupt',
     `${path}: bad record at byte ${offset}: ${description}; the entries from there on can't be trusted, and nothing was ` +
-      'changed: restore the data directory from a backup, or remove this member from its cluster and add it again ' +
-      'with an empty directory',
+      `changed. ${LOST_LOG_ADVICE}`,
   );
 }
 

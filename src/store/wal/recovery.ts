@@ -5,7 +5,7 @@ import { Entry, HardState, type SnapshotMetadata } from '../../proto/generated/r
 import { Metadata, type Record } from '../../proto/generated/wal.js';
 import { BinaryReader } from '../../proto/index.js';
 import { EntryIndex, type RecordLocation } from './entry-index.js';
-import { corruptError } from './errors.js';
+import { corruptError, LOST_LOG_ADVICE } from './errors.js';
 import { RecordType, readSnapshot } from './record.js';
 import { endOfData, scanFrames } from './scanner.js';
 import { isTemporaryName, parseSegmentName, type Segment } from './segment.js';
@@ -32,11 +32,7 @@ async function listSegments(disk: Disk, directory: string): Promise<Segment[]> {
   const segments = names.map(parseSegmentName).filter((segment) => segment !== undefined);
   segments.sort((a, b) => a.sequence - b.sequence);
   if (segments.length === 0) {
-    throw new ConfetdError(
-      'data_dir',
-      `${directory} contains no log (*.wal): restore the data directory from a backup, or remove the remaining files to ` +
-        'start a new member',
-    );
+    throw new ConfetdError('data_dir', `${directory} contains no log (*.wal). ${LOST_LOG_ADVICE}`);
   }
   for (const [at, segment] of segments.entries()) {
     const before = segments[at - 1];

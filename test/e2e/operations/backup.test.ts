@@ -59,6 +59,22 @@ describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST
     );
   });
 
+  test('a lone member whose log is lost gets its keys, users and leases from its database', async () => {
+    await lan.cluster(['a']);
+    const lease = (await lan.run('a', 'confetctl lease grant 3600')).split(' ')[1];
+    await lan.run('a', `confetctl put --wait /app/a 1; confetctl put --lease ${lease} /leased 2`);
+    await lan.run('a', 'confetctl user add alice:secret');
+    await lan.run('a', page.block('stop on each host'));
+    await lan.run('a', 'rm -r /var/lib/confetd/member/wal');
+    await lan.follow('a', page, 'restore the database');
+    await lan.run('a', page.block('start on each host'));
+    await lan.followUntilShown('a', page, 'check the keys');
+    expect(await lan.run('a', 'confetctl user list')).toBe('alice\n');
+    expect(await lan.run('a', `confetctl lease timetolive --keys ${lease}`)).toContain('/leased');
+    await lan.expectOutput('a', 'confetctl status --local || true', /BLOCKED.*\n.*was restored/);
+    await lan.follow('a', page, 'release on each host');
+  });
+
   test('settings with other members than the snapshot restore nothing, unless the list is given', async () => {
     await lan.cluster(HOSTS);
     // A member that has never started doesn't count.

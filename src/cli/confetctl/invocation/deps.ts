@@ -42,19 +42,24 @@ export interface SnapshotRestore extends MemberIdentity {
   readonly bumpRevision: number;
   readonly dropAuth: boolean;
   readonly moveOldData: boolean;
+  /** Gets the members of the cluster when the snapshot was saved, and throws to prevent the restore. */
+  readonly checkMembers: ((members: readonly Pick<Member, 'name' | 'peerURLs'>[]) => void) | undefined;
 }
 
 /** Access to snapshot files on this machine. Errors name the file. */
 export interface SnapshotFiles {
   save(path: string, chunks: AsyncIterable<Buffer>): Promise<void>;
   status(path: string): Promise<SnapshotStatus>;
-  /** The members of the cluster when the snapshot was saved. */
-  members(path: string, skipHashCheck: boolean): Promise<readonly Pick<Member, 'name' | 'peerURLs'>[]>;
-  /** Returns the data directory and the revision of the restored member. */
+  /** Restores a snapshot or a stopped member's database. Returns the new member's data directory and revision. */
   restore(
     path: string,
     options: SnapshotRestore,
-  ): Promise<{ directory: string; revision: number; oldMemberPath?: string | undefined }>;
+  ): Promise<{
+    directory: string;
+    revision: number;
+    oldMemberPath?: string | undefined;
+    isFromDatabase: boolean;
+  }>;
   /** Reads the identity from the daemon's settings file, such as /etc/default/confetd or confetd.yml. */
   identity(settings: string): MemberIdentity;
 }

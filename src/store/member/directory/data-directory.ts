@@ -5,7 +5,7 @@ import type { Entry } from '../../../proto/generated/raft.js';
 import { formatId } from '../../cluster/index.js';
 import { type Backend, readApplied, type Write } from '../../mvcc/index.js';
 import type { Peer } from '../../transport/index.js';
-import { Wal, type WalContents, type WalOptions } from '../../wal/index.js';
+import { LOST_LOG_ADVICE, Wal, type WalContents, type WalOptions } from '../../wal/index.js';
 import { checkFormat, writeFormat } from './format.js';
 import { type DirectoryIdentity, identityRow, readIdentity } from './identity.js';
 import { LocalState } from './local-state.js';
@@ -130,7 +130,7 @@ export async function openLog(
     if (wal.lastIndex < index) {
       throw new ConfetdError(
         'data_dir',
-        `${walDirectory} ends at entry ${wal.lastIndex}, but the state holds ${index}: part of the log is missing; restore the whole data directory from one backup, or give --data-dir another directory`,
+        `${walDirectory} ends at entry ${wal.lastIndex}, but the state holds ${index}: part of the log is missing. ${LOST_LOG_ADVICE}`,
       );
     }
     const entries = contents.entries.filter((entry) => entry.index > index);
@@ -148,7 +148,7 @@ function checkOwner({ identity, walDirectory }: DataDirectory, { metadata }: Wal
   if (nodeId === identity.memberId && clusterId === identity.clusterId) return;
   throw new ConfetdError(
     'data_dir',
-    `${walDirectory} belongs to member ${formatId(nodeId)} of cluster ${formatId(clusterId)}, but the state beside it to member ${formatId(identity.memberId)} of cluster ${formatId(identity.clusterId)}: restore the whole data directory from one backup, or give --data-dir another directory`,
+    `${walDirectory} belongs to member ${formatId(nodeId)} of cluster ${formatId(clusterId)}, but the state beside it to member ${formatId(identity.memberId)} of cluster ${formatId(identity.clusterId)}. ${LOST_LOG_ADVICE}`,
   );
 }
 

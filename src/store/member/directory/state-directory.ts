@@ -336,7 +336,8 @@ function readMetadata(backend: Backend): StagedSnapshot {
   }
 }
 
-async function readCurrent(directory: string, disk: Disk): Promise<string> {
+/** The name of the live state in a directory `snap`. */
+export async function readCurrent(directory: string, disk: Disk): Promise<string> {
   const path = `${directory}/${CURRENT}`;
   if (!(await disk.exists(path))) return INITIAL_NAME;
   const name = (await readFile(disk, path)).toString('latin1').replace(/\n$/, '');

@@ -1,5 +1,6 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { type Disk, type Log, readFile, writeFile } from '../../../lib/io/index.js';
+import { LOST_LOG_ADVICE } from '../../wal/index.js';
 
 /** A marker file that exists in a new WAL directory until the move is complete. */
 const INCOMPLETE = 'incomplete';
@@ -24,7 +25,7 @@ export async function resolveWalDirectory(
   if (!(await disk.exists(current)) || !(await disk.list(current)).some((name) => SEGMENT_NAME.test(name))) {
     throw new ConfetdError(
       'data_dir',
-      `the WAL of ${directory} is in ${current}, which doesn't exist or is empty: mount its disk, or restore it from the same backup as the data directory`,
+      `the WAL of ${directory} is in ${current}, which doesn't exist or is empty: mount its disk, unless the log is lost. ${LOST_LOG_ADVICE}`,
     );
   }
   await completeMove(directory, current, disk);

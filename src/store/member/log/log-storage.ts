@@ -7,7 +7,7 @@ import {
   limitSize,
   MemoryStorage,
 } from '../../raft/index.js';
-import type { Wal } from '../../wal/index.js';
+import { LOST_LOG_ADVICE, type Wal } from '../../wal/index.js';
 
 const MiB = 1024 * 1024;
 /** Maximum number of concurrent reads from the WAL. Raft requests the remaining entries again later. */
@@ -66,7 +66,7 @@ export class RaftLogStorage implements LogStorage {
     if (loggedTerm !== undefined && loggedTerm !== base.term) {
       throw new ConfetdError(
         'data_dir',
-        `the state has applied entry ${base.index} of term ${base.term}, and in the log that entry is of term ${loggedTerm}: log and state are not from the same data directory; restore the whole data directory from one backup`,
+        `the state has applied entry ${base.index} of term ${base.term}, and in the log that entry is of term ${loggedTerm}: log and state are not from the same data directory. ${LOST_LOG_ADVICE}`,
       );
     }
     this.#options = options;

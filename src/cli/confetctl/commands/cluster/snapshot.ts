@@ -105,7 +105,7 @@ const RESTORE_FLAGS = {
   'data-dir': flag.string('data directory to create; NAME.etcd if empty'),
   'move-old-data': flag.boolean('if the restore succeeds, rename the present member to member.DATE'),
   'skip-hash-check': flag.boolean(
-    'accept a file with no SHA-256, such as member/snap/db of a stopped etcd, or with a wrong one',
+    'accept a wrong SHA-256, or none: a stopped member’s data directory or state.db, or etcd’s member/snap/db',
   ),
   'bump-revision': flag.integer('add this number to the revision, so that clients never see it decrease'),
   'mark-compacted': flag.boolean(
@@ -131,23 +131,25 @@ export const snapshotRestore = command({
     const files = await invocation.deps.snapshots();
     const identity = resolveIdentity(flags, files);
     const hasSettings = flags.settings !== '';
-    if (hasSettings && flags['initial-cluster'] === '') {
-      const saved = memberEntries(await files.members(path, flags['skip-hash-check']));
-      // confetd-setup passes its own command line, because that is what its user has to repeat.
-      rejectOtherMembers(
-        identity,
-        saved,
-        invocation.deps.env.CONFETD_SETUP_COMMAND ?? restoreCommand(path, flags),
-      );
-    }
-    const { directory, revision, oldMemberPath } = await files.restore(path, {
+    // confetd-setup passes its own command line, because that is what its user has to repeat.
+    const commandLine = invocation.deps.env.CONFETD_SETUP_COMMAND ?? restoreCommand(path, flags);
+    const { directory, revision, oldMemberPath, isFromDatabase } = await files.restore(path, {
       ...identity,
       dataDir: flags['data-dir'] || `${identity.name}.etcd`,
       skipHashCheck: flags['skip-hash-check'],
       bumpRevision,
       dropAuth: flags['drop-auth'],
       moveOldData: flags['move-old-data'],
+      checkMembers:
+        hasSettings && flags['initial-cluster'] === ''
+          ? (saved) => rejectOtherMembers(identity, memberEntries(saved), commandLine)
+          : undefined,
     });
+    if (isFromDatabase) {
+      await invocation.deps.stderr(
+        'warning: the last writes may be missing, and files that were copied from a running member can hold wrong values: check the keys\n',
+      );
+    }
     if (oldMemberPath !== undefined) await invocation.print(`Moved the old data to ${oldMemberPath}\n`);
     await invocation.print(`Restored revision ${revision} to ${directory}\n`);
     if (hasSettings) await invocation.print(`Members: ${listedEntries(identity).join()}\n`);
