@@ -116,7 +116,7 @@ describe.skipIf(!hasCompiler)('a member', () => {
     const { disk, daemon, expectAllWrites } = await startOnFaultyDisk();
     await daemon.kill();
     disk.begin('quota', '*/snap/*');
-    await expect(daemon.restart()).rejects.toThrow(/can't open the database in .*No space left.*disk quota/);
+    await expect(daemon.restart()).rejects.toThrow(/No space left.*disk quota: .*member\/snap\/db/);
     disk.end('quota');
     await daemon.restart();
     await expectAllWrites();

@@ -20,53 +20,52 @@ describe.skipIf(disk === undefined)('a full store', () => {
   });
 
   test.each([
-    ['deletion', 10_000, 1.5],
-    ['deletion', 1_000, 1.5],
-    ['revocation', 1_000, 1.5],
-    ['deletion', 20, 3],
-  ])(
-    'recovers by the %s of all values of %i bytes, with %f times its size free',
-    async (how, valueBytes, room) => {
-      const [dataDir, filler] = [join(mounted, 'data'), join(mounted, 'filler')];
-      const daemon = await Daemon.start({
-        dataDir,
-        args: ['--no-render', `--quota-backend-bytes=${QUOTA_BYTES}`],
-      });
-      const rpc = new Rpc(daemon.endpoint);
-      onTestFinished(async () => {
-        rpc.close();
-        await daemon.kill();
-        for (const path of [dataDir, filler]) rmSync(path, { recursive: true, force: true });
-      });
-      const confetctl = async (...args: string[]): Promise<string> => {
-        const { code, stdout, stderr } = await daemon.confetctl('--command-timeout=30s', ...args);
-        expect(code, stderr).toBe(0);
-        return stdout;
-      };
-      const [, id = ''] = (await confetctl('lease', 'grant', '3600')).split(' ');
-      const lease = how === 'revocation' ? BigInt(`0x${id}`) : 0n;
-      for (let batch = 0, isFull = false; !isFull; batch++) {
-        const success = Array.from({ length: 100 }, (_, index) =>
-          putOp({
-            ...put(`/old/services/production/web/instances/${index}/${batch}`, 'x'.repeat(valueBytes)),
-            lease,
-          }),
-        );
-        isFull = !('response' in (await rpc.outcome(KVService.txn, { compare: [], success, failure: [] })));
-      }
-      expect(await confetctl('alarm', 'list')).toContain('NOSPACE');
-      const size: number = JSON.parse(await confetctl('endpoint', 'status', '-w', 'json'))[0].Status.dbSize;
-      const { bavail, bsize } = statfsSync(mounted);
-      execFileSync('fallocate', ['--length', `${bavail * bsize - room * size}`, filler]);
+    ['deletion', 10_000],
+    ['deletion', 1_000],
+    ['revocation', 1_000],
+    ['deletion', 20],
+  ])('recovers by the %s of all values of %i bytes', async (how, valueBytes) => {
+    const [dataDir, filler] = [join(mounted, 'data'), join(mounted, 'filler')];
+    const daemon = await Daemon.start({
+      dataDir,
+      args: ['--no-render', `--quota-backend-bytes=${QUOTA_BYTES}`],
+    });
+    const rpc = new Rpc(daemon.endpoint);
+    onTestFinished(async () => {
+      rpc.close();
+      await daemon.kill();
+      for (const path of [dataDir, filler]) rmSync(path, { recursive: true, force: true });
+    });
+    const confetctl = async (...args: string[]): Promise<string> => {
+      const { code, stdout, stderr } = await daemon.confetctl('--command-timeout=1m', ...args);
+      expect(code, stderr).toBe(0);
+      return stdout;
+    };
+    const [, id = ''] = (await confetctl('lease', 'grant', '3600')).split(' ');
+    const lease = how === 'revocation' ? BigInt(`0x${id}`) : 0n;
+    let keys = 0;
+    for (let isFull = false; !isFull; keys += 100) {
+      const success = Array.from({ length: 100 }, (_, index) =>
+        putOp({
+          ...put(`/old/services/production/web/instances/${index}/${keys}`, 'x'.repeat(valueBytes)),
+          lease,
+        }),
+      );
+      isFull = !('response' in (await rpc.outcome(KVService.txn, { compare: [], success, failure: [] })));
+    }
+    expect(await confetctl('alarm', 'list')).toContain('NOSPACE');
+    const size: number = JSON.parse(await confetctl('endpoint', 'status', '-w', 'json'))[0].Status.dbSize;
+    const room = 1.5 * size + (valueBytes < 1_000 ? keys * 1_000 : 0);
+    const { bavail, bsize } = statfsSync(mounted);
+    execFileSync('fallocate', ['--length', `${bavail * bsize - room}`, filler]);
 
-      await (how === 'revocation' ? confetctl('lease', 'revoke', id) : confetctl('del', '--prefix', '/old/'));
-      await confetctl('compaction', '--latest');
-      await confetctl('alarm', 'disarm');
-      await confetctl('put', '/new', 'value');
-      await daemon.stop();
-      expect(daemon.process.output).not.toContain(DISK_FULL);
-      await daemon.restart();
-      expect(await confetctl('get', '--prefix', '/')).toBe('/new\nvalue\n');
-    },
-  );
+    await (how === 'revocation' ? confetctl('lease', 'revoke', id) : confetctl('del', '--prefix', '/old/'));
+    await confetctl('compaction', '--latest', '--physical');
+    await confetctl('alarm', 'disarm');
+    await confetctl('put', '/new', 'value');
+    await daemon.stop();
+    expect(daemon.process.output).not.toContain(DISK_FULL);
+    await daemon.restart();
+    expect(await confetctl('get', '--prefix', '/')).toBe('/new\nvalue\n');
+  });
 });

@@ -13,12 +13,16 @@ import { decodeSlice, encodeBatch } from './row-format.js';
 import { TableReader } from './table-reader.js';
 import { TableWriter } from './table-writer.js';
 
+let hasPassed = false;
+
 /** @throws `config` if this SQLite doesn't return the rows that were written. */
 export function checkSqlite(): void {
+  if (hasPassed) return;
   const connection = connectToMemory();
   try {
     connection.exec("ATTACH ':memory:' AS state");
-    if (readsCorrectly(connection)) return;
+    hasPassed = readsCorrectly(connection);
+    if (hasPassed) return;
     const { version } =
       connection.prepare<{ version: string }>('SELECT sqlite_version() AS version').get() ?? {};
     throw new ConfetdError(
