@@ -53,7 +53,7 @@ UNIT_PACKAGES=(acl attr haproxy nginx-light)
 # Those that all tests use. Debian's etcd is the last one with the v2 API.
 PACKAGES=(
   "${UNIT_PACKAGES[@]}"
-  bind9-dnsutils bindfs certbot chromium curl debhelper debootstrap iproute2 jq pebble shellcheck systemd-container
+  bind9-dnsutils bindfs certbot chromium curl debhelper debootstrap iproute2 jq pebble rsync shellcheck systemd-container
   etcd-client etcd-server patroni postgresql python3-etcd python3-etcd3 redis-server
   apache2 bind9 bird2 caddy dnsmasq keepalived knot libfcgi-bin lighttpd mosquitto nsd openssh-server
   pgbouncer php-fpm prometheus rsyslog squid stunnel4 supervisor unbound varnish

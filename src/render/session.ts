@@ -334,7 +334,14 @@ export class RendererSession {
   #completed<Files extends RenderStatusResponse | BriefStatus>(files: Files): Files {
     const { renderer, hooks } = this;
     const status = withHooks(files, hooks.reports(), renderer.configErrors);
-    return { ...status, configDigest: this.#reloader.digest };
+    const { resourceDirectory } = this.#deps.confdir;
+    return {
+      ...status,
+      configDigest: this.#reloader.digest,
+      ...('resources' in status &&
+        status.resources.length === 0 &&
+        resourceDirectory !== undefined && { resourceDirectory }),
+    };
   }
 
   /** Like `refresh`, but resolves with false if that fails. Reads no inputs unless the configuration is that of `digest`. */

@@ -32,6 +32,7 @@ const INSTALL = {
   keepalived: 'apt-get install keepalived',
   mosquitto: 'apt-get install mosquitto',
   pgbouncer: 'apt-get install pgbouncer',
+  rsync: 'apt-get install rsync',
   rsyslogd: 'apt-get install rsyslog',
   squid: 'apt-get install squid',
   stunnel: 'apt-get install stunnel4',

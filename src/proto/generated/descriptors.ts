@@ -819,6 +819,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"changed_revision","jsonName":"changedRevision","number":24,"type":"int64"},
     {"name":"declared","number":25,"type":"message","typeName":"confetdpb.DeclaredResource","repeated":true},
     {"name":"config_digest","jsonName":"configDigest","number":26,"type":"string"},
+    {"name":"resource_directory","jsonName":"resourceDirectory","number":90,"type":"string","oneof":"_resource_directory"},
     {"name":"serves_keys","jsonName":"servesKeys","number":27,"type":"bool"},
     {"name":"host","number":60,"type":"string"},
     {"name":"stale_lists","jsonName":"staleLists","number":80,"type":"message","typeName":"confetdpb.StaleList","repeated":true},

@@ -573,6 +573,10 @@ export interface RenderStatusResponse {
   declared: DeclaredResource[];
   /** Identifies the contents of conf.d, templates, helpers and services when they were last loaded; empty before that. */
   configDigest: string;
+  /** The full path of conf.d. Only set if there is no file to render. */
+  resourceDirectory?:
+    | string
+    | undefined;
   /** The daemon is a member or a proxy, so its client port also takes commands for keys. */
   servesKeys: boolean;
   /** The name of this host, whether or not it reports. */
@@ -4128,6 +4132,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     changedRevision: 0,
     declared: [],
     configDigest: "",
+    resourceDirectory: undefined,
     servesKeys: false,
     host: "",
     staleLists: [],
@@ -4204,6 +4209,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.configDigest !== "") {
       writer.uint32(210).string(message.configDigest);
+    }
+    if (message.resourceDirectory !== undefined) {
+      writer.uint32(722).string(message.resourceDirectory);
     }
     if (message.servesKeys !== false) {
       writer.uint32(216).bool(message.servesKeys);
@@ -4368,6 +4376,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.configDigest = reader.string();
             continue;
           }
+          case 90: {
+            if (tag !== 722) throw wrongWireType(tag);
+
+            message.resourceDirectory = reader.string();
+            continue;
+          }
           case 27: {
             if (tag !== 216) throw wrongWireType(tag);
 
@@ -4424,6 +4438,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.changedRevision = object.changedRevision ?? 0;
     message.declared = object.declared?.map((e) => DeclaredResource.fromPartial(e)) || [];
     message.configDigest = object.configDigest ?? "";
+    message.resourceDirectory = object.resourceDirectory ?? undefined;
     message.servesKeys = object.servesKeys ?? false;
     message.host = object.host ?? "";
     message.staleLists = object.staleLists?.map((e) => StaleList.fromPartial(e)) || [];

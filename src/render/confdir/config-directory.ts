@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import type { Clock } from '../../lib/io/index.js';
 import { configDigest } from './digest.js';
 import { withSupervisedCommand } from './exec.js';
@@ -9,6 +10,8 @@ import { type PathWatcher, type WatchOptions, watchConfdir } from './watch.js';
 
 /** A daemon's access to its configuration directory. */
 export interface ConfigDirectory {
+  /** The full path of conf.d, if the resources are on disk. */
+  readonly resourceDirectory?: string;
   /** See {@link configDigest}. */
   digest(): Promise<string>;
   watch(listeners: Omit<WatchOptions, 'clock'>): Promise<PathWatcher>;
@@ -24,6 +27,7 @@ export interface ConfigDirectory {
 /** The directory `confdir` of the real file system. */
 export function configDirectory(confdir: string, options: LoadOptions, clock: Clock): ConfigDirectory {
   return {
+    resourceDirectory: resolve(confdir, 'conf.d'),
     digest: () => configDigest(confdir, clock),
     watch: (listeners) => watchConfdir(confdir, { clock, ...listeners }),
     parseCopies: (copies) => parseSavedCopies(copies, confdir, options),

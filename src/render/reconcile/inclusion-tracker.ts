@@ -179,8 +179,11 @@ export class InclusionTracker {
     this.#lookedForIn.set(file, this.#service.generation);
     const { listener } = this.#deps;
     if (file.isUnused && isIncluded && service !== undefined && !absent) listener.onIncluded(file);
+    const assumedConfig = service?.id === service?.name ? service?.config : undefined;
     const warning =
-      isIncluded || absent ? undefined : service && ({ code: 'NotIncluded', service: service.name } as const);
+      isIncluded || absent
+        ? undefined
+        : service && ({ code: 'NotIncluded', service: service.name, assumedConfig } as const);
     setWarning(file, 'inclusion', warning, listener);
     if (warning !== undefined) this.#unused.add(file);
     const detail = unverified?.get(file.dest);

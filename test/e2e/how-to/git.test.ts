@@ -23,7 +23,7 @@ async function startHost(reader: Reader, flags: readonly string[] = []): Promise
   if (flags.length === 0) reader.expectOutput('start', stdout);
 }
 
-test.skipIf(!peers('nginx')).each(eachStore())(
+test.skipIf(!peers('nginx', 'rsync')).each(eachStore())(
   'good keys are stored in $name, and nginx refuses bad ones in both steps',
   { timeout: 120_000 },
   async ({ etcd }) => {
@@ -52,7 +52,7 @@ test.skipIf(!peers('nginx')).each(eachStore())(
   },
 );
 
-test.skipIf(!peers('nginx'))(
+test.skipIf(!peers('nginx', 'rsync'))(
   'commits that change keys and templates together fail no request',
   { timeout: 300_000 },
   async () => {

@@ -84,7 +84,11 @@ export async function awaitRevision(
   const daemon = daemonConnection(invocation, invocation.globals.endpoints.join(), status);
   const result = describe({ name: status.host, daemon }, answerOf(response), late, unchanged);
   const heading = status.host && `host ${printableLine(status.host)}\n`;
-  return { ...result, revision, text: heading + result.text };
+  const whyFailed =
+    response.otherDigest === undefined
+      ? result.whyFailed
+      : () => `${late}: compare the two directories; files that no resource uses count too`;
+  return { ...result, whyFailed, revision, text: heading + result.text };
 }
 
 function answerOf(response: RenderWaitResponse, isUnread = false): Answer {

@@ -129,7 +129,7 @@ function describeProgress(resource: ResourceStatus, nowMs: number): string {
     appliedRevision === 0 ? 'not written' : `rev ${appliedRevision}`,
     ...(isBehind ? [`wanted ${wantedRevision}`] : []),
     ...(reloadDue ? ['not reloaded'] : []),
-    ...(isLoaded(resource) ? [`loaded by ${service?.name}`] : []),
+    ...(isLoaded(resource) ? [describeLoad(service?.name)] : []),
   ].join(', ');
   const next = describeNextStep(resource, nowMs);
   return next === '' ? parts : `${parts}; ${next}`;
@@ -164,14 +164,19 @@ export function unlistedFilesNote(response: RenderStatusResponse): string {
   if (hidden === 0) {
     if (resources.length + hooks.length + configErrors.length > 0) return '';
     return configErrorCount === 0
-      ? 'no file to render: conf.d has no resource, or no key matches a for_each'
+      ? `no file to render: ${response.resourceDirectory ?? 'conf.d'} has no resource, or no key matches a for_each`
       : 'conf.d or a template has an error, which this user may not see';
   }
   const files = hidden === 1 ? '1 file is' : `${hidden} files are`;
   return `${files} not shown: this user may not read all keys that the templates may see`;
 }
 
-/** Whether the service has proved that it runs with the file, and no warning casts doubt on that. */
+/** confetd knows which files nginx and HAProxy read. Another service may reload without reading the file. */
+function describeLoad(service: string | undefined): string {
+  return service === 'nginx' || service === 'haproxy' ? `loaded by ${service}` : `${service} has reloaded`;
+}
+
+/** Whether the service has proved that it has taken the change, and no warning casts doubt on that. */
 function isLoaded({ status, service }: ResourceStatus): boolean {
   return (
     stateName(status) === 'up_to_date' &&

@@ -132,6 +132,9 @@ test('shows the error and the cause of a change that a service has rejected', ()
 test('says "loaded" only if no warning casts doubt on it', () => {
   const service = ServiceStatus.fromPartial({ name: 'nginx', result: ServiceStatus_Result.ACTIVE });
   expect(text([{ ...good, service }])).toBe('✓ up to date out/haproxy.cfg  rev 4, loaded by nginx\n');
+  expect(text([{ ...good, service: { ...service, name: 'varnish' } }])).toContain(
+    'rev 4, varnish has reloaded\n',
+  );
   expect(text([{ ...good, service, status: upToDate({ ...at4, warnings: [UNVERIFIED] }) }])).toBe(
     `✓ up to date out/haproxy.cfg  rev 4\n    warning: ${UNVERIFIED.message}\n`,
   );
@@ -176,6 +179,9 @@ test('does not call conf.d empty if its errors are hidden', () => {
 
 test('explains an empty conf.d, and replaces control characters', () => {
   expect(text([])).toBe('no file to render: conf.d has no resource, or no key matches a for_each\n');
+  expect(text([], undefined, { resourceDirectory: '/etc/confetd/conf.d' })).toContain(
+    ': /etc/confetd/conf.d has no',
+  );
   expect(text([], undefined, { configErrors: ['a.toml: wrong'] })).toBe('config error: a.toml: wrong\n');
   expect(text([failing('a\u001b[2Jb')])).toContain('a\u{fffd}[2Jb');
 });
