@@ -97,7 +97,7 @@ layers:
     - evaluator.ts lookup-poller.ts
     - file/
     - key-guard.ts lookup-guard.ts pauses.ts snapshot.ts validate.ts
-    - misspelled-key.ts
+    - misspelled-key.ts near-miss.ts
     - lists.ts
     - definitions/ certificates/
     - keys/ sensitive/

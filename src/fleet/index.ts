@@ -117,6 +117,7 @@ export {
   type FleetAnswer,
   type FleetRequest,
   MAX_DRAIN_ADDRESSES,
+  nearlyReadByAny,
   type RequestKind,
   unreadByAll,
 } from './requests/records.js';

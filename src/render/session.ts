@@ -12,6 +12,7 @@ import type { Source, SourcePosition } from './backends/index.js';
 import { type ConfigDirectory, type Configuration, NO_DEFINITIONS, type Problem } from './confdir/index.js';
 import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
 import { Renderer, type RendererSettings } from './daemon.js';
+import { nearMisses } from './desired/index.js';
 import { StateDirectory } from './disk/index.js';
 import { type HookOutcome, HookSet, type HookSetDeps, situationOf } from './hooks/index.js';
 import { changesText, explain } from './model/index.js';
@@ -170,7 +171,15 @@ export class RendererSession {
       options.skipsHooks ? rendered.then(() => awaitHooks(HOOK_GRACE_MS)) : awaitHooks(remainingMs),
     ]);
     const timedOut = files.timedOut || loadedAt === undefined;
-    if (outcomes !== undefined) return withHookOutcomes({ ...files, timedOut }, outcomes, options);
+    if (outcomes !== undefined) {
+      const waited = withHookOutcomes({ ...files, timedOut }, outcomes, options);
+      if (waited.unreadKeys.length === 0) return waited;
+      const paths = this.hooks.reports().flatMap(({ hook }) => hook.subtrees);
+      return {
+        ...waited,
+        nearMisses: [...new Set([...waited.nearMisses, ...nearMisses(waited.unreadKeys, paths)])],
+      };
+    }
     // No hook is known to be done, and one that has yet to start may read any key.
     return withHookOutcomes(
       { ...files, timedOut: timedOut || !options.skipsHooks, unread: false, unreadKeys: [] },

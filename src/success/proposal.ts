@@ -9,6 +9,7 @@ export interface ProposedFileResult {
   readonly skipped: object | undefined;
   readonly overwritesEdit?: boolean;
   readonly warnings?: readonly string[];
+  readonly note?: string | undefined;
   readonly check: Pick<FileCheck, 'result' | 'detail' | 'unavailable'> | undefined;
 }
 
@@ -18,6 +19,7 @@ export function findingOfProposal({
   skipped,
   overwritesEdit,
   warnings = [],
+  note,
   check,
 }: ProposedFileResult): Finding | undefined {
   const { FAILED, BLOCKED } = PreviewedFile_Effect;
@@ -25,6 +27,6 @@ export function findingOfProposal({
   if (skipped !== undefined) return 'skipped';
   if (check?.unavailable === true) return 'unchecked';
   if (overwritesEdit === true) return 'edited';
-  if (warnings.length > 0) return 'warned';
+  if (warnings.length > 0 || note !== undefined) return 'warned';
   return check?.result === FileCheck_Result.PASSED && check.detail !== '' ? 'warned' : undefined;
 }

@@ -77,6 +77,8 @@ const WaitAnswerSchema = v.object({
   activation: v.optional(v.picklist(['updated', 'reloaded'])),
   /** `true` if nothing on the host reads any key of the change. Otherwise, the keys that are unread as a `KeyBitmap`. */
   unread: v.optional(v.union([v.literal(true), v.string()])),
+  /** `RenderWaitResponse.near_misses` as a `KeyBitmap`. */
+  nearlyRead: v.optional(v.string()),
 });
 
 /** What a hook asks before it runs once for the cluster. Without a `change`, it concerns all files. */
@@ -173,7 +175,20 @@ export function unreadByAll(
   const bitmaps = [...new Set(answers.map(({ unread = '' }) => unread))]
     .filter((unread) => unread !== true)
     .map((bitmap) => Buffer.from(bitmap, 'base64'));
-  return keys.filter((_key, index) =>
-    bitmaps.every((bytes) => (bytes[index >> 3] ?? 0) & (1 << (index % 8))),
+  return keys.filter((_key, index) => bitmaps.every((bytes) => hasBit(bytes, index)));
+}
+
+/** Those of a request's keys that are a near miss on some host. */
+export function nearlyReadByAny(
+  keys: readonly string[],
+  answers: readonly Pick<FleetAnswer<'wait'>, 'nearlyRead'>[],
+): string[] {
+  const bitmaps = [...new Set(answers.flatMap(({ nearlyRead }) => nearlyRead ?? []))].map((bitmap) =>
+    Buffer.from(bitmap, 'base64'),
   );
+  return keys.filter((_key, index) => bitmaps.some((bytes) => hasBit(bytes, index)));
+}
+
+function hasBit(bytes: Buffer, index: number): boolean {
+  return ((bytes[index >> 3] ?? 0) & (1 << (index % 8))) !== 0;
 }

@@ -71,10 +71,12 @@ export async function awaitRequest(
   return { ...toAnswer(response), ...(change && unreadOf(response, change.keys)) };
 }
 
-function unreadOf({ unread, unreadKeys }: RenderWaitResponse, keys: readonly string[]) {
-  if (unread) return { unread };
-  const names = new Set(unreadKeys);
-  return names.size === 0 ? {} : { unread: toKeyBitmap(keys, (key) => names.has(cleanKey(key))) };
+function unreadOf({ unread, unreadKeys, nearMisses }: RenderWaitResponse, keys: readonly string[]) {
+  const bitmapOf = (names: ReadonlySet<string>) => toKeyBitmap(keys, (key) => names.has(cleanKey(key)));
+  return {
+    ...((unread || unreadKeys.length > 0) && { unread: unread || bitmapOf(new Set(unreadKeys)) }),
+    ...(nearMisses.length > 0 && { nearlyRead: bitmapOf(new Set(nearMisses)) }),
+  };
 }
 
 /** Has the whole verdict, but only the first of the messages, files and hooks. */

@@ -642,6 +642,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"hidden","number":6,"type":"int64"},
     {"name":"more_unchecked","jsonName":"moreUnchecked","number":7,"type":"int64"},
     {"name":"unread_keys","jsonName":"unreadKeys","number":8,"type":"string","repeated":true},
+    {"name":"near_misses","jsonName":"nearMisses","number":9,"type":"string","repeated":true},
   ],
   "confetdpb.PreviewedFile": [
     {"name":"dest","number":1,"type":"string"},
@@ -656,6 +657,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"overwrites_edit","jsonName":"overwritesEdit","number":12,"type":"bool"},
     {"name":"diff_is_foreign","jsonName":"diffIsForeign","number":13,"type":"bool"},
     {"name":"warnings","number":14,"type":"string","repeated":true},
+    {"name":"note","number":15,"type":"string","oneof":"_note"},
   ],
   "confetdpb.FileCheck": [
     {"name":"result","number":1,"type":"enum","typeName":"confetdpb.FileCheck.Result"},
@@ -962,6 +964,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"hooks","number":10,"type":"string","repeated":true},
     {"name":"unread","number":11,"type":"bool"},
     {"name":"unread_keys","jsonName":"unreadKeys","number":12,"type":"string","repeated":true},
+    {"name":"near_misses","jsonName":"nearMisses","number":15,"type":"string","repeated":true},
     {"name":"verdict","number":13,"type":"message","typeName":"confetdpb.WaitVerdict","oneof":"_verdict"},
     {"name":"other_digest","jsonName":"otherDigest","number":14,"type":"string","oneof":"_other_digest"},
   ],

@@ -93,7 +93,7 @@ export interface Reason {
   usesLastValid: boolean;
   /** TemplateFailed: the key of the file's `for_each` item. ListSyncFailing, ListSyncGone: the prefix. */
   item: string;
-  /** A warning that is normal with --demo, whose samples need no services. It is shown as a note, but --strict counts it. */
+  /** A warning that is no sign of a mistake, such as a stopped service with --demo. It is shown as a note, but --strict counts it. */
   isExpected: boolean;
   /** ServiceWarning: the revision with which the service has begun to print it. */
   since: number;
@@ -200,6 +200,8 @@ export interface RenderPreviewResponse {
   moreUnchecked: number;
   /** The keys with a proposed value that no file or hook of this host would read. */
   unreadKeys: string[];
+  /** As in `RenderWaitResponse`. */
+  nearMisses: string[];
 }
 
 export interface PreviewedFile {
@@ -233,6 +235,8 @@ export interface PreviewedFile {
   diffIsForeign: boolean;
   /** The warnings of its render that fail --strict, such as a mistake in its template. */
   warnings: string[];
+  /** Like one of `warnings`, but without a sign of a mistake. See `Reason.is_expected`. */
+  note?: string | undefined;
 }
 
 export enum PreviewedFile_Effect {
@@ -868,6 +872,8 @@ export interface RenderWaitResponse {
   unread: boolean;
   /** Those of the request's `keys` that no file or hook reads. */
   unreadKeys: string[];
+  /** An unread key is a warning only if it is among these: a file or hook reads a similar name, or lists a directory above it. */
+  nearMisses: string[];
   /** Decides whether the wait has succeeded on this host. A response without it is a failure. */
   verdict?:
     | WaitVerdict
@@ -1842,7 +1848,17 @@ export const ProposedKey: MessageFns<ProposedKey> = {
 };
 
 function createBaseRenderPreviewResponse(): RenderPreviewResponse {
-  return { revision: 0, files: [], more: 0, errors: [], host: "", hidden: 0, moreUnchecked: 0, unreadKeys: [] };
+  return {
+    revision: 0,
+    files: [],
+    more: 0,
+    errors: [],
+    host: "",
+    hidden: 0,
+    moreUnchecked: 0,
+    unreadKeys: [],
+    nearMisses: [],
+  };
 }
 
 export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
@@ -1870,6 +1886,9 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     }
     for (const v of message.unreadKeys) {
       writer.uint32(66).string(v!);
+    }
+    for (const v of message.nearMisses) {
+      writer.uint32(74).string(v!);
     }
     return writer;
   },
@@ -1935,6 +1954,12 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
             message.unreadKeys.push(reader.string());
             continue;
           }
+          case 9: {
+            if (tag !== 74) throw wrongWireType(tag);
+
+            message.nearMisses.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1958,6 +1983,7 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     message.hidden = object.hidden ?? 0;
     message.moreUnchecked = object.moreUnchecked ?? 0;
     message.unreadKeys = object.unreadKeys?.map((e) => e) || [];
+    message.nearMisses = object.nearMisses?.map((e) => e) || [];
     return message;
   },
 };
@@ -1976,6 +2002,7 @@ function createBasePreviewedFile(): PreviewedFile {
     overwritesEdit: false,
     diffIsForeign: false,
     warnings: [],
+    note: undefined,
   };
 }
 
@@ -2016,6 +2043,9 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     }
     for (const v of message.warnings) {
       writer.uint32(114).string(v!);
+    }
+    if (message.note !== undefined) {
+      writer.uint32(122).string(message.note);
     }
     return writer;
   },
@@ -2105,6 +2135,12 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 15: {
+            if (tag !== 122) throw wrongWireType(tag);
+
+            message.note = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -2138,6 +2174,7 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     message.overwritesEdit = object.overwritesEdit ?? false;
     message.diffIsForeign = object.diffIsForeign ?? false;
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.note = object.note ?? undefined;
     return message;
   },
 };
@@ -6172,6 +6209,7 @@ function createBaseRenderWaitResponse(): RenderWaitResponse {
     hooks: [],
     unread: false,
     unreadKeys: [],
+    nearMisses: [],
     verdict: undefined,
     otherDigest: undefined,
   };
@@ -6205,6 +6243,9 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     }
     for (const v of message.unreadKeys) {
       writer.uint32(98).string(v!);
+    }
+    for (const v of message.nearMisses) {
+      writer.uint32(122).string(v!);
     }
     if (message.verdict !== undefined) {
       WaitVerdict.encode(message.verdict, writer.uint32(106).fork()).join();
@@ -6282,6 +6323,12 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
             message.unreadKeys.push(reader.string());
             continue;
           }
+          case 15: {
+            if (tag !== 122) throw wrongWireType(tag);
+
+            message.nearMisses.push(reader.string());
+            continue;
+          }
           case 13: {
             if (tag !== 106) throw wrongWireType(tag);
 
@@ -6318,6 +6365,7 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     message.hooks = object.hooks?.map((e) => e) || [];
     message.unread = object.unread ?? false;
     message.unreadKeys = object.unreadKeys?.map((e) => e) || [];
+    message.nearMisses = object.nearMisses?.map((e) => e) || [];
     message.verdict = (object.verdict !== undefined && object.verdict !== null)
       ? WaitVerdict.fromPartial(object.verdict)
       : undefined;

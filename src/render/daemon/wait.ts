@@ -40,7 +40,12 @@ export async function waitForFiles(
     ]);
     return haveAnswered;
   };
-  const request = { since: revision, ...options, revision: last, timeoutMs, examine };
+  // A drain examines every load balancer of the host.
+  const mentions = ({ resource: { service } }: ManagedFile): boolean =>
+    options.isForDrain === true &&
+    service !== undefined &&
+    parts.services(service).loadBalancer !== undefined;
+  const request = { since: revision, ...options, revision: last, timeoutMs, examine, mentions };
   const applied = await awaitFiles(request, deadlineMs, parts).finally(() => done.abort());
   const { since = revision, keys = [], serversTimeoutMs } = options;
   if (serversTimeoutMs === undefined || !parts.policy.runsCommands) return applied;

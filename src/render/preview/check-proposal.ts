@@ -17,6 +17,7 @@ import {
   comingOrGoing,
   compareFiles,
   concernedBy,
+  findNearMisses,
   MAX_DIFF_CHARACTERS,
   MAX_FILES,
   namesOutside,
@@ -106,6 +107,7 @@ export async function checkProposedKeys(
       host: '',
       hidden: unknown.hidden,
       unreadKeys: namesOutside(outdated, written),
+      nearMisses: findNearMisses(written, declared, []),
     };
 
   const proposal = await loadProposal(deps, relatedResources(declared, affected), keys);
@@ -122,6 +124,7 @@ export async function checkProposedKeys(
     revision: proposal.revision,
     errors: withSkippedItems(newErrors(proposal.change), affected, written),
     unreadKeys: namesOutside([...outdated, ...visibility.hidden], rendering.unreadKeys),
+    nearMisses: findNearMisses(rendering.unreadKeys, declared, rendering.newFiles.values()),
     host: '',
     hidden: countAffected(visibility.hidden, proposal) + unknown.hidden,
   };

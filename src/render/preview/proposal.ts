@@ -14,7 +14,14 @@ import {
   withStoreChanges,
 } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
-import { mayContain, skippedItem, skippedOfChange } from '../desired/index.js';
+import {
+  mayContain,
+  nearMisses,
+  readSetOf,
+  skippedItem,
+  skippedOfChange,
+  soughtPaths,
+} from '../desired/index.js';
 import { REASONS, type Reason } from '../model/index.js';
 import { changesetOf } from '../reconcile/index.js';
 import { encodeReason, unifiedDiff } from '../status/index.js';
@@ -56,7 +63,15 @@ export async function previewProposedKeys(
   const written = changedAt > 0 ? [] : writtenNames(keys);
   const affected = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
   if (affected.length === 0)
-    return { ...NO_CHECKS, revision: 0, files: [], more: 0, errors: [], unreadKeys: written };
+    return {
+      ...NO_CHECKS,
+      revision: 0,
+      files: [],
+      more: 0,
+      errors: [],
+      unreadKeys: written,
+      nearMisses: findNearMisses(written, resources, []),
+    };
   const subtrees = combinedSubtrees(affected);
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
   const changed = changedAt > 0 ? await load(subtrees, changedAt) : withKeys(snapshot, keys);
@@ -90,6 +105,7 @@ export async function previewProposedKeys(
     more,
     errors: withSkippedItems(after.errors, affected, written),
     unreadKeys,
+    nearMisses: findNearMisses(unreadKeys, resources, newFiles.values()),
   };
 }
 
@@ -187,9 +203,26 @@ export function withoutUnrelated(
     .map(({ resource }) => resource.dest);
   const listed = compared.flatMap((file) => {
     if (!unrelated.has(file.dest)) return file;
-    return mentioned.includes(file.dest) ? { ...file, effect: Effect.UNCHANGED, warnings: [] } : [];
+    return mentioned.includes(file.dest)
+      ? { ...file, effect: Effect.UNCHANGED, warnings: [], note: undefined }
+      : [];
   });
   return { listed, unreadKeys };
+}
+
+/** The near misses among the `unread` names. A resource that can't see them isn't rendered, so its `keys` are compared. */
+export function findNearMisses(
+  unread: readonly string[],
+  declared: readonly Resource[],
+  rendered: Iterable<PreviewFile>,
+): string[] {
+  function* paths(): Generator<string> {
+    for (const { subtrees } of declared)
+      if (!unread.some((name) => inSubtrees(subtrees, name))) yield* subtrees;
+    for (const { resource, dependencies } of rendered)
+      yield* soughtPaths(resource, dependencies && readSetOf(resource.prefix, dependencies));
+  }
+  return nearMisses(unread, paths());
 }
 
 /** Those of the names that no file reads. A file that can't be rendered may read all of its `keys`. */
@@ -234,9 +267,10 @@ export function compareFiles(
   const sensitive = file.isSensitive || replaced?.isSensitive === true;
   const warning = after && skippedOfChange(after.skipped, written);
   const skipped = warning && encodeReason(warning, { dest });
-  const warnings = (after?.warnings ?? []).flatMap(({ code, message }) =>
-    REASONS[code].caveat === undefined ? [] : message,
-  );
+  const note = after?.warnings.find(({ isExpected }) => isExpected)?.message;
+  const warnings = (after?.warnings ?? [])
+    .filter(({ isExpected }) => !isExpected)
+    .flatMap(({ code, message }) => (REASONS[code].caveat === undefined ? [] : message));
   const common = {
     dest,
     subtrees,
@@ -246,6 +280,7 @@ export function compareFiles(
     sensitive,
     skipped,
     warnings,
+    note,
     check: undefined,
   };
   const { failure, blocked, content } = after ?? {};
@@ -257,7 +292,7 @@ export function compareFiles(
   if (isKnown && isSame && !overwritesEdit) {
     const isListed =
       skipped !== undefined ||
-      (warnings.length > 0 && written.some((name) => file.dependencies?.reads(name)));
+      ((warnings.length > 0 || note !== undefined) && written.some((name) => file.dependencies?.reads(name)));
     return isListed ? { ...common, effect: Effect.UNCHANGED, problem: undefined, diff: '' } : undefined;
   }
   const oldContent = (replaced ?? before)?.content;

@@ -1,3 +1,4 @@
+import { warningLabel } from '../../proto/index.js';
 import { stateOf } from '../model/index.js';
 import { compareRevisions, compareWithDisk, type Difference, explainProblem } from './compare.js';
 
@@ -138,8 +139,13 @@ export function printRenderResult(
   const { files, errors, revision } = result;
   const { between, strict } = options;
   const warnings = [
-    ...result.warnings,
-    ...files.flatMap(({ file }) => file.warnings.map(({ message }) => `${file.resource.dest}: ${message}`)),
+    ...result.warnings.map((text) => ({ label: 'warning', text })),
+    ...files.flatMap(({ file }) =>
+      file.warnings.map((one) => ({
+        label: warningLabel(one),
+        text: `${file.resource.dest}: ${one.message}`,
+      })),
+    ),
   ];
   const failures = files.flatMap(({ file, difference }) => describeFailure(file, difference) ?? []);
   const isConfdirBroken = !options.hasSelection && problems.some((problem) => isFatal(problem, strict));
@@ -154,12 +160,15 @@ export function printRenderResult(
       ...(between === undefined ? { revision } : { between }),
       files: files.map(({ file, difference }) => fileDocument(file, difference, !options.diff)),
       errors: [...documentProblems(problems, 'error'), ...errors.map(withoutPosition)],
-      warnings: [...documentProblems(problems, 'warning'), ...warnings.map(withoutPosition)],
+      warnings: [
+        ...documentProblems(problems, 'warning'),
+        ...warnings.map(({ text }) => withoutPosition(text)),
+      ],
     });
     return ok;
   }
   for (const error of errors) writeStderr(`confetd: ${error}\n`);
-  for (const warning of warnings) writeStderr(`confetd: warning: ${warning}\n`);
+  for (const { label, text } of warnings) writeStderr(`confetd: ${label}: ${text}\n`);
   for (const failure of failures) writeStderr(`confetd: ${failure}\n`);
   if (options.diff) printDifferences(result, ok, options);
   else if (!options.isFromArguments) printContents(result, options);

@@ -133,7 +133,12 @@ export function withHookOutcomes(
     unreadKeys: files.unreadKeys.filter((key) => !readers.some((hook) => isHookKey(hook, key))),
     timedOut: files.timedOut || (!skipsHooks && outcomes.some(({ outcome }) => outcome === 'aborted')),
     problems: [...files.problems, ...(skipsHooks ? [] : failures)],
-    notices: [...files.notices, ...skipped, ...problemsWith('failedEarlier'), ...omissions],
+    notices: [
+      ...files.notices,
+      ...skipped,
+      ...(includesEarlier ? problemsWith('failedEarlier') : []),
+      ...omissions,
+    ],
     hooks: outcomes.filter(({ outcome }) => outcome === 'delivered').map(({ report }) => report.hook.name),
   };
 }

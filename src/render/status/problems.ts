@@ -13,7 +13,10 @@ export function encodeProblems(
   problems: readonly Notice[],
   notices: readonly Notice[],
   encode: (notice: Notice) => RenderProblem,
-): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
+): Omit<
+  RenderWaitResponse,
+  'files' | 'hooks' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys' | 'nearMisses'
+> {
   const reported = new Set(problems.map((problem) => JSON.stringify(problem)));
   const others = notices.filter((notice) => !reported.has(JSON.stringify(notice)));
   const listed = others.length <= MAX_NOTICES ? others : mostImportant(others);

@@ -15,10 +15,12 @@ import {
   type ManagedFile,
   type Mark,
   mayContain,
+  nearMisses,
   type Range,
   type Sensitivity,
   skippedItem,
   skippedOfChange,
+  soughtPaths,
 } from '../desired/index.js';
 import type { FilesVerdict } from '../hooks/index.js';
 import {
@@ -414,23 +416,51 @@ export class Progress {
       ),
     ].filter((notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)));
     // A render that has failed may have stopped before it got to a key, so don't claim that no file reads the key.
-    const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
+    const unreadKeys = failures.length > 0 ? [] : report.unreadKeys;
+    const fileOf = ({ dest }: Notice) => this.#deps.controller.files.get(dest);
+    const isRelated = (notice: Notice): boolean => {
+      const file = fileOf(notice);
+      if (isForAllFiles) return true;
+      return file === undefined
+        ? 'warning' in notice
+        : affected.has(file) || request.mentions?.(file) === true;
+    };
+    const mayHideReader = (notice: Notice): boolean => {
+      const file = 'reason' in notice && !isRelated(notice) ? fileOf(notice) : undefined;
+      return (
+        file?.reason?.code === 'TemplateFailed' && unreadKeys.some((name) => mayContain(file.resource, name))
+      );
+    };
     return {
       ...progress,
-      ...unread,
+      unread: report.unread && failures.length === 0,
+      unreadKeys,
+      nearMisses: nearMisses(unreadKeys, this.#soughtPaths()),
       hooks: [],
-      ...encodeProblems(failures, notices, (notice) =>
-        this.#encode(notice, failures.length > 0 ? [] : report.unreadKeys),
+      ...encodeProblems(
+        failures,
+        notices.filter((notice) => isRelated(notice) || mayHideReader(notice)),
+        (notice) => this.#encode(notice, mayHideReader(notice)),
       ),
     };
   }
 
-  #encode(notice: Notice, unreadKeys: readonly string[]): RenderWaitResponse['problems'][number] {
+  /** Where the files look for keys. One file stands for all items of a `for_each`. */
+  *#soughtPaths(): Generator<string> {
+    const { controller, loader } = this.#deps;
+    for (const parent of loader.parents) yield* soughtPaths(parent);
+    const seen = new Set<string>();
+    for (const file of controller.files) {
+      const name = file.resource.item?.of ?? file.dest;
+      if (!seen.has(name)) yield* soughtPaths(file.resource, file.latestReadSet ?? file.appliedReadSet);
+      seen.add(name);
+    }
+  }
+
+  #encode(notice: Notice, mayRead: boolean): RenderWaitResponse['problems'][number] {
     const { controller } = this.#deps;
     const file = 'reason' in notice ? controller.files.get(notice.dest) : undefined;
     const previousFile = file && previousFileOf(file, controller.scheduleOf(file), this.#deps.options);
-    const mayRead =
-      file?.reason?.code === 'TemplateFailed' && unreadKeys.some((name) => mayContain(file.resource, name));
     return {
       ...encodeProblem(notice, this.#situationOf(notice.dest)),
       ...(previousFile && { previousFile }),

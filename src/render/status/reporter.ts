@@ -95,7 +95,10 @@ export class Reporter implements Listener {
   }
 
   onWarning({ resource }: ManagedFile, warning: Warning | Reason): void {
-    this.#warn(resource, warning);
+    const { dest, name } = resource;
+    if (warning.code === 'TemplateMistake' && warning.isExpected)
+      this.#deps.log.info({ dest, resource: name }, describeReason(warning, dest));
+    else this.#warn(resource, warning);
   }
 
   /** Logs each edit once, however many scans find it. `isRepaired`: the scan has the file written again at once. */

@@ -17,7 +17,7 @@ export interface RevisionOptions extends Pick<WaitOptions, 'skipsHooks' | 'accep
   readonly listsSince?: number | undefined;
 }
 
-/** Judges a wait for one change. The problems of unrelated files become warnings of one line. */
+/** Judges a wait for one change. Problems that don't fail it become warnings of one line. */
 export function judgeChange(waited: RenderWaitResponse): RenderWaitResponse {
   const { problems, notices } = waited;
   return withVerdict({ ...waited, notices: notices.map(abridged) }, [

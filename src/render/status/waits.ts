@@ -44,6 +44,8 @@ export interface WaitOptions {
 export interface WaitRequest extends WaitOptions {
   readonly revision: number;
   readonly timeoutMs: number;
+  /** Selects the files whose problems are mentioned although the change doesn't concern them. */
+  readonly mentions?: (file: ManagedFile) => boolean;
   /**
    * Looks for what no event reports about some files, such as an edit by hand, or a reload by somebody else. It must
    * end by itself, since the timeout doesn't interrupt it. If it resolves with false, it has run out of time, and so has

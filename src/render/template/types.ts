@@ -167,6 +167,8 @@ export interface RenderResult {
   readonly mistakePositions?: readonly ErrorPosition[];
   /** Whether all mistakes are about words such as `off` in conditions, where the result may be what was meant. */
   readonly hasOnlyFalseWords?: boolean;
+  /** Whether all mistakes are loops over directories without keys, and none of those has a near miss. */
+  readonly hasOnlyEmptyLoops?: boolean;
 }
 
 /** A key that a function such as `validGets` has left out. */

@@ -294,6 +294,7 @@ export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): R
             message: `${file.skipped.summary}: ${PRIVATE}`,
           }),
         warnings: file.warnings.map(() => PRIVATE),
+        note: file.note && PRIVATE,
         check: file.check && { ...file.check, detail: file.check.detail && PRIVATE },
       };
     });

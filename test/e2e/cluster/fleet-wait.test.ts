@@ -122,17 +122,16 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     });
     expect(await put('/web', '3', '--strict')).toMatchObject({
       exitCode: 0,
-      stderr: expect.stringMatching(
-        new RegExp(`^\\S+new.conf.* warning on a, b: ${checkFailed('exit 1')}: bad\\n$`),
-      ),
+      stderr: '',
     });
     expect(await ctl('wait')).toMatchObject({ exitCode: 1 });
     expect(await ctl('del', '--wait', '--prefix', '/sites/new')).toMatchObject({ exitCode: 0 });
   });
 
   test('says that no host reads a key, and that the name of an item is skipped', async () => {
-    const warning = 'warning: no file or hook on any host reads "/other"\n';
-    expect(await put('/other', '1')).toMatchObject({ exitCode: 0, stderr: warning });
+    const note = 'note: no file or hook on any host reads "/other"\n';
+    expect(await put('/other', '1')).toMatchObject({ exitCode: 0, stderr: note });
+    expect((await put('/wbe', '1')).stderr).toBe('warning: no file or hook on any host reads "/wbe"\n');
     expect(await put('/other', '2', '--strict')).toMatchObject({ exitCode: 1 });
     expect(await ctl('del', '--wait', '--strict', '/other')).toMatchObject({ exitCode: 0, stderr: '' });
     expect(await put('/sites/-x', 'good')).toMatchObject({

@@ -62,7 +62,9 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a blocked file and stuck hooks are 
       ['wait', `--drain=${b}`],
     ]) {
       const warnings = await succeed([...args, '--strict']);
-      for (const name of ['empty', 'failing', 'hanging']) expect(warnings).toContain(name);
+      for (const name of ['failing', 'hanging']) expect(warnings).toContain(name);
+      // The blocked file neither reads the change nor belongs to a load balancer.
+      expect(warnings.includes('empty')).toBe(args[0] === 'wait');
       // Other users can read the answers that travel through the store.
       if (where === 'a fleet') expect(warnings).not.toContain('private');
     }

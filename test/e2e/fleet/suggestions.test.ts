@@ -134,7 +134,7 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
     await host.daemon?.printed(rollback);
     if (size > 1) {
       const { stderr } = await host.ctl(store, 'put', '--wait', '/unrelated', '1');
-      expect(stderr).toMatch(/^.*my app\.conf.* on m1, m2, m3: .*check failed.*\nwarning: no file .*\n$/);
+      expect(stderr).toMatch(/^note: no file .*\n$/);
     }
     await host.type(rollback);
     await isRepaired('80 kept');

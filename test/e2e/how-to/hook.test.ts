@@ -3,7 +3,6 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { REASONS } from '../../../src/render/model/reasons/table.js';
 import { peers } from '../../support/peers.js';
 import { Reader } from './reader.js';
 
@@ -19,7 +18,7 @@ test('a hook that fails says why, and gets its change once it is repaired', asyn
   // A change that the hook doesn't read has succeeded nevertheless.
   expect(await reader.run(`echo 'other: 1' | confetctl apply --wait -`)).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining(`warning: releases#1: ${REASONS.HookFailed.summary}`),
+    stderr: expect.not.stringContaining('warning'),
   });
   expect(await reader.run('confetctl wait')).toMatchObject({ code: 1 });
 

@@ -58,7 +58,7 @@ test('a host that lost its data directory blocks its files, reports that everywh
   const far = await daemon.confetctl('put', '--wait', '/other', 'x');
   expect(far).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(`^warning: .*s\\.conf: blocked: ${NO_KEYS.source}`),
+    stderr: expect.not.stringContaining('s.conf'),
   });
   expect(file()).toBe(SERVER);
 
@@ -66,7 +66,7 @@ test('a host that lost its data directory blocks its files, reports that everywh
   expect(file()).toBe('server 10.0.0.2:80;\n');
   // The file now comes from this store, so deleting keys removes them from the file.
   expect((await daemon.confetctl('put', '--wait', '/other', 'y')).stderr).toBe(
-    'warning: no file or hook on this host reads "/other"\n',
+    'note: no file or hook on this host reads "/other"\n',
   );
   await daemon.confetctl('del', '--prefix', '/s');
   await eventually(() => expect(file()).toBe('\n'));

@@ -104,9 +104,9 @@ describe('errors in conf.d and in a template', () => {
       response.status,
       (await response.text()).match(/^config error\t|\tfailed\t(ConfigInvalid|TemplateFailed)$/gm)?.length,
     ]).toEqual([503, 3]);
-    // None of the invalid resources can read this key, so the errors are only warnings. A fourth says that nothing reads it.
+    // None of the invalid resources can read this key, so their errors aren't mentioned.
     const elsewhere = await daemon.confetctl('put', '--wait', '/elsewhere', '1');
-    expect([elsewhere.code, elsewhere.stderr.match(/^warning: /gm)?.length]).toEqual([0, 4]);
+    expect([elsewhere.code, elsewhere.stderr]).toEqual([0, expect.stringMatching(/^note: no file .*\n$/)]);
     await daemon.stop();
   });
 });

@@ -57,6 +57,9 @@ describe.skipIf(peer('nginx') === undefined)('a change of one nginx fragment', (
     const deployment = ['put --check --wait --strict /web/x 127.0.0.1:1', 'del --drain /web/x'];
     expect(await codes(...deployment, 'put --check /new/a 1', 'wait')).toEqual([0, 0, 1, 1]);
 
+    expect((await run('put --wait /web/x 127.0.0.1:1')).stderr).toBe('');
+    expect((await run('del --drain /web/x')).stderr).toContain('new.site');
+
     const doubt = expect.stringMatching(
       /reads "\/new\/b", except perhaps \S*new\.site, which can't be rendered/,
     );

@@ -57,6 +57,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           moreNotices: 0,
           unread: false,
           unreadKeys: [],
+          nearMisses: [],
           hooks: [],
         }),
       pause: async (dest, forMs) => void commands.push(`pause ${dest} ${forMs}`),

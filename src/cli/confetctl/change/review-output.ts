@@ -89,6 +89,7 @@ function fileLines(
     problem,
     skipped,
     warnings,
+    note,
     check,
     diff,
     diffIsPrivate,
@@ -114,6 +115,7 @@ function fileLines(
     effect === Effect.FAILED || needsNoCheck ? '' : verdict,
     skipped?.message ?? '',
     ...warnings.map((warning) => `warning: ${warning}`),
+    note === undefined ? '' : `note: ${note}`,
     overwritesEdit ? OVERWRITES_EDIT : '',
   ];
   const details = [colored(difference, colors), ...remarks.map((text) => printable(text))];
@@ -174,6 +176,7 @@ function fileJson({
   problem,
   skipped,
   warnings,
+  note,
   check,
 }: PreviewedFile): GoJson {
   return {
@@ -184,7 +187,7 @@ function fileJson({
     overwrites_edit: overwritesEdit,
     reason: reasonJson(problem),
     skipped: reasonJson(skipped),
-    warnings,
+    warnings: note === undefined ? warnings : [...warnings, note],
     result: enumJson(Result, check?.result ?? Result.UNCHECKED),
     detail: check?.detail ?? '',
   };

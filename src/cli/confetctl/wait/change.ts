@@ -78,23 +78,42 @@ export function unreadText(names: readonly string[], where: string, failed: read
   return `no file or hook ${where} reads ${keys}${doubt}`;
 }
 
+/** What a report says about unread keys. Without a sign of a mistake it is a note, which `--strict` counts too. */
+export interface Unread {
+  readonly label: 'warning' | 'note';
+  readonly text: string;
+}
+
 /**
  * Says what is unread about a change; undefined if nothing is. Only the keys that it puts count: they may be misspelled,
  * whereas deleting a key that nothing reads is the usual last step of a migration.
  */
 export function describeUnread(
   change: RequestedChange,
-  { unread, unreadKeys }: { readonly unread: boolean; readonly unreadKeys: readonly string[] },
+  {
+    unread,
+    unreadKeys,
+    nearMisses,
+  }: {
+    readonly unread: boolean;
+    readonly unreadKeys: readonly string[];
+    readonly nearMisses: readonly string[];
+  },
   where: string,
   notices: readonly { readonly dest: string; readonly mayRead?: boolean | undefined }[],
-): string | undefined {
+): Unread | undefined {
   const failed = notices.flatMap(({ dest, mayRead }) => (mayRead ? dest : []));
   const written = new Set(namesOf(change.written));
   // The daemon names no keys if the change has a range, or too many of them.
   if (unread && unreadKeys.length === 0) {
-    if (change.since === undefined) return 'no key was changed';
-    return written.size === 0 ? undefined : unreadText([], where, failed);
+    if (change.since === undefined) return { label: 'warning', text: 'no key was changed' };
+    // Without the names, a near miss can't be ruled out.
+    return written.size === 0 ? undefined : { label: 'warning', text: unreadText([], where, failed) };
   }
   const names = unreadKeys.filter((name) => written.has(name));
-  return names.length === 0 ? undefined : unreadText(names, where, failed);
+  if (names.length === 0) return undefined;
+  // Near misses come first, because a long list is cut off.
+  const near = names.filter((name) => nearMisses.includes(name));
+  const text = unreadText([...new Set([...near, ...names])], where, failed);
+  return { label: near.length > 0 ? 'warning' : 'note', text };
 }

@@ -1,6 +1,6 @@
 // Decides the exit code of every wait and drain. Each host has judged itself, so only what takes all answers is left.
 
-import { unreadByAll } from '../../../fleet/index.js';
+import { nearlyReadByAny, unreadByAll } from '../../../fleet/index.js';
 import { byteText, printable } from '../../../lib/text/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
 import { FINDINGS, type Finding, isFailure, type Strictness } from '../../../success/index.js';
@@ -9,7 +9,7 @@ import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../invocation/command.js';
 import type { Report } from '../invocation/report.js';
 import { suggest } from '../invocation/suggestions.js';
-import { describeUnread, waitRequestOf } from './change.js';
+import { describeUnread, type Unread, waitRequestOf } from './change.js';
 import { type HostResult, printWait, type WaitResult } from './report.js';
 
 /** Prints the result, and fails unless every host is done, and nothing that was found is a failure. */
@@ -45,15 +45,16 @@ export function isDone({ state, answer }: HostResult): boolean {
 }
 
 /** A key is unread only if every host has answered, and none reads it. */
-function findUnread({ change, hosts, daemon, uncounted = [] }: WaitResult): string | undefined {
+function findUnread({ change, hosts, daemon, uncounted = [] }: WaitResult): Unread | undefined {
   const answers = hosts.flatMap(({ answer }) => answer ?? []);
   if (change === undefined || answers.length === 0 || answers.length < hosts.length) return undefined;
   const keys = waitRequestOf(change).keys.map((key) => byteText(key));
   const unreadKeys = answers[0]?.unreadKeys ?? [...new Set(unreadByAll(keys, answers).map(cleanKey))];
+  const nearMisses = answers[0]?.nearMisses ?? nearlyReadByAny(keys, answers).map(cleanKey);
   const everywhere = uncounted.length === 0 ? 'on any host' : 'on any host that was counted';
   return describeUnread(
     change,
-    { unread: answers.every(({ unread }) => unread === true), unreadKeys },
+    { unread: answers.every(({ unread }) => unread === true), unreadKeys, nearMisses },
     daemon === undefined ? everywhere : 'on this host',
     answers.flatMap(({ warnings = [] }) => warnings),
   );

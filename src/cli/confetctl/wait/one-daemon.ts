@@ -92,11 +92,12 @@ export async function awaitRevision(
 }
 
 function answerOf(response: RenderWaitResponse, isUnread = false): Answer {
-  const { files, hooks, latencyMs, problems, notices, moreNotices, unreadKeys } = response;
+  const { files, hooks, latencyMs, problems, notices, moreNotices, unreadKeys, nearMisses } = response;
   return {
     ...verdictOf(response),
     ...(isUnread && { unread: true }),
     unreadKeys,
+    nearMisses,
     files,
     hooks,
     latencyMs,

@@ -26,7 +26,7 @@ import {
   storeConnection,
   suggest,
 } from '../invocation/suggestions.js';
-import type { RequestedChange } from './change.js';
+import type { RequestedChange, Unread } from './change.js';
 
 /** Bounds the causes that are printed for all hosts together. */
 const MAX_CAUSES = 10;
@@ -48,6 +48,7 @@ export type Answer = Omit<FleetAnswer<'wait'>, 'problems' | 'warnings'> & {
   readonly warnings?: readonly Message[] | undefined;
   /** A daemon that is asked directly names its unread keys, instead of a bitmap. */
   readonly unreadKeys?: readonly string[];
+  readonly nearMisses?: readonly string[];
 };
 
 export interface HostResult {
@@ -102,23 +103,28 @@ export async function printWait(
   invocation: Invocation,
   report: Report,
   result: WaitResult,
-  unread: string | undefined,
+  unread: Unread | undefined,
 ): Promise<void> {
-  const { revision, hosts, text, daemon, uncounted = [] } = result;
+  const { revision, text, daemon, uncounted = [] } = result;
+  // An unrelated file that may read an unread key is named only in the sentence about that key.
+  const hosts = result.hosts.map(({ answer, ...host }) => ({
+    ...host,
+    answer: answer && { ...answer, warnings: answer.warnings?.filter(({ mayRead }) => !mayRead) },
+  }));
   await report(text, {
     wait: {
       revision,
       timed_out: hosts.some(({ state }) => state === 'pending'),
       hosts: hosts.map(hostJson),
       uncounted: uncounted.map(({ name, why }) => ({ name, reason: why })),
-      unread: unread ?? null,
+      unread: unread?.text ?? null,
     },
   });
   const lines = [
     ...(daemon === undefined
       ? linesByCause(hosts, storeConnection(invocation))
       : hosts.flatMap(({ answer }) => (answer ? linesByFile(answer, daemon) : []))),
-    ...(unread === undefined ? [] : [`warning: ${unread}`]),
+    ...(unread === undefined ? [] : [`${unread.label}: ${unread.text}`]),
   ];
   for (const line of lines) await invocation.deps.stderr(`${line}\n`);
   await result.printMore?.();

@@ -159,7 +159,11 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
           {displayOutput(error)}
         </p>
       ))}
-      {unread.length > 0 && <p class="warning">No file or hook reads {displayOutput(formatList(unread))}.</p>}
+      {unread.length > 0 && (
+        <p class={unread.some((key) => preview.near_misses?.includes(key)) ? 'warning' : 'muted'}>
+          No file or hook reads {displayOutput(formatList(unread))}.
+        </p>
+      )}
       {otherHosts.length > 0 && (
         <p class="muted">
           {formatList(otherHosts)} may use {writes.length > 1 ? 'these keys' : 'this key'} in other files,
@@ -202,7 +206,7 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
         : undefined;
   const shownDiff = notice === undefined && !isUnchanged ? (diff ?? '') : '';
   const verdict = effect === 'UNCHANGED' && check?.result !== 'FAILED' ? undefined : check?.detail;
-  const output = [problem?.message ?? verdict, skipped?.message, ...(file.warnings ?? [])]
+  const output = [problem?.message ?? verdict, skipped?.message, ...(file.warnings ?? []), file.note]
     .filter((text) => text)
     .join('\n');
   // Errors may quote values, as the diff does. Those of a sensitive file arrive redacted.

@@ -33,11 +33,11 @@ async function failures(rig: Rig, ...args: Parameters<Rig['wait']>): Promise<rea
 }
 
 describe('a file that could be rendered', () => {
-  test('fails the waits for the keys that it has read, also unchanged ones, and is a warning in others', async () => {
+  test('fails the waits for the keys that it has read, also unchanged ones, and is left out of others', async () => {
     const rig = await sites();
     expect(await failures(rig, await rig.put({ '/sites/a/port': 'bad' }), 1)).toEqual(['/out/a']);
     const revision = await rig.put({ '/sites/b/port': '2' });
-    expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], notices: [{ dest: '/out/a' }] });
+    expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], notices: [] });
     const unchanged = { keys: ['/sites/a/port'], since: revision + 1 };
     expect(await failures(rig, revision, 1, unchanged)).toEqual(['/out/a']);
   });
@@ -130,7 +130,7 @@ describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (
   test('has read no key if its template has never been valid', async () => {
     const rig = await ready(await besideWeb('BROKEN').start(...BESIDE));
     expect(await failingKeys(rig, '/web', '/other')).toEqual([]);
-    expect((await rig.wait(rig.source.revision, 1)).warnings).toEqual([expect.stringContaining('broken')]);
+    expect((await rig.wait(rig.source.revision, 1)).warnings).toEqual([]);
   });
 
   test.each(['$/missing', 'BROKEN'])('fails all waits beside an unknown file, with %s', async (template) => {
@@ -220,7 +220,7 @@ describe('a blocked or failed file with a complete render', () => {
     async (minEntries) => {
       const rig = await services({}, minEntries);
       const revision = await rig.put({ '/a/x': '1' });
-      expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], notices: [{ dest: '/out/b' }] });
+      expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], notices: [] });
       expect(await failures(rig, await rig.put({ '/b-port': '2' }), 1)).toEqual(['/out/b']);
       expect(await failures(rig, await rig.put({ '/b/x': 'bad' }), 1)).toEqual(['/out/b']);
       expect(await failures(rig, await rig.put({ '/a/x': '2' }), 1)).toEqual([]);
@@ -331,12 +331,12 @@ describe('a wait examines', () => {
     expect(await loaded).toBe('2');
   });
 
-  test('no other service, but warns of one that is known to have crashed', async () => {
+  test('no other service, not even one that is known to have crashed', async () => {
     const rig = await started();
     const other = await rig.put({ '/other': '1' });
     rig.service.reportedHealth = { status: 'crashed', reason: 'it has exited' };
     expect(await rig.wait(other, 1)).toMatchObject({ problems: [], notices: [] });
     expect(await failures(rig, other, 1, { keys: ['/a'] })).toEqual(['/out/x']);
-    expect(await rig.wait(other, 1)).toMatchObject({ notices: [{ dest: '/out/x' }, { dest: '/out/y' }] });
+    expect(await rig.wait(other, 1)).toMatchObject({ problems: [], notices: [] });
   });
 });

@@ -15,9 +15,7 @@ test('an error in a template that was never valid is reported once, and keys are
   expect(problems).toMatchObject([
     { dest: '/out/a', reason: { usesLastValid: false, steps: [{ command: '' }, { command: '' }] } },
   ]);
-  expect(notices).toMatchObject([
-    { dest: '/out/b', reason: { message: expect.stringContaining('b.hbs:1:1: broken') } },
-  ]);
+  expect(notices).toEqual([]);
   expect(rig.renderer.status()).toMatchObject({
     configErrors: [],
     configErrorCount: 2,

@@ -129,7 +129,7 @@ function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directo
   const error = () =>
     absentError(run, start, { ...path, need }, reason, variableToSet(keys, absent.path, isLiteral));
   if (isLoop) {
-    run.reportEmptyLoop(path, error);
+    run.reportEmptyLoop(path, error, () => suggestion(run.scope, start, path) !== '');
     return [];
   }
   keys.onMissing?.();

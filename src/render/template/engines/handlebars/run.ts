@@ -69,7 +69,7 @@ export class HandlebarsRun extends RenderRun {
   readonly #main: Program;
   readonly #misplacedNames: MisplacedNames;
   /** The warnings about loops over directories without keys, one for each place in the template. */
-  readonly #emptyLoops = new Map<Name, string>();
+  readonly #emptyLoops = new Map<Name, { readonly message: string; readonly hasNearMiss: boolean }>();
   /** The warnings about values such as `off` that were left out, one for each place in the template. */
   readonly #falseWords = new Map<SourceLocation, string>();
   readonly #partials: Record<string, Program> = Object.create(null);
@@ -127,9 +127,19 @@ export class HandlebarsRun extends RenderRun {
       () => this.#main(this.#root, this.#options),
       (error) => this.withPosition(error),
     );
-    const graver = [...this.#emptyLoops.values(), ...this.#misplacedNames.mistakes()];
-    const mistakes = [...graver, ...this.#falseWords.values()].slice(0, MAX_MISTAKES);
-    return mistakes.length === 0 ? result : { ...result, mistakes, hasOnlyFalseWords: graver.length === 0 };
+    const loops = (isNear: boolean) =>
+      [...this.#emptyLoops.values()].flatMap(({ message, hasNearMiss }) =>
+        hasNearMiss === isNear ? message : [],
+      );
+    const evident = [...loops(true), ...this.#misplacedNames.mistakes(), ...this.#falseWords.values()];
+    const all = [...evident, ...loops(false)];
+    if (all.length === 0) return result;
+    return {
+      ...result,
+      mistakes: all.slice(0, MAX_MISTAKES),
+      hasOnlyFalseWords: all.length === this.#falseWords.size,
+      ...(evident.length === 0 && { hasOnlyEmptyLoops: true }),
+    };
   }
 
   /** Must be called when the expression `text` isn't printed because its value is a word such as `off`. */
@@ -142,10 +152,13 @@ export class HandlebarsRun extends RenderRun {
   }
 
   /** Must be called when a loop without an else part gets a directory without keys. `error` has the warning's text. */
-  reportEmptyLoop(name: Name, error: () => FunctionError): void {
+  reportEmptyLoop(name: Name, error: () => FunctionError, hasNearMiss: () => boolean): void {
     if (this.#emptyLoops.has(name)) return;
     const { text, summary } = phraseOf(error());
-    this.#emptyLoops.set(name, `${describeLocation(this.#location)}: ${this.isSensitive ? summary : text}`);
+    this.#emptyLoops.set(name, {
+      message: `${describeLocation(this.#location)}: ${this.isSensitive ? summary : text}`,
+      hasNearMiss: hasNearMiss(),
+    });
   }
 
   /** See {@link MisplacedNames}. */

@@ -27,14 +27,14 @@ function setUp(keys: Readonly<Record<string, string>> = { '/lb/web/a': '1', '/lb
 }
 
 describe('a loop without an else part over a directory without keys', () => {
-  test('is empty in a daemon, which warns, and keeps following the other keys', async () => {
+  test('is empty in a daemon, which notes it, and keeps following the other keys', async () => {
     const rig = await setUp().rig.start(LB);
     await rig.put({ '/lb/api/a': null });
     expect((await rig.wait(await rig.put({ '/lb/web/a': '3' }), 1_000)).errors).toEqual([]);
     expect(rig.out('lb')).toBe('web=3 api=');
     expect(rig.status('lb').status).toMatchObject({
       state: State.UP_TO_DATE,
-      warnings: [{ code: 'TemplateMistake', message: expect.stringContaining(ADVICE) }],
+      warnings: [{ code: 'TemplateMistake', isExpected: true, message: expect.stringContaining(ADVICE) }],
     });
     await rig.put({ '/lb/api/b': '4' });
     expect([rig.out('lb'), rig.status('lb').status?.warnings]).toEqual(['web=3 api=4', []]);
@@ -76,5 +76,48 @@ describe('a loop without an else part over a directory without keys', () => {
       [{ key: '/lb/api/a', value: undefined }],
     );
     expect(files.map(findingOfProposal)).toEqual(['warned']);
+  });
+});
+
+describe('a near miss', () => {
+  const loop = (pattern: string) => `{{#each (gets "${pattern}")}}{{value}}{{/each}}`;
+
+  test('makes a warning of a loop without keys', async () => {
+    const rig = await setUp({ '/lb/wbe/a': '1', '/lb/api/a': '2' }).rig.start(LB);
+    expect(rig.status('lb').status?.warnings).toMatchObject([{ code: 'TemplateMistake', isExpected: false }]);
+  });
+
+  test.each([
+    ['/lb/apis/a', true],
+    ['/lb/api/b/addr', true],
+    ['/lb/prot', true],
+    ['/lb/blog/host', false],
+    ['/other', false],
+  ])('of the unread key %s: %s', async (key, isNear) => {
+    const { rig, write } = setUp();
+    write(`${loop('/api/*')}{{getv "/port" "80"}}`);
+    await rig.start(LB);
+    expect(await rig.wait(await rig.put({ [key]: '1' }), 1_000, { keys: [key] })).toMatchObject({
+      unreadKeys: [key],
+      nearMisses: isNear ? [key] : [],
+    });
+  });
+
+  test.each([
+    [loop('/wbe/*'), ['KeyMisspelled']],
+    [loop('/deep/*'), ['KeyMisspelled']],
+    ['{{#each wbe}}x{{else}}none{{/each}}', ['KeyMisspelled']],
+    [loop('/deny/*'), []],
+    [loop('/web/*') + loop('/web2/*'), []],
+  ])('at a takeover with %s gives %j', async (text, codes) => {
+    const { rig, write } = setUp({ '/lb/web/a': '1', '/lb/deep/a/addr': '2', '/lb/port': '80' });
+    write(`{{port}} ${text}`);
+    rig.files.put(LB.dest, 'by hand');
+    await rig.start(LB);
+    const { notices } = await rig.wait(await rig.put({ '/lb/port': '81' }), 1_000, { includesEarlier: true });
+    expect([rig.out('lb'), notices.map(({ reason }) => reason?.code)]).toEqual([
+      expect.stringMatching(/^81/),
+      codes,
+    ]);
   });
 });

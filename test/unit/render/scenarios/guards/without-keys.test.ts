@@ -93,10 +93,10 @@ describe('an existing file whose keys the store lacks', () => {
     const rig = await wiped().start(resource('x', { subtrees: ['/s'] }));
     const blocked = expect.stringMatching(/^\/out\/x: blocked: none of the keys/);
     const near = await rig.put({ '/s/a/deeper': '1' });
-    expect(await rig.wait(near, 1)).toMatchObject({ errors: [], warnings: [blocked] });
+    expect(await rig.wait(near, 1)).toMatchObject({ errors: [], warnings: [] });
     expect(await rig.wait(near, 1, { keys: ['/s/a'] })).toMatchObject({ errors: [blocked], warnings: [] });
     const far = await rig.put({ '/t': '1' });
-    expect(await rig.wait(far, 1)).toMatchObject({ errors: [], warnings: [blocked] });
+    expect(await rig.wait(far, 1)).toMatchObject({ errors: [], warnings: [] });
   });
 
   test.each([
