@@ -7,6 +7,8 @@ describeRecipe({
   keepsPidFile: true,
   program: 'prometheus',
   fileName: 'targets.yml',
+  // The comparison waits for Prometheus to read the file.
+  reloadTimeout: '10s',
   except: ['missing include', 'port in use'],
   prepare: (context) => {
     const { directory, file } = context;
