@@ -229,6 +229,29 @@ describe.each(await haproxyPrograms())('HAProxy $version with a server state fil
     expect(await haproxy.apply(files('server a 127.3:82'))).toMatchObject({ status: 'unverified' });
   });
 
+  test.each(['global', 'local'])('a %s state is gone after its reload', async (scope) => {
+    const haproxy = await start('server a 127.0.0.1:81', scope);
+    await haproxy.command('set server web/a weight 7');
+    await haproxy.apply(files('server a 127.0.0.1:81\n# changed', scope));
+    expect(await column(haproxy, 'srv_uweight')).toEqual({ a: '7' });
+    expect(readFileSync(haproxy.path(scope === 'local' ? 'web' : 'state'), 'utf8')).toBe('1\n');
+  });
+
+  test('the state is gone after a refused reload', async () => {
+    const haproxy = await start('server a 127.0.0.1:81');
+    const { status } = await haproxy.apply(files('server a 127.0.0.1:81\nbind unix@missing/a.sock'));
+    expect([status, readFileSync(haproxy.path('state'), 'utf8')]).toEqual(['rejected', '1\n']);
+  });
+
+  test('a state that the reload command has saved stays', async () => {
+    const haproxy = await start('server a 127.0.0.1:81', 'global', {
+      hasReloadCmd: true,
+      beforeReload: SAVE,
+    });
+    await haproxy.apply(files('server a 127.0.0.1:81\n# changed'));
+    expect(readFileSync(haproxy.path('state'), 'utf8')).toContain(' a 127.0.0.1 ');
+  });
+
   test('a file with other content isn’t overwritten', async () => {
     const haproxy = await start('server a 127.0.0.1:81');
     writeFileSync(haproxy.path('state'), 'precious\n');

@@ -114,6 +114,9 @@ async function attempt(task: Attempt): Promise<Outcome> {
     return { ...proved, result: await describeAttempt(task, sent, result) };
   } finally {
     await sent.launched?.close();
+    // If confetd is stopping, the service may not have read its saved state yet.
+    if (task.lookup.state === 'running' && !signal.aborted)
+      await task.strategy.discardState?.(task.lookup.main);
   }
 }
 

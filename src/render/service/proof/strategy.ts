@@ -34,6 +34,8 @@ export interface ProofStrategy {
     change: ServiceChange,
     signal: AbortSignal,
   ): Promise<{ readonly signal: NodeJS.Signals } | undefined>;
+  /** Undoes `saveState` after the reload, whatever its result, so that no later check or start reads that state. */
+  discardState?(main: ProcessInfo): Promise<void>;
   /**
    * Reloads the service in a way that tells the result, in place of the recipe's signal. Resolves with undefined if it
    * gets no result. The signal is then sent, unless the time is up.

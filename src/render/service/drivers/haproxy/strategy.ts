@@ -56,6 +56,8 @@ export function haproxyStrategy({
   const versionOf = (deps: StateDeps): Promise<string> => stateVersion(deps).catch(() => '');
   /** Why the state wasn't saved before the last reload, and the version that its files had then. */
   let unsaved: { cause: string; readonly version: string } | undefined;
+  /** One for each state file that was saved for the current reload. */
+  const discards: (() => Promise<void>)[] = [];
 
   return {
     seesWorkers: true,
@@ -82,13 +84,23 @@ export function haproxyStrategy({
       unsaved = attempt;
       try {
         const owner = await os.processes.untrustedUid(main.pid);
-        const isPartial = await saveState(deps, await findLoaded(main, change), owner);
+        const isPartial = await saveState(deps, await findLoaded(main, change), owner, (discard) =>
+          discards.push(discard),
+        );
         unsaved = undefined;
         return isPartial ? { signal: 'SIGUSR2' } : undefined;
       } catch (error) {
         attempt.cause = messageOf(error);
         return undefined;
       }
+    },
+
+    async discardState(main) {
+      const due = discards.splice(0);
+      // A reload that has outlasted its timeout may still need the state.
+      if (due.length === 0 || (await isReloading(main, os).catch(() => false))) return;
+      // A file that stays has no bearing on the result of this reload.
+      for (const discard of due) await discard().catch(() => undefined);
     },
 
     async reload(main, signal) {

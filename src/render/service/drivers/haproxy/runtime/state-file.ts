@@ -62,12 +62,14 @@ export function loadsState({ after }: Configuration): boolean {
 
 /**
  * Writes the state of the unchanged servers to the state files. `owner` is the user of HAProxy's master, unless that is root
- * or confetd's own. Resolves with whether the whole state would have undone a change.
+ * or confetd's own. Resolves with whether the whole state would have undone a change. For each file, `onSaved` gets a
+ * function that removes the servers from it again, unless somebody else has written it since.
  */
 export async function saveState(
   deps: StateDeps,
   loaded: LoadedFiles,
   owner: number | undefined,
+  onSaved: (discard: () => Promise<void>) => void,
 ): Promise<boolean> {
   const { os, connect, signal } = deps;
   const { socket, recipient } = await connect();
@@ -80,7 +82,14 @@ export async function saveState(
     await readStateFile(path, os);
     signal.throwIfAborted();
     const text = [...header, ...backends.flatMap((backend) => lines.get(backend) ?? []), ''].join('\n');
-    await os.files.write(path, text, { owner, onBehalfOf: recipient });
+    const options = { owner, onBehalfOf: recipient };
+    await os.files.write(path, text, options);
+    const saved = await os.files.identify(path);
+    onSaved(async () => {
+      if ((await os.files.identify(path))?.version !== saved?.version) return;
+      // The version line stays, because with `zero-warning`, HAProxy refuses an empty file.
+      await os.files.write(path, `${header[0]}\n`, options);
+    });
   }
   return isPartial;
 }
