@@ -21,6 +21,8 @@ export interface Reload {
   readonly warnings?: readonly FoundWarning[];
   /** With `warnings`: the service may have printed more of them, before the part of its log that was read. */
   readonly mayLackWarnings?: boolean;
+  /** See `Analysis.warnings`. Not redacted. */
+  readonly analysisWarnings?: readonly FoundWarning[];
   /** The start of the reload in terms of Clock.monotonicMs(), and its end in Unix milliseconds. */
   readonly beganAtMs: number;
   readonly at: number;

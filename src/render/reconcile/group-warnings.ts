@@ -75,7 +75,8 @@ export class GroupWarnings {
     const unchanged = reports.filter(({ result }) => result.type === 'unchanged');
     const checked = checker.takeWarnings(filesOf(reports), filesOf(written.length > 0 ? written : unchanged));
     const reloaded = batch.reloads.at(-1)?.warnings;
-    const printed = [...(checked ?? []), ...(reloaded ?? [])];
+    const analyzed = batch.reloads.at(-1)?.analysisWarnings;
+    const printed = [...(checked ?? []), ...(reloaded ?? []), ...(analyzed ?? [])];
     for (const file of filesOf(written)) {
       const { warnings, applied } = file.record.value;
       this.#set(
@@ -85,6 +86,7 @@ export class GroupWarnings {
     }
 
     if (checked !== undefined) this.#update('check', checked, written, batch.keys);
+    if (analyzed !== undefined) this.#update('analysis', analyzed, written, batch.keys);
     // A reload repeats the warnings of the check.
     const logged = reloaded?.filter(({ id }) => !this.#previous.get('check')?.has(id));
     if (logged !== undefined) {
@@ -107,7 +109,7 @@ export class GroupWarnings {
     await this.#save();
   }
 
-  /** `found` are all warnings of a check or of a reload, which has seen the `written` files. */
+  /** `found` are all warnings of a check, a reload or an analysis, which has seen the `written` files. */
   #update(
     source: WarningSource,
     found: readonly FoundWarning[],
@@ -140,7 +142,9 @@ export class GroupWarnings {
       dest: report.file.dest,
       content: report.change?.desired.content,
     }));
-    for (const warning of newWarnings(found, this.#previous.get(source), changed))
+    // An analysis has compared the files with their previous versions itself.
+    const previous = source === 'analysis' ? undefined : this.#previous.get(source);
+    for (const warning of newWarnings(found, previous, changed))
       for (const report of causesOf(warning, changed)) {
         const { file, revision } = report;
         const { warnings, applied } = file.record.value;

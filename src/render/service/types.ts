@@ -370,8 +370,11 @@ export interface Master {
   readonly startedAt: number;
 }
 
-/** `check`: the output of a command that parses the files. `reload`: what the service has logged while it loaded them. */
-export type WarningSource = 'check' | 'reload';
+/**
+ * `check`: the output of a command that parses the files. `reload`: what the service has logged while it loaded them.
+ * `analysis`: what its driver has found in them.
+ */
+export type WarningSource = 'check' | 'reload' | 'analysis';
 
 /** Something that a service has said about files that it accepts. It may quote them, so the caller must redact it. */
 export interface ServiceWarning {

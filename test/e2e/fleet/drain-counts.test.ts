@@ -295,6 +295,37 @@ ${HAPROXY_BACKENDS}`,
   });
 });
 
+test.skipIf(!peers('haproxy'))('a map value without its backend fails a strict change or drain', async () => {
+  const { daemon, succeeds, green } = await host('haproxy', {
+    files: ({ directory, port }) => ({
+      'conf.d/map.toml': readFileSync(`${directory}/conf.d/web.toml`, 'utf8')
+        .replace('web.tmpl', 'map.tmpl')
+        .replace('/config"', '/color.map"')
+        .replace('"main"', '"map"'),
+      'templates/map.tmpl': 'old retired\nactive {{getv "/web/active" "blue"}}\n',
+      'templates/web.tmpl': `${HAPROXY_DEFAULTS}
+frontend web
+  bind 127.0.0.1:${port}
+  use_backend %[str(active),map(${directory}/color.map)]
+{{range lsdir "/web"}}backend {{.}}
+  server a {{getv (printf "/web/%s/a" .)}}
+{{end}}`,
+    }),
+  });
+  const lacks = async (backend: string, ...args: string[]) => {
+    const { code, stdout, stderr } = await daemon.confetctl(...args, '--strict');
+    expect([code, stdout + stderr]).toEqual([1, expect.stringContaining(`'${backend}',`)]);
+  };
+  await succeeds('put', '--wait', '/web/active', 'green');
+  await lacks('bleu', 'put', '--wait', '/web/active', 'bleu');
+  await succeeds('put', '--wait', '--strict', '/web/active', 'blue');
+  await succeeds('del', '--prefix', '--drain', '--strict', '/web/green/');
+  await succeeds('put', '--wait', '--strict', '/web/green/a', green.address);
+  await lacks('blue', 'del', '--prefix', '--drain', '/web/blue/');
+  await succeeds('put', '--wait', '--strict', '/web/active', 'green');
+  expect((await daemon.confetctl('status', '--local')).stdout).not.toContain("'blue'");
+});
+
 describe.skipIf(!peers('haproxy'))("HAProxy's connections", () => {
   test("the idle pool of an old worker doesn't hold a drain up", async () => {
     const { balancer, blue, other, succeeds } = await host('haproxy');

@@ -115,6 +115,7 @@ export class Activator {
     const hasReloaded = result.steps.some(({ type }) => type === 'reload' || type === 'start');
     const warnings =
       hasReloaded && result.status === 'active' && findWarnings(reloader.service, result.output, 'reload');
+    const analysisWarnings = result.status !== 'rejected' && findWarnings(reloader.service, '', 'analysis');
     const loaded = files.map(({ file, after }) => ({ resource: file.resource, content: after }));
     const reload: Reload = {
       reloader: reloader.name,
@@ -125,6 +126,7 @@ export class Activator {
       isRuntimeUpdate: result.status !== 'rejected' && !hasReloaded,
       isInterrupted: this.#isInterrupted(result),
       ...(warnings && { warnings, mayLackWarnings: mayBeCut(unredacted.output) }),
+      ...(analysisWarnings && { analysisWarnings }),
       beganAtMs,
       at: clock.wallMs(),
       durationMs,

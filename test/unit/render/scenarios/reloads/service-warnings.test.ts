@@ -18,9 +18,11 @@ async function warningService(hasBeenSeen = true) {
       ...NO_FINDINGS,
       checkContext: async () => ({ secrets: {} }),
       readWarnings: (_output: string, source: WarningSource) =>
-        [causes.check, causes[source]]
-          .filter((word, index) => (index === 0 || source === 'reload') && rig.out('x')?.includes(word))
-          .map((text) => ({ text, path: undefined, fingerprint: text })),
+        source === 'analysis'
+          ? undefined
+          : [causes.check, causes[source]]
+              .filter((word, index) => (index === 0 || source === 'reload') && rig.out('x')?.includes(word))
+              .map((text) => ({ text, path: undefined, fingerprint: text })),
     },
   });
   if (hasBeenSeen) {

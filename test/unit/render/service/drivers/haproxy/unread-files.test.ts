@@ -49,6 +49,28 @@ beforeEach(() => {
 
 const finish = <T>(result: T | Promise<T>): Promise<T> => host.finish(Promise.resolve(result));
 
+describe('a new value of a map', () => {
+  const RULE = 'use_backend %[path,map(/a.map)]';
+
+  test.each([
+    [`frontend f\n${RULE}`, 1],
+    [`frontend f\n${RULE}\nlisten new`, 0],
+    [`frontend f\n${RULE}\nbackend "$NAME"`, 0],
+    [`frontend f\n${RULE}\ndefault_backend web`, 0],
+    [`defaults\ndefault_backend web\nfrontend f\n${RULE}`, 0],
+    [`frontend f\ndisabled\n${RULE}`, 0],
+    [`listen f\n${RULE}`, 0],
+    ['frontend f\nuse_backend be_%[path,map(/a.map)]\nbackend be_new', 0],
+    ['frontend f\nuse_backend %[path,map(/a.map),upper]', 0],
+  ])('with %j has %i warnings, and none if a file is unreadable', async (text, count) => {
+    host.texts.set('/main.cfg', `${text}\nbackend web\n`).set('/a.map', 'a web\n');
+    const files = [{ dest: '/a.map', before: Buffer.from('a web\n'), after: Buffer.from('a new\n') }];
+    expect((await finish(rig.analyze(files, main))).warnings).toHaveLength(count);
+    denied.add('/other.cfg');
+    expect((await finish(new DriverRig(host).analyze(files, main))).warnings).toBeUndefined();
+  });
+});
+
 describe('a drain', () => {
   const BY_MAP = `frontend f\nuse_backend %[path,map(/a.map)]\nbackend web\n${SERVER}`;
 
