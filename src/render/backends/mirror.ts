@@ -39,6 +39,7 @@ export class Mirror {
   #layers: readonly LayerKeys[] | undefined;
   #denials: Snapshot['denials'];
   #isIntact: boolean | undefined;
+  #hasBlankFile: boolean | undefined;
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
   /** Whether the source has reported that its keys can't be trusted. */
@@ -88,6 +89,10 @@ export class Mirror {
     return this.#isIntact;
   }
 
+  get hasBlankFile(): boolean | undefined {
+    return this.#hasBlankFile;
+  }
+
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
     this.#build(snapshot.pairs);
@@ -99,6 +104,7 @@ export class Mirror {
     this.#layers = snapshot.layers;
     this.#denials = snapshot.denials;
     this.#isIntact = snapshot.isIntact;
+    this.#hasBlankFile = snapshot.hasBlankFile;
     this.#epoch++;
     this.newest = undefined;
   }
@@ -231,6 +237,7 @@ export class Mirror {
     copy.#since = this.#since;
     copy.#layers = this.#layers;
     copy.#denials = this.#denials;
+    copy.#hasBlankFile = this.#hasBlankFile;
     copy.#isIntact = this.#isIntact;
     copy.#epoch = this.#epoch;
     copy.newest = this.newest;

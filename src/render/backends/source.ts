@@ -70,8 +70,10 @@ export interface Snapshot extends SourcePosition {
   readonly pairs: readonly Pair[];
   /** Outer subtrees first. With several backends, each layer has its own. */
   readonly denials?: readonly Denial[] | undefined;
-  /** For local files: whether none of them has been emptied, so that keys which are gone were deleted on purpose. */
+  /** For local files: whether none of them is blank or has vanished, so that keys which are gone were deleted on purpose. */
   readonly isIntact?: boolean | undefined;
+  /** One of the local files is blank, so the keys of the others don't show that nothing is lost. */
+  readonly hasBlankFile?: boolean | undefined;
   /** If the subscription was resumed at an earlier revision: the revision that it would otherwise have started at. */
   readonly currentRevision?: number | undefined;
   /** The origin of {@link SourceListener.resumeFrom}, if that is another store whose history this one continues. */
@@ -83,7 +85,7 @@ export interface Snapshot extends SourcePosition {
 }
 
 /** The keys of one of several backends, including those that a higher layer overrides. They never change. */
-export interface LayerKeys extends Pick<Snapshot, 'origin' | 'denials' | 'isIntact'> {
+export interface LayerKeys extends Pick<Snapshot, 'origin' | 'denials' | 'isIntact' | 'hasBlankFile'> {
   get(name: string): Pair | undefined;
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
   scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void;

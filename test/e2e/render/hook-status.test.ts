@@ -102,10 +102,9 @@ sleep 0.1; echo "$input" >> log
   test('accept skips the change that it fails on, and later ones are delivered', async () => {
     expect(await ctl('put', '--wait', '/h/c', 'later')).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(
-        /on \/h\/b of .*1 later change waits.*doesn't help.*accept .*'notify#1'/s,
-      ),
+      stderr: expect.stringMatching(/on \/h\/b of .*1 later change waits(?!.*accept)/s),
     });
+    expect((await ctl('why', 'notify#1')).stdout).toMatch(/doesn't help.*accept .*'notify#1'/s);
     expect(await ctl('accept', 'notify#1')).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('(skipped /h/b of revision'),

@@ -71,7 +71,7 @@ describe('a source that comes back empty doesn’t empty a file', { timeout: 90_
     expect(rendered(directory)).toBe('\n');
   });
 
-  test('a one-shot applies a list that was emptied in a file with other keys, but not a file without any', async () => {
+  test('a one-shot applies a list that was emptied, but not a blank file', async () => {
     const directory = confdir('', { 'keys.yaml': 'app: {a: 1}', 'other.yaml': 'x: 1' });
     const once = async (keys: string, ...flags: string[]) => {
       writeFileSync(join(directory, 'keys.yaml'), keys);
@@ -89,8 +89,43 @@ describe('a source that comes back empty doesn’t empty a file', { timeout: 90_
     expect(await once('', '-file', 'other.yaml')).toEqual([1, 'a=1 \n']);
     expect(await once('# generated', '-file', 'other.yaml')).toEqual([1, 'a=1 \n']);
     await once('app: {a: 2}');
-    expect(await once('app: []')).toEqual([1, 'a=2 \n']);
+    for (const blank of ['app:', '{app: , other: []}']) expect(await once(blank)).toEqual([1, 'a=2 \n']);
+    for (const empty of ['app: []', '{}']) {
+      expect(await once(empty)).toEqual([0, '\n']);
+      await once('app: {a: 2}');
+    }
     expect(await once('{app: [], unread: 1}')).toEqual([0, '\n']);
+  });
+
+  test('one blank file among several, but only if an entry of `keys` has lost all its keys', async () => {
+    const directory = confdir('', {
+      'templates/app.tmpl': '{{range gets "/*/*"}}{{base .Key}} {{end}}',
+      'conf.d/app.toml': '[template]\nsrc = "app.tmpl"\ndest = "app.out"\nkeys = ["/web", "/api"]\n',
+      'keys/web.yaml': 'web: {w: 1}',
+    });
+    const source = ['file', '-file', 'keys'];
+    const once = async (name: string, keys: string, ...flags: string[]) => {
+      writeFileSync(join(directory, 'keys', name), keys);
+      const { code } = await confetd(directory, [...source, '-onetime', '-state-dir=state', ...flags]);
+      return [code, rendered(directory)];
+    };
+    await once('api.yaml', 'api: {a: 1}');
+    expect(await once('api.yaml', '')).toEqual([1, 'a w ']);
+    expect(await once('api.yaml', 'api:')).toEqual([1, 'a w ']);
+    expect(await once('api.yaml', '', '-accept-source')).toEqual([0, 'w ']);
+    expect(await once('web.yaml', 'web: {x: 1}')).toEqual([0, 'x ']);
+    await once('api.yaml', 'api: {a: 1}');
+    expect(await once('api.yaml', 'api: []')).toEqual([0, 'x ']);
+
+    const api = join(directory, 'keys/api.yaml');
+    writeFileSync(api, 'api: {b: 1}');
+    const daemon = daemonIn(directory, source);
+    await daemon.renders('b x ');
+    truncateSync(api);
+    await daemon.printed(KEYS_LOST);
+    expect(rendered(directory)).toBe('b x ');
+    rmSync(api);
+    await daemon.renders('x ');
   });
 
   test.skipIf(peer('etcd') === undefined)(

@@ -43,15 +43,15 @@ export type KeysFile =
   | (KeysAndLists & {
       /** The keys whose values differ from their unquoted text in YAML; undefined if there are none. */
       readonly converted?: ReadonlySet<string>;
-      /** False if the text is empty or has only comments, as after a failed download. */
-      readonly hasDocument: boolean;
+      /** The text has no key, and doesn't say so with `[]` or `{}`. A failed generator leaves nothing, or `web:`. */
+      readonly isBlank: boolean;
       readonly error?: never;
     })
   | {
       readonly keys?: never;
       readonly lists?: never;
       readonly converted?: never;
-      readonly hasDocument?: never;
+      readonly isBlank?: never;
       readonly error: string;
     };
 
@@ -70,11 +70,11 @@ export async function parseKeysFile(
       if (keysOf(root, false).size > 0) return { error: `${name} has no entry with a valid name` };
       return { error: `${name} has no values: if you mean no keys, write {}` };
     }
-    const hasDocument = root !== null && root !== undefined;
-    if (literal === undefined) return { keys, lists, hasDocument };
+    const isBlank = keys.size === 0 && !hasOnlyCollections(root);
+    if (literal === undefined) return { keys, lists, isBlank };
     const written = keysOf(literal, strict);
     const converted = new Set([...keys.keys()].filter((key) => written.get(key) !== keys.get(key)));
-    return { keys, lists, converted, hasDocument };
+    return { keys, lists, converted, isBlank };
   } catch (error) {
     return { error: `${name}: ${messageOf(error)}` };
   }
@@ -112,6 +112,12 @@ function keysOf(
 function isEmptyCollection(value: unknown): boolean {
   if (value instanceof Map) return value.size === 0;
   return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
+}
+
+/** True for `{}` and `{deny: []}`, but not for `{web: null}`. */
+function hasOnlyCollections(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  return (value instanceof Map ? [...value.values()] : Object.values(value)).every(hasOnlyCollections);
 }
 
 const FLAT_FIELDS: readonly unknown[] = ['key', 'key_base64', 'value', 'value_base64'];

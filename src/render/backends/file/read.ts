@@ -17,9 +17,9 @@ export type ReadKeysResult =
   | {
       readonly keys: ReadonlyMap<string, string>;
       readonly converted: ReadonlySet<string>;
-      /** The files that contain a document. A file that was truncated has none. */
+      /** The files that aren't blank: see `KeysFile`. */
       readonly documents: ReadonlySet<string>;
-      readonly hasEmptyFile: boolean;
+      readonly hasBlankFile: boolean;
       readonly error?: never;
     }
   | { readonly error: string };
@@ -37,7 +37,7 @@ export async function readKeys(
   const contents: KeysAndLists[] = [];
   const converted = new Set<string>();
   const documents = new Set<string>();
-  let hasEmptyFile = false;
+  let hasBlankFile = false;
   /** The path that is being read, and the one of `paths` that it belongs to. */
   let current = '';
   let root = '';
@@ -55,11 +55,11 @@ export async function readKeys(
           if (parsed.converted?.has(key)) converted.add(key);
           else converted.delete(key);
         }
-        if (parsed.hasDocument) documents.add(file);
-        else hasEmptyFile = true;
+        if (parsed.isBlank) hasBlankFile = true;
+        else documents.add(file);
       }
     }
-    return { keys: mergeKeysFiles(contents).keys, converted, documents, hasEmptyFile };
+    return { keys: mergeKeysFiles(contents).keys, converted, documents, hasBlankFile };
   } catch (error) {
     return { error: `${current}: ${describeError(error)}${formatHint(current, root, strict)}` };
   }

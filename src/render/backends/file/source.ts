@@ -30,8 +30,9 @@ interface FileSubscriber {
   started: boolean;
   /** Whether the current outage has been reported to it. */
   disconnected: boolean;
-  /** Whether its last snapshot was intact. */
+  /** As in its last snapshot. */
   isIntact?: boolean;
+  hasBlankFile?: boolean;
 }
 
 /**
@@ -54,11 +55,12 @@ export class FileSource implements Source {
   readonly #refreshMutex = new Mutex();
   /** A refresh that is queued but hasn't started; further requests share it. */
   #queued: Promise<string | undefined> | undefined;
-  /** The files that contained a document at the last successful read. */
+  /** The files that weren't blank at the last successful read. */
   #documents: ReadonlySet<string> = new Set();
-  /** The most files that have contained a document at the same time. */
+  /** The most files that haven't been blank at the same time. */
   #maxDocuments = 0;
   #isIntact = false;
+  #hasBlankFile = false;
   #closed = false;
 
   /**
@@ -107,7 +109,11 @@ export class FileSource implements Source {
   }
 
   #snapshot(subtrees: readonly Subtree[]): Snapshot {
-    return { ...this.#revisions.snapshot(subtrees), isIntact: this.#isIntact };
+    return {
+      ...this.#revisions.snapshot(subtrees),
+      isIntact: this.#isIntact,
+      hasBlankFile: this.#hasBlankFile,
+    };
   }
 
   async #startWatching(): Promise<{ close(): Promise<void> }> {
@@ -144,12 +150,13 @@ export class FileSource implements Source {
       for (const subscriber of this.#subscribers) reportOutage(subscriber, result.error);
       return result.error;
     }
-    const { keys, converted, documents, hasEmptyFile } = result;
+    const { keys, converted, documents, hasBlankFile } = result;
     const changes = this.#revisions.update(keys, converted);
     const isFileLost = [...this.#documents].some((file) => !documents.has(file));
     this.#documents = documents;
     this.#maxDocuments = Math.max(this.#maxDocuments, documents.size);
-    this.#isIntact = keys.size > 0 && !hasEmptyFile && documents.size === this.#maxDocuments;
+    this.#hasBlankFile = hasBlankFile;
+    this.#isIntact = documents.size > 0 && !hasBlankFile && documents.size === this.#maxDocuments;
     for (const subscriber of this.#subscribers) this.#notify(subscriber, changes, isFileLost);
     return undefined;
   }
@@ -164,7 +171,11 @@ export class FileSource implements Source {
     subscriber.started = true;
     const relevant = changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
     const mayHaveLost = (disconnected || isFileLost) && relevant.some(({ type }) => type === 'delete');
-    if (!started || mayHaveLost || (this.#isIntact && !subscriber.isIntact)) {
+    // A repair may change no key, and still release what was blocked.
+    const isRepaired =
+      (this.#isIntact && !subscriber.isIntact) || (subscriber.hasBlankFile && !this.#hasBlankFile);
+    if (!started || mayHaveLost || isRepaired) {
+      subscriber.hasBlankFile = this.#hasBlankFile;
       subscriber.isIntact = this.#isIntact;
       listener.snapshot(this.#snapshot(subtrees));
       return;

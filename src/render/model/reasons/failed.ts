@@ -255,8 +255,12 @@ export const FAILED = {
       'isMissed' in result
         ? "the hook has started after this change, and doesn't run for it: change the key again, or run the hook's command by hand"
         : `hook failed on ${stuckText(result)}: ${'exit' in result ? commandText(result) : withOutput(result)}`,
-    steps: (result, situation) =>
-      'isMissed' in result ? [] : [retryAfterCorrection(situation), ...skipSteps(result, situation)],
+    steps(result, situation) {
+      if ('isMissed' in result) return [];
+      // Usually the command or its receiver is at fault, and skipping would lose a good change.
+      const skip = skipSteps(result, situation).map((step) => ({ ...step, isDetail: true }));
+      return [retryAfterCorrection(situation), ...skip];
+    },
   }),
 };
 

@@ -36,7 +36,10 @@ describe('a failed hook names its change', () => {
     const message = expect.stringContaining(`hook failed on ${text} behind it: exit 1`);
     expect(reasonOf(host)).toMatchObject({ message, keys });
     expect(host.logged.at(-1)).toEqual(message);
-    expect(host.logged.at(-1)).toContain(one.batch ? "a key doesn't remove" : "the key doesn't help");
+    expect(host.logged.at(-1)).not.toContain('accept');
+    expect(reasonOf(host)?.steps[1]?.text).toContain(
+      one.batch ? "a key doesn't remove" : "the key doesn't help",
+    );
   });
 
   test('and reports each change that joins the queue', async () => {
@@ -62,7 +65,7 @@ describe('a failed hook names its change', () => {
     host.fails = () => true;
     await source.put('/a/1', value);
     await clock.advance(200);
-    expect(host.logged.at(-1)?.includes('returns at each start')).toBe(returns);
+    expect(reasonOf(host)?.steps.at(-1)?.text.includes('returns at each start')).toBe(returns);
   });
 
   test('and that skipping a batch of existing keys leaves out the good ones', async () => {

@@ -104,7 +104,7 @@ test.each(['yaml', 'json'] as const)('any keys are read back from %s exactly', a
     const { text, flatBecause } = await formatKeysFile(keys, language);
     if (keys.size > 0) forms.add(flatBecause === undefined ? 'nested' : 'flat');
     const read = await parseKeysFile(text, { name: 'keys', isJson: language === 'json', strict });
-    expect(read).toEqual({ keys, lists: expect.any(Map), hasDocument: true });
+    expect(read).toEqual({ keys, lists: expect.any(Map), isBlank: false });
   });
   await fc.assert(property, { numRuns: 1_000 });
   expect(forms.size).toBe(2);
