@@ -20,6 +20,7 @@ export { readExec } from './exec.js';
 export { instantiate, itemNameError, watchedSubtrees } from './for-each.js';
 export { isHelperFile } from './helper-files.js';
 export { type ChangeVariable, isWebhook, parseHeader } from './hook.js';
+export { assumedConfigOf } from './instances.js';
 export { type KeyMatching, PREFIX_MODES } from './keys.js';
 export {
   formatProblem,

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { isWithin } from '../../lib/index.js';
 import type { SettingValues } from './recipes/placeholders.js';
-import { fillService, lacksInstance } from './recipes/service.js';
+import { fillService, lacksInstance, namesNoInstance } from './recipes/service.js';
 import { MAIN_ROLE, type ServiceDeclaration } from './recipes/types.js';
 import type { Resource, ServiceUse } from './types.js';
 
@@ -58,12 +58,25 @@ export function mergeInstances(resources: readonly Resource[]): readonly Resourc
   for (const { id, setting, value } of assignmentsOf(resources))
     instances.set(id, (instances.get(id) ?? new Map<string, string>()).set(setting, value));
   const mainFiles = mainFilesOf(resources);
+  const withOtherInstance = new Set(
+    resources
+      .flatMap(({ serviceUse }) => serviceUse?.declaration ?? [])
+      .flatMap(({ id, recipe }) => (id === recipe.name ? [] : recipe.name)),
+  );
   return resources.map(({ serviceUse, ...resource }) => {
     if (serviceUse === undefined) return resource;
     const id = instanceOf(resource.dest, serviceUse, mainFiles);
     const declaration = { ...serviceUse.declaration, id };
-    return withService(resource, { ...serviceUse, declaration }, instances.get(id));
+    const merged = withService(resource, { ...serviceUse, declaration }, instances.get(id));
+    const isInstanceAssumed = withOtherInstance.has(declaration.recipe.name) && namesNoInstance(declaration);
+    return isInstanceAssumed ? { ...merged, isInstanceAssumed } : merged;
   });
+}
+
+/** The main file of a resource's service, if confetd has chosen it. */
+export function assumedConfigOf({ service, isInstanceAssumed, role }: Resource): string | undefined {
+  const isDefault = service?.id === service?.name && !service?.givenSettings?.includes('config');
+  return role !== MAIN_ROLE && (isInstanceAssumed || isDefault) ? service?.config : undefined;
 }
 
 interface MainFile {

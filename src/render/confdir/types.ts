@@ -95,6 +95,8 @@ export interface Resource extends ReloadSettings {
   readonly ownCommands?: readonly CommandSpec[] | undefined;
   /** Whether its service may be restarted for a change that a reload doesn't put into force. */
   readonly allowsRestart?: boolean | undefined;
+  /** Whether the resource names no instance of nginx or HAProxy, although conf.d has one besides the default one. */
+  readonly isInstanceAssumed?: boolean | undefined;
   /** The resource's own probe. That of the recipe is in `service`. */
   readonly probe?: Probe | undefined;
   /** The role of the file for its service. Undefined if its name or content decides that: see `inRole`. */

@@ -21,7 +21,11 @@ export async function findUnused(
   const dests = await configuration.findPossiblyUnused(
     managed.map(({ dest, resource, destination }) => {
       const known = roles.get(resource);
-      return { dest, role: known?.sha256 === destination.disk?.sha256 ? known?.role : undefined };
+      return {
+        dest,
+        role: known?.sha256 === destination.disk?.sha256 ? known?.role : undefined,
+        isInstanceAssumed: resource.isInstanceAssumed,
+      };
     }),
   );
   const candidates = dests && new Set(dests);
@@ -52,7 +56,13 @@ export async function findUses(
     if (content === undefined && destination.disk?.sha256 !== '') continue;
     const { role } = inRole(resource, [content]);
     if (content !== undefined) roles?.set(resource, { sha256: sha256(content), role });
-    files.push({ dest, role, before: content, after: content });
+    files.push({
+      dest,
+      role,
+      isInstanceAssumed: resource.isInstanceAssumed,
+      before: content,
+      after: content,
+    });
   }
   return service.reloader?.service.configuration?.findUses(files);
 }

@@ -1,4 +1,4 @@
-import { inRole, type Resource } from '../confdir/index.js';
+import { assumedConfigOf, inRole, type Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import type { FileUses, ShadowedFiles } from '../service/index.js';
 import type { Batch } from './batch.js';
@@ -42,8 +42,8 @@ export class InclusionTracker {
   readonly #unused = new Set<ManagedFile>();
   /** The generation for which the inclusion is known to hold. */
   #inclusionFor: string | undefined;
-  /** The ID of the service in whose configuration each file was last looked for. conf.d may give a file another one. */
-  readonly #lookedFor = new WeakMap<ManagedFile, string>();
+  /** The {@link searchKey} with which each file was last looked for. conf.d may give a file another one. */
+  readonly #lookedFor = new WeakMap<ManagedFile, string | undefined>();
   /** The service's generation at that time, so that repeated questions about a file read the configuration only once. */
   readonly #lookedForIn = new WeakMap<ManagedFile, string>();
   /** The files that the service's driver has found to be uncompiled scripts. */
@@ -96,7 +96,7 @@ export class InclusionTracker {
       if (uses === undefined) this.#lookedFor.delete(file);
       else this.#setUse(file, uses);
     const unknown = [...written, ...unchanged].filter(
-      (file) => this.#lookedFor.get(file) !== file.resource.service?.id || isLeftOver(file),
+      (file) => this.#lookedFor.get(file) !== searchKey(file.resource) || isLeftOver(file),
     );
     // During a scan, the examination is left to its end, since each slice would read the whole configuration.
     const isPostponed = unknown.length > 0 && isScanning;
@@ -174,12 +174,11 @@ export class InclusionTracker {
   #setUse(file: ManagedFile, { unused, unverified, uncompiled }: FileUses): void {
     const isIncluded = unused?.has(file.dest) !== true;
     const { service, absent } = file.resource;
-    if (service === undefined) this.#lookedFor.delete(file);
-    else this.#lookedFor.set(file, service.id);
+    this.#lookedFor.set(file, searchKey(file.resource));
     this.#lookedForIn.set(file, this.#service.generation);
     const { listener } = this.#deps;
     if (file.isUnused && isIncluded && service !== undefined && !absent) listener.onIncluded(file);
-    const assumedConfig = service?.id === service?.name ? service?.config : undefined;
+    const assumedConfig = assumedConfigOf(file.resource);
     const warning =
       isIncluded || absent
         ? undefined
@@ -204,6 +203,11 @@ export class InclusionTracker {
       service === undefined ? undefined : ({ code: 'Unverified', service, detail: UNCOMPILED } as const);
     setWarning(file, 'script', warning, this.#deps.listener);
   }
+}
+
+/** Identifies the service in whose configuration a file is looked for, and how strictly. */
+function searchKey({ service, isInstanceAssumed }: Resource): string | undefined {
+  return isInstanceAssumed ? `assumed ${service?.id}` : service?.id;
 }
 
 /** Whether a script has a check of its own, from its resource or from its role, or a probe. */

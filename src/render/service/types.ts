@@ -180,6 +180,8 @@ export interface FileChange {
   readonly role?: string | undefined;
   /** Whether the service may be restarted if a reload doesn't put this file into effect. */
   readonly allowsRestart?: boolean | undefined;
+  /** Whether the file may belong to another instance, so that this one must be seen to use it. */
+  readonly isInstanceAssumed?: boolean | undefined;
   /** The previous content. Also undefined if it isn't known, as after a restart of confetd. */
   readonly before: Buffer | undefined;
   readonly after: Buffer | undefined;

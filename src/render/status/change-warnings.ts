@@ -1,4 +1,4 @@
-import { BLIND_CHECK } from '../confdir/index.js';
+import { assumedConfigOf, BLIND_CHECK, type Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import { type RenderOptions, type ShownWarning, serviceWarning, type Warning } from '../model/index.js';
 import { skippedProgram } from '../reconcile/index.js';
@@ -13,6 +13,13 @@ export function markExpected(
 ): Warning {
   const isAbsence = warning.code === 'NotRunning' || warning.code === 'CheckSkipped';
   return skipsUnavailable && isAbsence ? { ...warning, isExpected: true } : warning;
+}
+
+/** A service that seems stopped may run with another main file than confetd has assumed. */
+export function withAssumedConfig(warning: Warning, resource: Resource | undefined): Warning {
+  if (warning.code !== 'NotRunning' || warning.isExpected) return warning;
+  const assumedConfig = resource && assumedConfigOf(resource);
+  return assumedConfig === undefined ? warning : { ...warning, assumedConfig };
 }
 
 /** The warnings that a file has caused, unless conf.d has since given the file another service. */
@@ -46,5 +53,7 @@ export function changeWarnings(
   ];
   if (options.syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
   else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped });
-  return warnings.filter((warning) => warning !== undefined).map((warning) => markExpected(warning, options));
+  return warnings
+    .filter((warning) => warning !== undefined)
+    .map((warning) => withAssumedConfig(markExpected(warning, options), resource));
 }

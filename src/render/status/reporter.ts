@@ -31,7 +31,7 @@ import {
   type Warning,
 } from '../model/index.js';
 import type { Change, FileReport, GroupReport, Listener, ReportedGroup } from '../reconcile/index.js';
-import { markExpected } from './change-warnings.js';
+import { markExpected, withAssumedConfig } from './change-warnings.js';
 import { unifiedDiff } from './diff.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
@@ -424,7 +424,7 @@ export class Reporter implements Listener {
     const isKnown = isRetry && isDeepStrictEqual(this.#reloadFailures.get(group), failure);
     this.#reloadFailures.set(group, failure);
     const found = activationWarning(command, result);
-    const warning = found && markExpected(found, this.#deps.options);
+    const warning = found && withAssumedConfig(markExpected(found, this.#deps.options), file?.resource);
     const isExpected =
       warning?.code === 'NotRunning' && (warning.isExpected || this.#deps.options.isEphemeral);
     for (const other of result.notInEffect?.keys() ?? []) {
@@ -445,13 +445,18 @@ export class Reporter implements Listener {
       );
     } else if (!isService) log[success]({ command, dests, ms }, 'reloaded');
     else if (warning === undefined)
-      log[success]({ service: command, dests: used, ms }, `${command} uses the files: ${outcome}`);
+      log[success]({ service: command, dests: used, ms }, `${command} ${describeLoad(command)}: ${outcome}`);
     else
       log[isExpected ? 'info' : 'warn'](
         { service: command, dests, status: result.status },
         describeReason(warning, dest),
       );
   }
+}
+
+/** confetd knows which files nginx and HAProxy read. Another service may reload without reading a file. */
+function describeLoad(service: string): string {
+  return service === 'nginx' || service === 'haproxy' ? 'uses the files' : 'has reloaded';
 }
 
 /** With a `file`, what the service did with that. */

@@ -38,7 +38,9 @@ test('the commands of the fleet show it and wait for it, although it stores no r
       stdout: expect.stringMatching(hosts.includes('solo') ? /^solo {2}up to date\n$/ : /^host solo\n/),
       stderr: '',
     });
-    expect(await ctl(`wait --confdir ${other} --timeout 100ms -w json${hosts}`)).toMatchObject({
+    const differing = await ctl(`wait --confdir ${other} --timeout 100ms -w json${hosts}`);
+    expect(differing.stdout + differing.stderr).toContain('files that no resource uses count too');
+    expect(differing).toMatchObject({
       exitCode: 1,
       stdout: expect.stringContaining('has the configuration'),
     });

@@ -7,7 +7,7 @@ import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../suppor
 import { peer, peers } from '../../support/peers.js';
 import { reasonText } from '../../support/reasons.js';
 import { mainFile } from '../how-to/nginx-host.js';
-import { HAPROXY, resourceFiles } from './proxies.js';
+import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
 
 const warns = (service: string, output: string): string =>
   reasonText({ code: 'ServiceWarning', service, output, since: 0 });
@@ -349,4 +349,51 @@ test.skipIf(!peers('haproxy'))("a file that isn't on HAProxy's command line is r
     stderr: expect.stringContaining("haproxy doesn't include this file"),
   });
   expect(await status()).not.toContain('loaded by');
+});
+
+test.skipIf(!peers('nginx', 'haproxy')).each([
+  {
+    proxy: NGINX,
+    file: 'a.htpasswd',
+    text: 'server { listen ADDRESS; auth_basic_user_file PATH; return 200; }',
+  },
+  {
+    proxy: HAPROXY,
+    file: 'a.acl',
+    text: 'frontend f\n  bind ADDRESS\n  acl a path -f PATH\n  http-request return status 200',
+  },
+])('an instance that is only assumed must be seen to use $file', async ({ proxy, file, text }) => {
+  const directory = scratch();
+  const address = `127.0.0.1:${await claimPort()}`;
+  const main = proxy.config(text.replace('ADDRESS', address).replace('PATH', `${directory}/link`));
+  const { name } = proxy;
+  const resource = (key: string, dest: string, service: string) => ({
+    [`conf.d/${key}.toml`]: `[template]\nsrc = "${key}.tmpl"\ndest = "${directory}/${dest}"\nkeys = ["/${key}"]\nservice = ${service}\nmin_reload_interval = "0s"\n`,
+    [`templates/${key}.tmpl`]: key === 'main' ? main : `a:{{getv "/${key}" "0"}}\n`,
+  });
+  chmodSync(directory, 0o755);
+  writeFiles(directory, {
+    [proxy.file]: main,
+    [file]: 'a:0\n',
+    ...resource('main', proxy.file, proxy.service(directory)),
+    ...resource('own', file, `"${name}"`),
+    ...resource('foreign', `foreign-${file}`, `"${name}"`),
+    ...resource('named', `named-${file}`, proxy.service(directory)),
+  });
+  symlinkSync(file, join(directory, 'link'));
+  const master = proxy.start(directory);
+  onTestFinished(async () => {
+    await master.end('SIGTERM');
+  });
+  await expect.poll(async () => (await fetch(`http://${address}/`)).status).toBe(200);
+  const { put, status, restart } = await startDaemon(directory);
+  const advice = `If its main file isn't ${directory}/${proxy.file}, set the service's config`;
+  expect(await put('/foreign', '1', '--strict')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(advice),
+  });
+  for (const key of ['/own', '/named'])
+    expect(await put(key, '1', '--strict')).toMatchObject({ code: 0, stderr: '' });
+  await restart();
+  expect((await status()).match(/doesn't include this file/g)).toHaveLength(1);
 });

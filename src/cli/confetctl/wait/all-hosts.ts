@@ -127,7 +127,10 @@ function describeSilence(
   if (presence === 'offline') return { state: 'offline', message: 'offline: not running, or cut off' };
   const { summary, details } = report ?? {};
   if (digest !== undefined && summary !== undefined && summary.digest !== digest)
-    return { state: 'pending', message: `pending: has the configuration ${summary.digest}, not ${digest}` };
+    return {
+      state: 'pending',
+      message: `pending: has the configuration ${summary.digest}, not ${digest}; files that no resource uses count too`,
+    };
   const hooks = details?.hooks.map(({ name, ...hook }) => ({ dest: name, ...hook })) ?? [];
   const pending = [...(details?.files ?? []), ...hooks].find(({ state }) => state === 'pending');
   const reason = pending === undefined ? details?.errors[0] : `${pending.dest}: ${pending.reason.message}`;

@@ -90,16 +90,20 @@ export function fillService(declaration: ServiceDeclaration, given = declaration
   };
 }
 
+/** Whether a resource of nginx or HAProxy has none of the settings that tell instances apart. */
+export function namesNoInstance({ recipe, settings }: ServiceDeclaration): boolean {
+  return (
+    recipe.driver !== undefined && !['config', 'pid_file', 'unit'].some((setting) => settings.get(setting))
+  );
+}
+
 /**
  * Whether a file of nginx or HAProxy leaves its instance open: its resource names none, and the file isn't in the
  * directory of the default instance.
  */
-export function lacksInstance(dest: string, { recipe, settings, cwd }: ServiceDeclaration): boolean {
-  return (
-    recipe.driver !== undefined &&
-    !['config', 'pid_file', 'unit'].some((setting) => settings.get(setting)) &&
-    !isWithin(dirname(findDefaultConfig(recipe, settings, cwd)), dest)
-  );
+export function lacksInstance(dest: string, declaration: ServiceDeclaration): boolean {
+  const { recipe, settings, cwd } = declaration;
+  return namesNoInstance(declaration) && !isWithin(dirname(findDefaultConfig(recipe, settings, cwd)), dest);
 }
 
 /**

@@ -119,6 +119,7 @@ export function describeChange(
     dest,
     atomicSet: sets.get(dest),
     role: resource.role,
+    isInstanceAssumed: resource.isInstanceAssumed,
     allowsRestart: resource.allowsRestart,
     before: spec && appliedContent(file, observed.file),
     isBeforeAssumed: isLoadAssumed(change),

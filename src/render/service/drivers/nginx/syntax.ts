@@ -21,6 +21,8 @@ export interface Selection {
   readonly names: RegExp;
   /** Also keeps the first directive of a block with each first argument, and so all the values of a `map`. */
   readonly hasValues?: boolean;
+  /** Also keeps the directives with such an argument, and the names of the blocks of Lua. */
+  readonly argument?: RegExp;
 }
 
 /** The directives that name a script, or another file that isn't included. */
@@ -66,6 +68,7 @@ export function* parseFile(text: string, kept: Selection = { names: KEPT }): Sli
       const language = char === '{' ? FOREIGN_BLOCK.exec(words[0] ?? '')?.[1] : undefined;
       if (language === undefined) at = tree.add(words, char === '{') ? start + 1 : undefined;
       else at = language === 'lua' ? yield* skipLua(text, start + 1) : undefined;
+      if (language !== undefined && kept.argument !== undefined) tree.add(words, false);
       words = [];
     } else at = readWord(text, start, words);
   }
@@ -124,9 +127,17 @@ class TreeBuilder {
     if (opensBlock) {
       this.#outer.push(this.#current);
       this.#current = { words, directives: [] };
-    } else if (this.#kept.names.test(name) || this.#isNewValue(words[1]))
+    } else if (this.#isWanted(words) || this.#isNewValue(words[1]))
       this.#current.directives.push({ name, args: words.slice(1) });
     return true;
+  }
+
+  #isWanted(words: readonly string[]): boolean {
+    const { names, argument } = this.#kept;
+    return (
+      names.test(words[0] ?? '') ||
+      (argument !== undefined && words.some((word, at) => at > 0 && argument.test(word)))
+    );
   }
 
   #isNewValue(value: string | undefined): boolean {
@@ -143,7 +154,7 @@ class TreeBuilder {
     if (parent === undefined) return false;
     const { words, directives: block } = this.#current;
     const [name = '', ...args] = words;
-    if (block.length > 0 || name === 'server' || this.#kept.names.test(name))
+    if (block.length > 0 || name === 'server' || this.#isWanted(words))
       parent.directives.push({ name, args, block });
     this.#current = parent;
     return true;

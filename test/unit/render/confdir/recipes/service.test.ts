@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { load } from '../../../../../src/render/confdir/load.js';
+import { withAssumedConfig } from '../../../../../src/render/status/change-warnings.js';
 import { EXPECTED_TEXT, RELOAD_CMD_PER_FILE, UNKNOWN_RECIPE } from '../../../../support/messages.js';
+import { reasonText } from '../../../../support/reasons.js';
 import { loadResource, problems, root, template, useDirectory, write } from '../temporary-confdir.js';
 
 useDirectory();
@@ -232,4 +234,25 @@ describe('a problem with a service', () => {
     expect(found).toHaveLength(1);
     expect(found[0]).toMatch(expected);
   });
+});
+
+test.each([
+  ['"nginx"', "starts. If its main file isn't /etc/nginx/nginx.conf, set the service's config"],
+  ['{ name = "nginx", config = "/etc/nginx/nginx.conf" }', 'starts'],
+])('with service = %s, the warning about a stopped service ends with %j', async (service, end) => {
+  const found = await resource(...MAIN.slice(0, 2), 'dest = "/opt/a.conf"', `service = ${service}`);
+  const warning = withAssumedConfig({ code: 'NotRunning', service: 'nginx', detail: 'stopped' }, found);
+  expect(reasonText(warning).slice(-end.length)).toBe(end);
+});
+
+test.each([
+  ['/etc/nginx/nginx.conf', 'nginx', undefined],
+  ['/opt/conf/haproxy.cfg', 'haproxy', undefined],
+  ['/opt/conf/nginx.conf', 'nginx', true],
+])('beside %s of %s, the instance of a file of nginx is assumed: %s', async (main, service, expected) => {
+  const table = (dest: string, name: string) =>
+    `[[template]]\nsrc = "a"\ndest = "${dest}"\nservice = "${name}"\n`;
+  await write('a.toml', table('/a/a.pem', 'nginx') + table(main, service));
+  const { resources } = await load(root);
+  expect(resources.map((one) => one.isInstanceAssumed)).toEqual([expected, undefined]);
 });

@@ -172,8 +172,12 @@ export function unlistedFilesNote(response: RenderStatusResponse): string {
 }
 
 /** confetd knows which files nginx and HAProxy read. Another service may reload without reading the file. */
+export function hasKnownFiles(service: string | undefined): boolean {
+  return service === 'nginx' || service === 'haproxy';
+}
+
 function describeLoad(service: string | undefined): string {
-  return service === 'nginx' || service === 'haproxy' ? `loaded by ${service}` : `${service} has reloaded`;
+  return hasKnownFiles(service) ? `loaded by ${service}` : `${service} has reloaded`;
 }
 
 /** Whether the service has proved that it has taken the change, and no warning casts doubt on that. */

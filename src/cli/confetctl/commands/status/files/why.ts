@@ -32,7 +32,7 @@ import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } 
 import { occurrenceOf } from '../../../files/problems.js';
 import { type Connection, stepLines } from '../../../invocation/suggestions.js';
 import type { AskedDaemon } from '../hosts/overview.js';
-import { describeAuthor, describeNextStep, sourceLine } from './status-text.js';
+import { describeAuthor, describeNextStep, hasKnownFiles, sourceLine } from './status-text.js';
 
 /** Explains one file or hook of a daemon. */
 export async function explain(
@@ -228,7 +228,6 @@ function attemptsByRevision({ status, verify }: RenderWhyResponse, nowMs: number
 }
 
 const OUTCOMES: Readonly<Partial<Record<ServiceStatus_Result, string>>> = {
-  [ServiceStatus_Result.ACTIVE]: 'uses the file',
   [ServiceStatus_Result.REJECTED]: 'rejected the file',
   [ServiceStatus_Result.RESTART_REQUIRED]: 'does not run with the file',
   [ServiceStatus_Result.NOT_RUNNING]: 'was not running',
@@ -240,10 +239,12 @@ function serviceLines(
   isUnused: boolean,
   nowMs: number,
 ): string[] {
-  const describeOutcome = (outcome: ServiceStatus_Result): string =>
-    isUnused && outcome === ServiceStatus_Result.ACTIVE
-      ? 'runs without the file'
-      : (OUTCOMES[outcome] ?? 'does not show whether it uses the file');
+  const describeOutcome = (outcome: ServiceStatus_Result): string => {
+    if (outcome !== ServiceStatus_Result.ACTIVE)
+      return OUTCOMES[outcome] ?? 'does not show whether it uses the file';
+    if (isUnused) return 'runs without the file';
+    return hasKnownFiles(name) ? 'uses the file' : 'has reloaded';
+  };
   return [
     field(name, `${describeOutcome(result)}, ${formatAge(at, nowMs)} ago: ${oneLine(reason)}`),
     ...serviceStepLines(steps),
