@@ -272,7 +272,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await shutDown(connection, 1000);
   });
 
-  test('a wait for a key fails if a broken resource may read it, and warns otherwise', async () => {
+  test('a wait for a key fails if a broken resource may read it, and doesn’t mention that otherwise', async () => {
     await declare('a', '{{getv "/app/v"}}');
     store.put({ '/app/v': '1' });
     const connection = connect();
@@ -286,7 +286,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     });
     expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/app/other'] }))).toMatchObject({
       errors: [],
-      warnings: [error],
+      warnings: [],
     });
     expect(summarizeWait(await connection.call('wait', 1, 10_000, {}))).toMatchObject({
       errors: [error],
