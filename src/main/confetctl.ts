@@ -21,6 +21,7 @@ const GO_ERRORS: Readonly<Record<string, string>> = {
 };
 
 const clock = new NodeClock();
+let needsWholeOutput = false;
 
 const deps: CliDeps = {
   program: basename(process.argv[1] ?? '') === 'etcdctl' ? 'etcdctl' : 'confetctl',
@@ -34,6 +35,9 @@ const deps: CliDeps = {
   promptSecret: isatty(0) ? promptForPassword : undefined,
   stdout: (output) => write(process.stdout, output),
   stderr: (text) => write(process.stderr, text),
+  requireWholeOutput() {
+    needsWholeOutput = true;
+  },
   isTerminal: process.stdout.isTTY === true,
   status: statusStream(process.stderr),
   readFile: (path) => readFile(path),
@@ -58,7 +62,9 @@ const deps: CliDeps = {
 
 // With `confetctl get … | head -1` the reader closes the pipe early, which is not an error.
 process.stdout.on('error', (error) => {
-  process.exit(systemCode(error) === 'EPIPE' ? 0 : 1);
+  if (systemCode(error) === 'EPIPE' && !needsWholeOutput) process.exit(0);
+  process.stderr.write(`Error: can't write to standard output: ${error.message}\n`);
+  process.exit(1);
 });
 
 export async function main(argv = process.argv.slice(2)): Promise<void> {

@@ -1,4 +1,4 @@
-import { realpath } from 'node:fs/promises';
+import { lstat, realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { SnapshotFiles } from '../../cli/index.js';
 import { readMemberIdentity } from '../../config/index.js';
@@ -21,6 +21,7 @@ import {
   saveSnapshot,
   snapshotMembers,
   snapshotStatus,
+  verifiedChunks,
 } from '../../store/snapshot/index.js';
 import { sqliteStateDeps } from './sqlite-state.js';
 import { convertDatabase, findDatabase } from './stopped-database.js';
@@ -30,6 +31,11 @@ const disk = new NodeDisk();
 /** Reads and writes snapshot files on local disks. */
 export const snapshotFiles: SnapshotFiles = {
   identity: readMemberIdentity,
+
+  // Any error is left to `save`.
+  canReplace: async (path) => (await lstat(path).catch(() => undefined))?.isFile() ?? true,
+
+  verified: verifiedChunks,
 
   save: (path, chunks) => saveSnapshot(disk, path, chunks, 'remote'),
 

@@ -13,6 +13,6 @@
 export { exportState } from './export.js';
 export { restoreMember } from './restore.js';
 export { ScheduledSnapshots, type ScheduledSnapshotsDeps } from './scheduled-snapshots.js';
-export { fileError, openSnapshot, type SnapshotFile, saveSnapshot } from './snapshot-file.js';
+export { fileError, openSnapshot, type SnapshotFile, saveSnapshot, verifiedChunks } from './snapshot-file.js';
 export { type ExportTask, Snapshots } from './snapshots.js';
 export { snapshotMembers, snapshotStatus } from './status.js';

@@ -70,6 +70,27 @@ async function checkDigest(file: DiskFile, bytes: number): Promise<void> {
 }
 
 /**
+ * Passes on the chunks of a snapshot that can't be read again afterwards, as in a pipe.
+ *
+ * @throws `data_loss` after the last chunk, unless they end with the SHA-256 of the rest.
+ */
+export async function* verifiedChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const hash = createHash('sha256');
+  let tail = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    const unhashed = Buffer.concat([tail, chunk]);
+    hash.update(unhashed.subarray(0, -DIGEST_BYTES));
+    tail = unhashed.subarray(-DIGEST_BYTES);
+    yield chunk;
+  }
+  if (!hash.digest().equals(tail))
+    throw new ConfetdError(
+      'data_loss',
+      "the snapshot doesn't match its SHA-256: discard the output, and take another",
+    );
+}
+
+/**
  * Writes a snapshot to a file, which gets its final name only when it is complete and durable. A `local` snapshot isn't
  * verified, because its digest has just been computed from the same bytes.
  *

@@ -117,11 +117,12 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     expect((await etcdctl('get', 'm1', '--prefix')).stdout).toBe('');
   });
 
-  test('lock: exits with 1 if the command fails, and releases the lock', async () => {
+  test('lock: passes its command’s exit code on, and releases the lock', async () => {
     expect(await run('lock', 'm2', '--', 'sh', '-c', 'exit 3')).toMatchObject({
-      exitCode: 1,
+      exitCode: 3,
       stderr: 'Error: exit status 3\n',
     });
+    expect(await run('lock', 'm2', '--', 'sh', '-c', 'kill $$')).toMatchObject({ exitCode: 255 });
     expect(await run('lock', 'm2', '--', 'echo', 'free')).toMatchObject({ exitCode: 0, stdout: 'free\n' });
   });
 

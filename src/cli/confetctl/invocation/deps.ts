@@ -48,6 +48,10 @@ export interface SnapshotRestore extends MemberIdentity {
 
 /** Access to snapshot files on this machine. Errors name the file. */
 export interface SnapshotFiles {
+  /** False if the path is a link, a device or anything else but a regular file. `save` would replace that itself. */
+  canReplace(path: string): Promise<boolean>;
+  /** Passes a snapshot on, and throws at its end if its SHA-256 is wrong. */
+  verified(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer>;
   save(path: string, chunks: AsyncIterable<Buffer>): Promise<void>;
   status(path: string): Promise<SnapshotStatus>;
   /** Restores a snapshot or a stopped member's database. Returns the new member's data directory and revision. */
@@ -93,6 +97,8 @@ export interface CliDeps {
   /** `stdout` and `stderr` apply backpressure: they resolve when more data may be written. */
   stdout(output: Output): Promise<void>;
   stderr(text: string): Promise<void>;
+  /** Makes the program fail if the reader of standard output closes it early. */
+  requireWholeOutput?(): void;
   /** Whether standard output is a terminal. */
   readonly isTerminal: boolean;
   /** The terminal for status lines while a command waits; without it none is shown. */

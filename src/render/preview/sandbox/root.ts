@@ -126,6 +126,11 @@ export class ThrowawayRoot {
     } else if (stats?.isFile()) {
       writeFileSync(ROOT + path, '');
       if (!PID_OR_LOG.test(path)) this.#bindReadOnly(path);
+      else if (this.#isRoot) {
+        // A check that runs as the service's account opens this stand-in for writing.
+        chownSync(ROOT + path, stats.uid, stats.gid);
+        chmodSync(ROOT + path, stats.mode);
+      }
     }
   }
 

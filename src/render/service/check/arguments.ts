@@ -14,7 +14,8 @@ export function expandCommandLine(commandLine: string, variables: Readonly<Recor
 
 /**
  * Selects the options in a recipe's `check_args` from a service's command line, each with its value. Neither systemctl
- * nor the title of a process shows where a word ends, so a value extends to the next option.
+ * nor the title of a process shows where a word ends, so a value extends to the next option. An option without a value is
+ * dropped, because its value may have been empty, unless it has several letters after one dash, as HAProxy's `-dW` does.
  *
  * An entry such as `-f /etc/haproxy/haproxy.cfg` selects the other values of the option, if that file is among them.
  * If it isn't, the command line is that of another instance.
@@ -27,6 +28,7 @@ export function selectArguments(
   const given = commandLine.split(/\s+(?=-)/).slice(1);
   return wanted.flatMap((entry) => {
     const [, option = '', mainFile] = /^(\S+)(?: (.+))?$/.exec(entry) ?? [];
+    if (/^-\w{2,}$/.test(entry) && given.some((text) => text.trim() === entry)) return [entry];
     const values = given
       .filter((text) => text.startsWith(option))
       .map((text) => text.slice(option.length).replace(/^=/, '').trim())

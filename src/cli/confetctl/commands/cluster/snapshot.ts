@@ -14,7 +14,7 @@ import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../../invoca
 export const snapshotSave = command({
   synopsis: 'FILE [--final]',
   description:
-    'The file has the format of etcd’s snapshots. It gets its name only when it is complete and synced to disk.',
+    'The file has the format of etcd’s snapshots. It gets its name only when it is complete and synced to disk. FILE is a regular file, or - for standard output.',
   flags: {
     final: flag.boolean(
       'for a move to etcd: first freeze the store, so that it refuses all changes until `alarm disarm`',
@@ -28,8 +28,14 @@ export const snapshotSave = command({
         'snapshot must be requested to one selected node, not multiple: give one endpoint in --endpoints',
       );
     }
+    const { deps } = invocation;
+    const files = await deps.snapshots();
+    const isStdout = path === '-';
+    if (isStdout && final)
+      throw badArguments('--final reads the snapshot again to check it: name a file instead of -');
+    if (!isStdout && !(await files.canReplace(path)))
+      throw badArguments(`${path} isn't a regular file: name one, or - for standard output`);
     const client = await invocation.client();
-    const files = await invocation.deps.snapshots();
     const lastRevision = final ? await freeze(client) : undefined;
     if (lastRevision !== undefined) {
       await invocation.print(
@@ -37,22 +43,27 @@ export const snapshotSave = command({
       );
     }
     let version = '';
-    const responses = client.snapshot(endpoint, invocation.deps.interruptSignal());
+    const responses = client.snapshot(endpoint, deps.interruptSignal());
     const blobs = async function* (): AsyncGenerator<Buffer, void> {
       for await (const response of responses) {
         version ||= response.version;
         yield response.blob;
       }
     };
-    await files.save(path, blobs()).catch((error: unknown) => {
+    const writeToStdout = async (): Promise<void> => {
+      deps.requireWholeOutput?.();
+      for await (const chunk of files.verified(blobs())) await deps.stdout(chunk);
+    };
+    await (isStdout ? writeToStdout() : files.save(path, blobs())).catch((error: unknown) => {
       throw new ExitError(EXIT.interrupted, messageOf(error));
     });
     // A final snapshot has one more revision. Behind a proxy, it may come from a member that isn't frozen yet.
     if (lastRevision !== undefined && (await files.status(path)).revision !== lastRevision + 1)
       throw new ExitError(EXIT.error, `${path} is not the final snapshot: run this command again`);
-    await invocation.print(`Snapshot saved at ${path}\n`);
     // etcd has sent its version only since 3.6.
-    if (version !== '') await invocation.print(`Server version ${version}\n`);
+    const versionLine = version === '' ? '' : `Server version ${version}\n`;
+    if (isStdout) await deps.stderr(`Snapshot saved to standard output\n${versionLine}`);
+    else await invocation.print(`Snapshot saved at ${path}\n${versionLine}`);
   },
 });
 

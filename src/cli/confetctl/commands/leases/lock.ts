@@ -1,13 +1,16 @@
 import { flag } from '../../../../lib/flags/index.js';
-import { failure } from '../../../exit-error.js';
+import { ExitError, failure } from '../../../exit-error.js';
 import { badArguments, command } from '../../invocation/command.js';
 import { describeExit } from '../../invocation/deps.js';
 import { withLock } from './session.js';
 
+/** The exit code of etcdctl 3.6 if a signal has ended the command. */
+const KILLED = 255;
+
 export const lock = command({
   synopsis: '[--ttl N] <lockname> [-- cmd args…]',
   description:
-    'The command gets ETCD_LOCK_KEY and ETCD_LOCK_REV. Without a command, the lock is held until Ctrl-C.',
+    'The command gets ETCD_LOCK_KEY and ETCD_LOCK_REV, and its exit code is passed on. Without a command, the lock is held until Ctrl-C.',
   flags: {
     ttl: flag.integer('seconds until the lock is released if this process dies', { default: 10 }),
   },
@@ -29,7 +32,9 @@ export const lock = command({
         ETCD_LOCK_KEY: key.toString('utf8'),
         ETCD_LOCK_REV: String(revision),
       });
-      if (!('exitCode' in exit) || exit.exitCode !== 0) throw failure(describeExit(exit));
+      if ('failure' in exit) throw failure(describeExit(exit));
+      const code = 'exitCode' in exit ? exit.exitCode : KILLED;
+      if (code !== 0) throw new ExitError(code, describeExit(exit));
     });
   },
 });

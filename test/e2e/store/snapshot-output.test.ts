@@ -1,0 +1,47 @@
+// Where `snapshot save` writes: a regular file or standard output, and nothing else.
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { run } from '../../support/child.js';
+import { Daemon, scratch } from '../../support/daemon.js';
+import { CONFETCTL, inShell } from '../../support/programs.js';
+
+let daemon: Daemon;
+beforeAll(async () => {
+  daemon = await Daemon.start({ args: ['--no-render'] });
+  // More than a pipe holds.
+  for (const key of ['/a', '/b']) await daemon.confetctl('put', key, 'x'.repeat(100_000));
+});
+afterAll(async () => {
+  await daemon?.stop();
+});
+
+function shell(script: string, cwd = scratch()) {
+  const confetctl = `confetctl() { ${inShell(CONFETCTL)} --endpoints ${daemon.endpoint} "$@"; }`;
+  return run('bash', ['-eo', 'pipefail', '-c', `${confetctl}\n${script}`], { cwd, timeoutMs: 60_000 });
+}
+
+test('- writes only the snapshot to standard output', async () => {
+  expect(
+    await shell('confetctl snapshot save - | cat >saved; confetctl snapshot restore saved'),
+  ).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('Snapshot saved'),
+  });
+});
+
+test.each(['| head -c 1', '>/dev/full'])('- fails with %s', async (redirection) => {
+  const { code, stderr } = await shell(`confetctl snapshot save - ${redirection}`);
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/^Error: can't write to standard output.*\n$/)]);
+});
+
+test.each([
+  ['mkfifo target', '-p'],
+  ['touch file; ln -s file target', '-L'],
+  ['mkdir target', '-d'],
+])('the result of %s is refused, before the store is frozen', async (create, isIntact) => {
+  const cwd = scratch();
+  expect(await shell(`${create}; confetctl snapshot save --final target`, cwd)).toMatchObject({
+    code: 128,
+    stderr: expect.stringContaining("isn't a regular file"),
+  });
+  expect(await shell(`test ${isIntact} target; confetctl put /c 1`, cwd)).toMatchObject({ code: 0 });
+});
