@@ -21,7 +21,15 @@ export { filesNamed, type NamedFile } from './file-names.js';
 export { type GoJson, type GoJsonObject, goJson, goJsonString } from './go-json.js';
 export { goQuote, goQuoteRune, isPrintable, parseBool, unquote, unquoteChar } from './go-strconv.js';
 export { humanBytes } from './human-bytes.js';
-export { fieldsOf, isRecord, parseJson } from './json.js';
+export {
+  fieldsOf,
+  isRecord,
+  MAX_INTEGER_DIGITS,
+  parseJson,
+  parseLongInteger,
+  stringifyWithLongIntegers,
+  withLongIntegers,
+} from './json.js';
 export { findJsonSyntaxError, jsonKind, locateJsonSyntaxError } from './json-syntax-error.js';
 export { lastLinesOf } from './last-lines.js';
 export { oneLine, plural } from './phrases.js';

@@ -3,7 +3,7 @@ import { truncated } from '../../lib/text/index.js';
 /**
  * The values in templates, shared by both engines. Go's int is an {@link Int} and its float64 a {@link Float64}, so
  * that `.tmpl` prints 1000000 from JSON as 1e+06 but from `atoi` as 1000000. Handlebars doesn't distinguish the two.
- * Bigints, {@link Uint} and {@link Complex128} occur only in Go templates.
+ * A bigint is a whole number beyond 2^53. {@link Uint} and {@link Complex128} occur only in Go templates.
  */
 export type Value =
   | undefined
@@ -55,7 +55,7 @@ export class Complex128 {
   }
 }
 
-/** A floating-point number; all numbers in JSON are of this type. */
+/** A floating-point number; numbers in JSON are of this type, except for long whole ones in Handlebars. */
 export class Float64 {
   readonly value: number;
 

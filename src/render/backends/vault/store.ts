@@ -1,5 +1,11 @@
 import * as v from 'valibot';
-import { isRecord, withoutUserinfo } from '../../../lib/text/index.js';
+import {
+  isRecord,
+  parseJson,
+  stringifyWithLongIntegers,
+  withLongIntegers,
+  withoutUserinfo,
+} from '../../../lib/text/index.js';
 import { isWithin } from '../denials.js';
 import { flatten } from '../flatten.js';
 import { encodePath, HttpNodes, lenient, type NodeResponse, parseBody } from '../http-nodes.js';
@@ -300,17 +306,14 @@ export class VaultStore implements KeyStore {
     if (response.status === 404) return;
     if (response.status !== 200)
       throw requestError(`can't read ${mount.path}${name}`, response, `allow "read" on ${path}`);
-    const secret =
-      mount.version === 2 && mount.isRaw !== true
-        ? parseBody(KV2_READ_RESPONSE, response)?.data.data
-        : parseBody(READ_RESPONSE, response)?.data;
+    const secret = parseSecret(mount, response);
     // A deleted version has no data.
     if (secret === undefined) return;
     const key = `/${mount.path}${mount.isRaw === true ? 'data/' : ''}${name}`;
     const fields = new Map<string, string>();
     flatten(secret, fields);
     const onlyValue = Object.keys(secret).length === 1 ? secret.value : undefined;
-    keys.set(key, typeof onlyValue === 'string' ? onlyValue : JSON.stringify(secret));
+    keys.set(key, typeof onlyValue === 'string' ? onlyValue : stringifyWithLongIntegers(secret));
     for (const [path, value] of fields) keys.set(key + path, value);
     if (keys.size > MAX_SECRETS) throw new Error(`more than ${MAX_SECRETS} keys: set narrower keys`);
   }
@@ -318,6 +321,15 @@ export class VaultStore implements KeyStore {
 
 function errorsOf(results: SubtreeResults): readonly SubtreeError[] {
   return [...results.values()].filter((result) => result instanceof SubtreeError);
+}
+
+/** Returns the fields of a secret, in which long whole numbers keep their digits. */
+function parseSecret(mount: Mount, { text }: NodeResponse): Readonly<Record<string, unknown>> | undefined {
+  const parsed = parseJson(text);
+  const body = parsed === undefined ? undefined : withLongIntegers(text, parsed);
+  if (mount.version === 2 && mount.isRaw !== true)
+    return v.is(KV2_READ_RESPONSE, body) ? body.data.data : undefined;
+  return v.is(READ_RESPONSE, body) ? body.data : undefined;
 }
 
 function parseMount(subtree: Subtree, response: NodeResponse): Mount {

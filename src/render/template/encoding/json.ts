@@ -5,6 +5,7 @@ import {
   goJsonString,
   jsonKind,
   wellFormed,
+  withLongIntegers,
 } from '../../../lib/text/index.js';
 import { sortedEntries, structFields } from '../fmt/format.js';
 import { type FunctionContext, FunctionError } from '../function.js';
@@ -25,14 +26,16 @@ import {
 
 /**
  * Parses JSON. Numbers become {@link Float64}, and objects become maps without a prototype. `kind` is the expected
- * type, although null is always accepted. In Go templates, errors match those of Go.
+ * type, although null is always accepted. In Go templates, errors match those of Go. In Handlebars, whole numbers
+ * beyond 2^53 become bigints.
  */
 export function unmarshalJson(text: string, context: ParseContext, kind?: 'object' | 'array'): Value {
   const { language } = context;
   let parsed: unknown;
+  // As in Go, invalid characters are replaced with U+FFFD.
+  const json = wellFormed(text);
   try {
-    // As in Go, invalid characters are replaced with U+FFFD.
-    parsed = JSON.parse(wellFormed(text));
+    parsed = JSON.parse(json);
   } catch (error) {
     const { message, at } = findJsonSyntaxError(text);
     // The message contains only the position, because the text may be a secret.
@@ -46,7 +49,7 @@ export function unmarshalJson(text: string, context: ParseContext, kind?: 'objec
     );
   }
   const actualKind = jsonKind(parsed);
-  const value = toValueOrDepthError(parsed, context);
+  const value = toValueOrDepthError(json, parsed, context);
   if (kind === undefined || actualKind === kind || actualKind === 'null') return value;
   if (language === 'go') {
     const type = kind === 'object' ? 'map[string]interface {}' : '[]interface {}';
@@ -67,9 +70,9 @@ function describePosition(text: string, offset: number | undefined): string {
 type ParseContext = Pick<FunctionContext, 'language' | 'tick'>;
 
 /** Rejects nesting that would overflow the call stack, with Go's error. */
-function toValueOrDepthError(parsed: unknown, context: ParseContext): Value {
+function toValueOrDepthError(json: string, parsed: unknown, context: ParseContext): Value {
   try {
-    return toValue(parsed, context);
+    return toValue(context.language === 'go' ? parsed : withLongIntegers(json, parsed), context);
   } catch (error) {
     throw error instanceof RangeError
       ? new FunctionError(phrase`exceeded max depth`, { cause: error })
@@ -84,7 +87,13 @@ function toValue(parsed: unknown, context: ParseContext): Value {
       throw new FunctionError(phrase`json: cannot unmarshal number into Go value of type float64`);
     return new Float64(parsed);
   }
-  if (typeof parsed === 'string' || typeof parsed === 'boolean' || parsed === null) return parsed;
+  if (
+    typeof parsed === 'string' ||
+    typeof parsed === 'boolean' ||
+    typeof parsed === 'bigint' ||
+    parsed === null
+  )
+    return parsed;
   if (Array.isArray(parsed)) return parsed.map((item) => toValue(item, context));
   return newMap(
     Object.entries(parsed as object).map(([key, value]) => [key, toValue(value, context)] as const),

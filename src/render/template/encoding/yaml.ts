@@ -1,4 +1,5 @@
 import { loadPackage } from '../../../lib/index.js';
+import { MAX_INTEGER_DIGITS, parseLongInteger } from '../../../lib/text/index.js';
 import { sortedEntries, structFields } from '../fmt/format.js';
 import { type FunctionContext, FunctionError } from '../function.js';
 import { phrase, plain } from '../phrase.js';
@@ -28,10 +29,12 @@ const MAX_VALUES = 1_000_000;
 /** Maximum nesting of lists and maps, because an anchor may contain itself. */
 const MAX_DEPTH = 100;
 
-/** Parses YAML. Whole numbers become ints and others floats; all map keys become text. */
+const INTEGER_LIMIT = 10n ** BigInt(MAX_INTEGER_DIGITS);
+
+/** Parses YAML. Whole numbers become ints, in Go only up to 2^53, and others floats; all map keys become text. */
 export function unmarshalYaml(context: FunctionContext, text: string): Value {
   const yaml = loadYaml();
-  const document = yaml.parseDocument(text);
+  const document = yaml.parseDocument(text, { intAsBigInt: context.language !== 'go' });
   const [error] = document.errors;
   if (error !== undefined)
     throw new FunctionError(phrase`yaml: ${(error.message.split('\n')[0] ?? '').replace(/:$/, '')}`);
@@ -55,7 +58,7 @@ function convertDocument(context: FunctionContext, yaml: YamlModule, root: unkno
     }
     if (yaml.isNode(node) && 'anchor' in node && node.anchor !== undefined) anchors.set(node.anchor, node);
     if (yaml.isSeq(node)) return node.items.map((item) => convert(item, depth + 1));
-    if (yaml.isScalar(node)) return convertScalar(node.value, node.source);
+    if (yaml.isScalar(node)) return convertScalar(context, node.value, node.source);
     return yaml.isMap(node) ? convertMap(node.items, depth + 1) : null;
   }
 
@@ -82,12 +85,20 @@ function convertDocument(context: FunctionContext, yaml: YamlModule, root: unkno
   return convert(root, 0);
 }
 
-function convertScalar(value: unknown, source: string | undefined): Value {
+function convertScalar({ language }: FunctionContext, value: unknown, source: string | undefined): Value {
   if (typeof value === 'number') {
+    // The library takes a whole number that ends with `.0` for a float.
+    const long = language === 'go' ? undefined : parseLongInteger(source ?? '');
+    if (long !== undefined) return long;
     const isInteger = Number.isSafeInteger(value) && !/[.eE]/.test(source?.replace(/^0x.*/i, '') ?? '');
     return isInteger ? value : new Float64(value);
   }
-  if (typeof value === 'bigint') return normalizeInt(value);
+  if (typeof value === 'bigint') {
+    if ((value < 0 ? -value : value) < INTEGER_LIMIT) return normalizeInt(value);
+    throw new FunctionError(
+      phrase`yaml: a number has more than ${plain(MAX_INTEGER_DIGITS)} digits: put it in quotes`,
+    );
+  }
   if (typeof value === 'string' || typeof value === 'boolean') return value;
   return null;
 }

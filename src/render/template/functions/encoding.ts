@@ -1,5 +1,5 @@
 import { createHmac, hash } from 'node:crypto';
-import { bytesOf, byteText, goQuote, parseBool } from '../../../lib/text/index.js';
+import { bytesOf, byteText, goQuote, parseBool, parseLongInteger } from '../../../lib/text/index.js';
 import { marshalJson, unmarshalJson } from '../encoding/json.js';
 import { marshalToml } from '../encoding/toml.js';
 import { marshalYaml, unmarshalYaml } from '../encoding/yaml.js';
@@ -118,7 +118,7 @@ export const encodingFunctions = [
     }
     const number = Number(text);
     if (!Number.isFinite(number)) throw new FunctionError(phrase`${prefix}value out of range`);
-    return new Float64(number);
+    return (context.language === 'go' ? undefined : parseLongInteger(text)) ?? new Float64(number);
   }),
   /**
    * `parseJSON TEXT`: Like `json`, but for any JSON value, or empty text.

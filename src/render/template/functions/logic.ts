@@ -1,6 +1,6 @@
 import { compareBytes } from '../../../lib/text/index.js';
 import { argument, define, type FunctionContext, FunctionError } from '../function.js';
-import { phrase } from '../phrase.js';
+import { phrase, plain } from '../phrase.js';
 import { isTrueOperand } from '../switches.js';
 import { describeValue, Float64, isAbsent, isEmpty, type Value } from '../values.js';
 import { isDecimal } from './numbers.js';
@@ -151,7 +151,7 @@ type BasicKind = 'string' | 'number' | 'boolean' | 'absent' | 'other';
 function basicKind(value: Value): BasicKind {
   if (typeof value === 'string') return 'string';
   if (typeof value === 'boolean') return 'boolean';
-  if (typeof value === 'number' || value instanceof Float64) return 'number';
+  if (isNumber(value) || value instanceof Float64) return 'number';
   return isAbsent(value) ? 'absent' : 'other';
 }
 
@@ -165,7 +165,10 @@ function equal(a: Value, b: Value): boolean {
   }
   if (kind === 'absent' || other === 'absent') return kind === other;
   if (kind !== other) throw mismatchError(a, b);
-  return unwrapFloat(a) === unwrapFloat(b);
+  const left = unwrapFloat(a);
+  const right = unwrapFloat(b);
+  // Unlike `===`, these operators compare a bigint with a float by value.
+  return isNumber(left) && isNumber(right) ? left <= right && left >= right : left === right;
 }
 
 function compare(context: FunctionContext, a: Value, b: Value): number {
@@ -174,14 +177,19 @@ function compare(context: FunctionContext, a: Value, b: Value): number {
   const left = unwrapFloat(a);
   const right = unwrapFloat(b);
   if (typeof left === 'string' && typeof right === 'string') return compareBytes(left, right);
-  if (typeof left === 'number' && typeof right === 'number') return left < right ? -1 : Number(left > right);
+  if (isNumber(left) && isNumber(right)) return left < right ? -1 : Number(left > right);
   throw new FunctionError(phrase`invalid type for comparison: ${describeValue(a)} has no order`);
 }
 
 function mismatchError(a: Value, b: Value): FunctionError {
+  const conversion = typeof a === 'bigint' || typeof b === 'bigint' ? 'fromJson' : 'atoi';
   return new FunctionError(
-    phrase`${describeValue(a)} can't be compared with ${describeValue(b)}: convert one of them, with (atoi \u2026) or with quotes`,
+    phrase`${describeValue(a)} can't be compared with ${describeValue(b)}: convert one of them, with (${plain(conversion)} \u2026) or with quotes`,
   );
+}
+
+function isNumber(value: Value): value is number | bigint {
+  return typeof value === 'number' || typeof value === 'bigint';
 }
 
 function unwrapFloat(value: Value): Value {

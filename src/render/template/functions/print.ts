@@ -1,4 +1,4 @@
-import { bytesOf, hasLoneBytes } from '../../../lib/text/index.js';
+import { bytesOf, hasLoneBytes, parseLongInteger } from '../../../lib/text/index.js';
 import { formatPlain } from '../fmt/format.js';
 import { sprintf } from '../fmt/printf.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
@@ -117,12 +117,14 @@ function coerceForVerb(verb: string, value: Value): Value {
     return toInteger(value) ?? value;
   if ('eEfFgG'.includes(verb)) {
     if (typeof value === 'number') return new Float64(value);
+    // A bigint doesn't fit these verbs, so a long whole number fails instead of being rounded.
     return typeof value === 'string' && /^[+-]?[0-9]+(\.[0-9]+)?$/.test(value)
-      ? new Float64(Number(value))
+      ? (parseLongInteger(value) ?? new Float64(Number(value)))
       : value;
   }
   if (verb === 's' || verb === 'v' || verb === 'q') {
-    if (typeof value === 'number' || typeof value === 'boolean') return String(value);
+    if (typeof value === 'number' || typeof value === 'bigint' || typeof value === 'boolean')
+      return String(value);
     if (value instanceof Float64) return String(value.value);
   }
   return value;

@@ -1,4 +1,4 @@
-import { compareBytes } from '../../../lib/text/index.js';
+import { compareBytes, parseLongInteger } from '../../../lib/text/index.js';
 import { sortedEntries } from '../fmt/format.js';
 import { define, FunctionError } from '../function.js';
 import { phrase } from '../phrase.js';
@@ -34,16 +34,15 @@ export const sortingFunctions = [
         throw new FunctionError(
           phrase`the field ${field} must be text or a number, but in item ${index} it is ${describeValue(key)}`,
         );
-      return {
-        item,
-        text: String(key),
-        number: typeof key !== 'string' || isDecimal(key) ? Number(key) : undefined,
-      };
+      const text = String(key);
+      const isNumber = typeof key !== 'string' || isDecimal(key);
+      return { item, text, isNumber, number: parseLongInteger(text) ?? Number(key) };
     });
-    const areNumbers = rows.every(({ number }) => number !== undefined);
+    const areNumbers = rows.every(({ isNumber }) => isNumber);
     rows.sort((a, b) => {
       context.tick();
-      return areNumbers ? Number(a.number) - Number(b.number) : compareNaturally(a.text, b.text);
+      if (!areNumbers) return compareNaturally(a.text, b.text);
+      return a.number < b.number ? -1 : Number(a.number > b.number);
     });
     return typedList(
       listType(list),

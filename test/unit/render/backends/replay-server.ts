@@ -13,6 +13,8 @@ export interface Exchange {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: unknown;
+  /** A response that JSON.stringify can't write. */
+  readonly text?: string;
   /** Delays the response until this resolves, as in a blocking query. */
   readonly after?: Promise<void>;
 }
@@ -49,7 +51,7 @@ export async function replayServer(exchanges: readonly Exchange[], otherwise = 5
     }
     await found.after;
     response.writeHead(found.status ?? 200, { ...found.headers });
-    response.end(found.body === undefined ? '' : JSON.stringify(found.body));
+    response.end(found.text ?? (found.body === undefined ? '' : JSON.stringify(found.body)));
   };
   const server = createServer((request, response) => void respond(request, response));
   server.listen(0, '127.0.0.1');

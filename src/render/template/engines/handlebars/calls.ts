@@ -75,6 +75,10 @@ function convertArgument(
   const converted = convert(value, type);
   if (converted !== undefined && hasType(converted, type)) return converted;
   if (hasParsedType(value, fn.parsedTypes)) return value;
+  if (type === 'int' && typeof value === 'bigint')
+    throw new FunctionError(
+      phrase`argument ${plain(index + 1)} exceeds 2^53: such a number can only be printed and compared`,
+    );
   const hint = type === 'list' && isMap(value) ? ': write (values …) or (keys …)' : '';
   throw new FunctionError(
     phrase`argument ${plain(index + 1)} must be ${plain(PARAM_DESCRIPTIONS[type])}, and is ${describeValue(value)}${plain(hint)}`,

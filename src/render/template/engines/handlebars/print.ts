@@ -39,7 +39,7 @@ export function print(
 /** Converts text, a number or a boolean. `source` is the expression, for errors. */
 export function textOf(data: Data, source: string): string {
   if (typeof data === 'string') return data;
-  if (typeof data === 'number' || typeof data === 'boolean') return String(data);
+  if (typeof data === 'number' || typeof data === 'bigint' || typeof data === 'boolean') return String(data);
   if (data instanceof Float64) return String(data.value);
   if (data instanceof Time) return formatTime(data.unixMs);
   if (data instanceof WithArguments) return textOf(data.base, source);

@@ -216,3 +216,16 @@ test('a directory that may no longer be listed is an error, even if the secret w
   await expect(source.load(['/secret/app'], signal)).rejects.toThrow('allow "list" on secret/metadata/app/');
   await source.close();
 });
+
+test('a long whole number keeps its digits', async () => {
+  const json = '{"ids":[1519540354020417537,null]}';
+  const server = await replayServer([
+    mount('secret/app', 'secret', '1'),
+    { request: 'GET /v1/secret/app', requestHeaders, text: `{"data":${json}}` },
+    notFound('GET /v1/secret/app/?list=true'),
+  ]);
+  expect(await keys(server.node, ['/secret/app'])).toEqual({
+    '/secret/app': json,
+    '/secret/app/ids/0': '1519540354020417537',
+  });
+});
