@@ -15,6 +15,8 @@ export interface Pair {
   readonly lease?: PairLease;
   /** Set if the value differs from its unquoted text in YAML, as `511` does from `0777`. */
   readonly isConverted?: true;
+  /** Set if several environment variables give this key, as `A_B` and `a__b` do: the value of each, by its name. */
+  readonly variables?: ReadonlyMap<string, string>;
 }
 
 export interface PairLease {

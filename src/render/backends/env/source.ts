@@ -20,10 +20,19 @@ export class EnvSource implements Source {
   readonly #subscriptions = new Subscriptions();
 
   constructor(env: Readonly<Record<string, string | undefined>> = process.env) {
-    this.#pairs = Object.entries(env)
-      .flatMap(([name, value]) =>
-        value === undefined ? [] : [{ key: keyOfVariable(name), value, modRevision: 0 }],
-      )
+    const byKey = new Map<string, Map<string, string>>();
+    for (const [name, value] of Object.entries(env)) {
+      const key = keyOfVariable(name);
+      if (value !== undefined) byKey.set(key, (byKey.get(key) ?? new Map()).set(name, value));
+    }
+    this.#pairs = [...byKey]
+      .map(([key, variables]) => ({
+        key,
+        // As in confd, the last of several variables sets the key.
+        value: [...variables.values()].at(-1) ?? '',
+        modRevision: 0,
+        ...(variables.size > 1 && { variables }),
+      }))
       .sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 

@@ -171,7 +171,7 @@ export class MirrorView implements KeyView {
     (isDirectory && pair === undefined ? markers : keys).add(full);
     if (isDirectory) this.#lookups.foundDirectories.add(full);
     this.#lookups.found ||= isDirectory;
-    return { name, key, value: pair?.value, isDirectory };
+    return { name, key, value: pair && (this.#valueByExactName(full, name) ?? pair.value), isDirectory };
   }
 
   entries(directory: string): readonly KeyEntry[] {
@@ -279,6 +279,25 @@ export class MirrorView implements KeyView {
 
   #pair(name: string): Pair | undefined {
     return (this.#isVisible(name) ? this.#mirror.get(name) : undefined) ?? this.#variable(name);
+  }
+
+  /**
+   * If several variables give a key, chooses the one that is spelled like `name`, the key's last part, or else like the
+   * key in capitals. Returns the value that the layers give the key with that variable.
+   */
+  #valueByExactName(key: string, name: string): string | undefined {
+    const environment = this.#environmentFor(key);
+    if (environment === undefined) return undefined;
+    const pairIn = (layer: LayerKeys) => (this.#isVisible(key) ? layer.get(key) : undefined);
+    const variables = (pairIn(environment) ?? listedVariable(environment, key))?.variables;
+    const value =
+      variables?.get(variableOfKey(key.slice(0, -name.length)) + name) ?? variables?.get(variableOfKey(key));
+    if (value === undefined) return undefined;
+    const { layers } = this.#mirror;
+    const pairs = layers.map((layer) =>
+      layer === environment ? { key, value, modRevision: 0 } : pairIn(layer),
+    );
+    return pairs[layers.findLastIndex((layer, index) => overrides(layer, pairs[index]))]?.value ?? value;
   }
 
   /** Finds `APP_MAX_CONNS` for `/app/max_conns`, although the env backend lists it as `/app/max/conns`. */

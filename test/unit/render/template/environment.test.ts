@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { EnvSource } from '../../../../src/render/backends/env/source.js';
 import { LayeredSource } from '../../../../src/render/backends/layered/source.js';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
+import type { Source } from '../../../../src/render/backends/source.js';
 import { MirrorView } from '../../../../src/render/desired/keys/view.js';
 import { checkKeyPath, checkReference } from '../../../../src/render/preview/references.js';
 import { sourceOf } from '../scenarios/support/rig.js';
@@ -124,4 +125,36 @@ test.each([
   const mirror = new Mirror(await layers.load([''], new AbortController().signal));
   const keys = new MirrorView(mirror, { prefix: '', subtrees: [''], missingKey: 'error' });
   expect((await compile(source)).render({ ...renderContext({}), keys }).mistakes).toEqual(mistakes);
+});
+
+describe.each(['forwards', 'backwards'])('of variables with the same key, set %s,', (order) => {
+  const names = ['A__B', 'A_B', 'http_proxy', 'HTTP_PROXY', 'x', 'X', 'X_A__B', 'X_A_B', 'no_proxy'];
+  const entries = [...names.map((name) => [name, name]), ['NO_PROXY', '']];
+  const env = new EnvSource(Object.fromEntries(order === 'forwards' ? entries : entries.toReversed()));
+  const other = () => sourceOf({ '/no_proxy': 'other', '/NO_PROXY': 'other' }, 1);
+
+  async function renderFrom(backend: Source, source: string, prefix = ''): Promise<string> {
+    const mirror = new Mirror(await backend.load([''], new AbortController().signal));
+    const keys = new MirrorView(mirror, { prefix, subtrees: [prefix] });
+    return (await compile(source)).render({ ...renderContext({}), keys }).text;
+  }
+
+  test('the one with the written name wins', async () => {
+    const source = names.map((name) => `{{${name}}}`).join();
+    expect(await renderFrom(env, source)).toBe(names.join());
+    expect(await renderFrom(new LayeredSource([other(), env], undefined), source)).toBe(names.join());
+    expect(await renderFrom(env, '{{lookup this "A__B"}} {{http.proxy}} {{NO_PROXY}}')).toBe(
+      'A__B HTTP_PROXY ',
+    );
+    expect(await renderFrom(env, '{{A__B}} {{A_B}}', '/x')).toBe('X_A__B X_A_B');
+  });
+
+  test('the chosen one overrides no higher layer, and nothing if it is empty', async () => {
+    expect(await renderFrom(new LayeredSource([env, other()], undefined), '{{no_proxy}}')).toBe('other');
+    expect(await renderFrom(new LayeredSource([other(), env], undefined), '{{NO_PROXY}}')).toBe('other');
+  });
+
+  test('the last one sets the key', async () => {
+    expect(await renderFrom(env, '{{getv "/a/b"}}')).toBe(order === 'forwards' ? 'A_B' : 'A__B');
+  });
 });
