@@ -1,6 +1,6 @@
 // What users other than hosts need of the fleet's keys. Roles are created from these lists, and checked against them.
 
-import { codeOf, RESERVED_DIRECTORY } from '../lib/index.js';
+import { lacksPermission, RESERVED_DIRECTORY } from '../lib/index.js';
 import { bytesOf } from '../lib/text/index.js';
 import { putOp, rangeOp } from '../proto/index.js';
 import { type FleetApi, withPrefix } from './api.js';
@@ -41,7 +41,7 @@ export async function hasPermissions(
     await api.txn({ compare: [], success: [], failure });
     return true;
   } catch (error) {
-    if (codeOf(error) === 'permission_denied') return false;
+    if (lacksPermission(error)) return false;
     throw error;
   }
 }

@@ -106,3 +106,11 @@ export class RemoteEtcdError extends ConfetdError {
 export function isRemoteEtcdError(error: unknown, reason: EtcdErrorName): boolean {
   return error instanceof RemoteEtcdError && error.reason === reason;
 }
+
+/**
+ * Whether the store has denied a user a permission, which a role could grant. `--admin-group` and a read-only store proxy
+ * refuse requests with the same status code, and no role helps against those.
+ */
+export function lacksPermission(error: unknown): boolean {
+  return isEtcdError(error, 'permissionDenied') || isRemoteEtcdError(error, 'permissionDenied');
+}

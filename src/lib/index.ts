@@ -63,6 +63,7 @@ export {
   etcdMessage,
   isEtcdError,
   isRemoteEtcdError,
+  lacksPermission,
   RemoteEtcdError,
 } from './etcd-errors.js';
 export { groupBy, groupsOf } from './group-by.js';

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, messageOf } from '../../lib/index.js';
+import { ConfetdError, lacksPermission, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type { SourcePosition } from '../../render/backends/index.js';
 import type {
@@ -70,7 +70,7 @@ export class FleetHooks implements HookCoordinator {
     try {
       return await task(coordinator);
     } catch (error) {
-      if (codeOf(error) !== 'permission_denied') throw error;
+      if (!lacksPermission(error)) throw error;
       throw new ConfetdError('permission_denied', `${messageOf(error)}: ${PERMISSION_HINT}`, {
         cause: error,
       });

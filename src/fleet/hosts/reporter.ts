@@ -1,4 +1,12 @@
-import { type Backoff, backoffMs, coalesced, codeOf, Mutex, messageOf } from '../../lib/index.js';
+import {
+  type Backoff,
+  backoffMs,
+  coalesced,
+  codeOf,
+  lacksPermission,
+  Mutex,
+  messageOf,
+} from '../../lib/index.js';
 import { sleep, unlessAborted, withTimeout } from '../../lib/io/index.js';
 import { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { BriefStatus } from '../../proto/index.js';
@@ -269,11 +277,10 @@ export class HostReporter {
   #onError(error: unknown): void {
     // The renderer logs that the store is unreachable.
     if (isUnreachable(error) || this.#warning !== undefined) return;
-    const hints: Readonly<Record<string, string>> = {
-      permission_denied: `; ${PERMISSION_HINT}`,
-      resource_exhausted: '; if the store is full, see `confetctl status`',
-    };
-    this.#warning = `the store rejects this host's reports, so other hosts can't show its state or wait for it: ${messageOf(error)}${hints[codeOf(error) ?? ''] ?? ''}`;
+    const spaceHint =
+      codeOf(error) === 'resource_exhausted' ? '; if the store is full, see `confetctl status`' : '';
+    const hint = lacksPermission(error) ? `; ${PERMISSION_HINT}` : spaceHint;
+    this.#warning = `the store rejects this host's reports, so other hosts can't show its state or wait for it: ${messageOf(error)}${hint}`;
     this.#deps.log.warn({ host: this.name }, this.#warning);
   }
 }

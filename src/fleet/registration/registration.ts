@@ -1,4 +1,4 @@
-import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
+import { type Backoff, backoffMs, codeOf, lacksPermission, messageOf } from '../../lib/index.js';
 import { type Clock, type Random, withTimeout } from '../../lib/io/index.js';
 import { bytesOf, byteText, wellFormed } from '../../lib/text/index.js';
 import type { KeyValue } from '../../proto/generated/etcd_kv.js';
@@ -115,7 +115,7 @@ export class Registration {
         delayMs = isWanted ? await this.#keepAlive() : await this.#remove();
         failures = 0;
       } catch (error) {
-        const advice = codeOf(error) === 'permission_denied' ? `; ${roleAdvice(this.#options.key)}` : '';
+        const advice = lacksPermission(error) ? `; ${roleAdvice(this.#options.key)}` : '';
         const reason = messageOf(error) + advice;
         if (this.#healthError !== '' && this.#lease.id !== undefined && !this.#isClosed)
           this.#setState({ status: 'removing', reason: `${this.#healthError}; ${reason}` });

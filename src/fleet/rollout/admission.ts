@@ -1,4 +1,4 @@
-import { codeOf, messageOf, RESERVED_DIRECTORY } from '../../lib/index.js';
+import { codeOf, lacksPermission, messageOf, RESERVED_DIRECTORY } from '../../lib/index.js';
 import type { Timer } from '../../lib/io/index.js';
 import type { SlotDecision, SlotRequest } from '../../render/index.js';
 import { singleKey } from '../api.js';
@@ -269,6 +269,6 @@ function waitingReason({ rollout }: SlotRequest): string {
 }
 
 function problemOf(error: unknown): string {
-  const hint = codeOf(error) === 'permission_denied' ? `; ${PERMISSION_HINT}` : '';
+  const hint = lacksPermission(error) ? `; ${PERMISSION_HINT}` : '';
   return `can't request a rollout slot from the store: ${messageOf(error)}${hint}`;
 }

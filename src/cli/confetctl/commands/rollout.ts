@@ -11,7 +11,7 @@ import {
   toEntry,
   withPrefix,
 } from '../../../fleet/index.js';
-import { codeOf } from '../../../lib/index.js';
+import { lacksPermission } from '../../../lib/index.js';
 import { pauseText, printableLine } from '../../../lib/text/index.js';
 import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp, type Step } from '../../../proto/index.js';
@@ -64,7 +64,7 @@ async function readRollouts(
 
 function explainDenial(access: 'read' | 'write'): (error: unknown) => never {
   return (error) => {
-    throw codeOf(error) === 'permission_denied'
+    throw lacksPermission(error)
       ? failure(`this user needs the permission ${access} ${ROLLOUTS_PREFIX} --prefix`)
       : error;
   };

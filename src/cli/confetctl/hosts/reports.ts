@@ -7,7 +7,7 @@ import {
   type Occurrence,
   readFleet,
 } from '../../../fleet/index.js';
-import { codeOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
+import { codeOf, lacksPermission, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { type GoJson, plural, printableLine } from '../../../lib/text/index.js';
 import { KVService } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
@@ -25,7 +25,7 @@ export function reader(client: Client): Pick<FleetApi, 'txn'> {
 /** Reads the summary of every host. That of a single member without other hosts comes from the member itself. */
 export async function readHosts(client: Client): Promise<Fleet> {
   const fleet = await readStoredHosts(client).catch((error: unknown) => {
-    if (codeOf(error) !== 'permission_denied') throw error;
+    if (!lacksPermission(error)) throw error;
     throw reportsDenied();
   });
   if (fleet.hosts.length > 1 || (await hostAt(client))?.isOnly !== true) return fleet;

@@ -19,7 +19,13 @@ import {
   withoutHosts,
   withoutSuffixes,
 } from '../../../fleet/index.js';
-import { codeOf, formatDuration, groupBy, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
+import {
+  formatDuration,
+  groupBy,
+  lacksPermission,
+  messageOf,
+  RESERVED_DIRECTORY,
+} from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.js';
 import { AlarmType } from '../../../proto/generated/etcd_rpc.js';
@@ -67,7 +73,7 @@ export async function prepareRequest(
     throw failure(`--hosts selects no host: the only one is ${printableLine(own.name)}`);
 
   const explainDenial = (error: unknown): never => {
-    throw codeOf(error) === 'permission_denied' ? denial(invocation, kind, own !== undefined) : error;
+    throw lacksPermission(error) ? denial(invocation, kind, own !== undefined) : error;
   };
   const { hosts } = await readStoredHosts(client).catch(explainDenial);
   if (!(await hasPermissions(client, { read: [], readwrite: [requestPrefix(kind)] })))

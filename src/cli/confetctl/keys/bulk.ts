@@ -3,8 +3,8 @@
 import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import {
-  codeOf,
   type KeyRange,
+  lacksPermission,
   messageOf,
   prefixEnd,
   toBytes,
@@ -46,7 +46,7 @@ export function rangesUnder(prefix: string): readonly RangeSelector[] {
 
 /** Explains `permission_denied` for {@link rangesUnder}: roles usually cover `/app/` only. Returns other errors as they are. */
 export function explainPrefixDenial(prefix: string, error: unknown): unknown {
-  if (codeOf(error) !== 'permission_denied' || prefix.endsWith('/')) return error;
+  if (!lacksPermission(error) || prefix.endsWith('/')) return error;
   return failure(
     prefix === ''
       ? `${messageOf(error)}: give a prefix that this user may read`

@@ -8,6 +8,7 @@ import {
 } from '../../../../src/fleet/registration/registration.js';
 import { describeFailedRemoval, describeRegistration } from '../../../../src/fleet/registration/state.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
+import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { Prng } from '../../../../src/store/raft/prng.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { SimulatedStore } from './fake-store.js';
@@ -192,7 +193,7 @@ describe('a registration', () => {
   });
 
   test('reports no removal if the store has rejected every put', async () => {
-    store.txn = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
+    store.txn = () => Promise.reject(etcdError('permissionDenied'));
     const registration = register();
     await clock.advance(1_000);
     expect(registration.state.status).toBe('rejected');

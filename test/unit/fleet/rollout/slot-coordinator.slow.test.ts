@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { FleetApi } from '../../../../src/fleet/api.js';
 import { ALIVE_PREFIX } from '../../../../src/fleet/keys.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
+import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import type { SlotOutcome, SlotRequest } from '../../../../src/render/reconcile/rollout/rollout-slots.js';
@@ -147,7 +148,7 @@ test('a run that takes no slot goes on with a warning if it may not read the rec
   const { clock, api } = await fleetStore();
   const warnings: string[] = [];
   const log = { ...silentLog, warn: (_fields: object, message: string) => void warnings.push(message) };
-  const txn = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
+  const txn = () => Promise.reject(etcdError('permissionDenied'));
   const { slots } = coordinator({ ...api, txn }, clock, { name: 'a', host: 1, log });
   expect(await clock.until(slots.acquire({ ...REQUEST, isReadOnly: true }))).toEqual(GRANTED);
   expect(warnings).toEqual([expect.stringContaining('read /_confetd/ --prefix')]);
@@ -252,7 +253,7 @@ test.each([
   ['write', (api: FleetApi, fail: () => Promise<never>): FleetApi => ({ ...api, leaseGrant: fail })],
 ])('a host that may not %s says which permission it needs', async (_access, deny) => {
   const { clock, start } = await fleet();
-  const fail = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
+  const fail = () => Promise.reject(etcdError('permissionDenied'));
   const a = start('a', 1, { wrap: (api) => deny(api, fail) });
   await a.askOnce();
   await clock.advance(100);

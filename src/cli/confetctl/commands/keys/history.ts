@@ -1,6 +1,6 @@
 import type { Client } from '../../../../client/index.js';
 import { flag } from '../../../../lib/flags/index.js';
-import { codeOf, messageOf } from '../../../../lib/index.js';
+import { lacksPermission, messageOf } from '../../../../lib/index.js';
 import { authorText, type NamedAuthor } from '../../../../lib/text/index.js';
 import {
   type ChangeOrigin,
@@ -72,7 +72,7 @@ export const history = command({
         else for (const change of page.changes) changes.push(change);
       }
     } catch (error) {
-      if (!isAll || codeOf(error) !== 'permission_denied') throw error;
+      if (!isAll || !lacksPermission(error)) throw error;
       throw failure(
         `${messageOf(error)}: this user may not read all keys, so add a prefix, such as --prefix /web/`,
       );

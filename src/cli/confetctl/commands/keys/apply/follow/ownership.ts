@@ -1,5 +1,5 @@
 import { CLAIM_TTL_MS, type KeyLease, type PrefixClaim } from '../../../../../../fleet/index.js';
-import { codeOf, messageOf } from '../../../../../../lib/index.js';
+import { lacksPermission, messageOf } from '../../../../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withTimeout } from '../../../../../../lib/io/index.js';
 import { shellQuote } from '../../../../../../lib/text/index.js';
 import type { Compare } from '../../../../../../proto/generated/etcd_rpc.js';
@@ -96,10 +96,9 @@ export class Ownership {
       if (isNewLease || hadOutage || !wasHeld) onAcquired();
       return true;
     } catch (error) {
-      const advice =
-        codeOf(error) === 'permission_denied'
-          ? `; this user needs the role of \`confetctl role add ROLE --deploy ${shellQuote(this.#prefix)}\``
-          : '';
+      const advice = lacksPermission(error)
+        ? `; this user needs the role of \`confetctl role add ROLE --deploy ${shellQuote(this.#prefix)}\``
+        : '';
       const isNew = this.#outage.report(
         `warning: the store can't be used, and will be tried again: ${messageOf(error)}${advice}`,
       );
