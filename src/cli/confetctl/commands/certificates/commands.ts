@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { flag } from '../../../../lib/flags/index.js';
 import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { addHosts, addUser, renewCertificates } from './directory.js';
+import { addHosts, addUser, installedDirectory, renewCertificates } from './directory.js';
 import type { CertificateHost } from './host.js';
 
 const DIR_FLAG = {
@@ -81,7 +81,8 @@ export const certsUser = command({
     const { validToMs } = await addUser(dir, name, deps.clock.wallMs());
     await invocation.print(
       `Created ${dir}/${name}, valid until ${formatDate(validToMs)}. Copy it to where ${name} works. There, confetctl and etcdctl use it after:\n` +
-        `  cd ${name} && . ./env\n`,
+        `  cd ${name} && . ./env\n` +
+        `For systemd's EnvironmentFile=, the directory must be ${installedDirectory(name)}.\n`,
     );
   },
 });

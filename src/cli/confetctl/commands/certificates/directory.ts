@@ -8,6 +8,7 @@ import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { ConfetdError, canonicalIpv6, messageOf, systemCode } from '../../../../lib/index.js';
 import { generatePrivateKey, privateKeyPem } from '../../../../lib/net/index.js';
+import { shellQuote } from '../../../../lib/text/index.js';
 import {
   CertificateAuthority,
   type CertificateProfile,
@@ -125,10 +126,13 @@ async function clientFiles(
   name: string,
   members: readonly CertificateHost[],
 ): Promise<Record<string, string>> {
+  const endpoints = members.map(clientUrl);
   return {
     ...(await newFiles(authority, clientProfiles(name))),
-    // A user gets the files on another machine, and sources `env` in their directory.
-    env: envFile(name === ADMIN ? singleQuoted(resolve(directory, name)) : '"$PWD"', members.map(clientUrl)),
+    env:
+      name === ADMIN
+        ? envFile(resolve(directory, name), endpoints)
+        : envFile(installedDirectory(name), endpoints) + PREFER_WORKING_DIRECTORY,
   };
 }
 
@@ -224,15 +228,30 @@ function normalizeAddress(address: string): string {
   return isIP(address) === 6 ? canonicalIpv6(address) : address.toLowerCase();
 }
 
-/** Builds the `env` file for confetctl and etcdctl. `directory` must be quoted for the shell. */
+/** Where a user's directory must be for systemd, which expands no variables in an `EnvironmentFile=`. */
+export function installedDirectory(user: string): string {
+  return `/etc/confetd/users/${user}`;
+}
+
+/**
+ * Builds the `env` file for confetctl and etcdctl, which both a shell and systemd can read. systemd rejects
+ * `export NAME=VALUE`, but skips lines without `=`.
+ */
 function envFile(directory: string, endpoints: readonly string[]): string {
-  return `export ETCDCTL_ENDPOINTS=${endpoints.join(',')}
-export ETCDCTL_CACERT=${directory}/ca.crt
-export ETCDCTL_CERT=${directory}/client.crt
-export ETCDCTL_KEY=${directory}/client.key
+  return `ETCDCTL_ENDPOINTS=${endpoints.join(',')}
+ETCDCTL_CACERT=${shellQuote(join(directory, 'ca.crt'))}
+ETCDCTL_CERT=${shellQuote(join(directory, 'client.crt'))}
+ETCDCTL_KEY=${shellQuote(join(directory, 'client.key'))}
+export ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 `;
 }
 
-function singleQuoted(path: string): string {
-  return `'${path.replaceAll("'", "'\\''")}'`;
-}
+/** The end of a user's `env` file. A person may keep the directory anywhere, and sources the file there. */
+const PREFER_WORKING_DIRECTORY = `
+# A shell prefers the files in its working directory. The loops assign without an equals sign, so systemd skips them.
+if [ -f client.key ] && [ -f env ]; then
+  for ETCDCTL_CACERT in "$PWD/ca.crt"; do :; done
+  for ETCDCTL_CERT in "$PWD/client.crt"; do :; done
+  for ETCDCTL_KEY in "$PWD/client.key"; do :; done
+fi
+`;

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import {
   cpSync,
@@ -67,11 +68,17 @@ test('a user gets a certificate with their name, and variables that work whereve
   expect(issued.subject).toBe('CN=alice');
   expect(issued.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
   expect(issued.verify(certificate('ca/ca.crt').publicKey)).toBe(true);
-  expect(text('alice/env')).toBe(`export ETCDCTL_ENDPOINTS=https://10.0.0.1:2379,https://10.0.0.2:2379
-export ETCDCTL_CACERT="$PWD"/ca.crt
-export ETCDCTL_CERT="$PWD"/client.crt
-export ETCDCTL_KEY="$PWD"/client.key
-`);
+  const exported = (script: string): string =>
+    execFileSync(
+      'sh',
+      ['-euc', `${script}; cd /; printenv ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY`],
+      { cwd: directory, encoding: 'utf8' },
+    );
+  const variables = (path: string): string =>
+    `https://10.0.0.1:2379,https://10.0.0.2:2379\n${path}/ca.crt\n${path}/client.crt\n${path}/client.key\n`;
+  expect(exported('cd alice; . ./env')).toBe(variables(join(directory, 'alice')));
+  expect(exported('. alice/env')).toBe(variables('/etc/confetd/users/alice'));
+  expect(exported('cd alice; . ../admin/env')).toBe(variables(join(directory, 'admin')));
   for (const existing of ['alice', 'a']) {
     expect((await user(existing)).stderr).toContain(
       `${existing}: expected a directory that doesn't exist yet`,
