@@ -109,6 +109,7 @@ export class SimulatedHost {
       { templates: '/c/templates', stateDirectory: '/state', intervalMs: 0, onEvent: changed },
     );
     this.#hooks = new HookSet({
+      env: {},
       ...common,
       source,
       coordinator: new FleetHooks({ ...common, store: new HostStore({ ...deps, clock: lockClock }) }),

@@ -75,6 +75,8 @@ export class Connection {
     this.endpoint = endpoint;
     this.tls = tls;
     this.watches = options.createWatchMonitor?.() ?? new WatchMonitor(clock);
+    // grpc-js would print some errors to standard error, such as a malformed header of a response.
+    grpc.setLogVerbosity(grpc.logVerbosity.NONE);
     this.#grpc = grpc;
     this.#clock = clock;
     this.#credentials = credentials;
@@ -299,6 +301,8 @@ const PING_TIMEOUT_MS = 3_000;
 
 const CHANNEL_OPTIONS = {
   'grpc.enable_channelz': 0,
+  // grpc-js would follow `http_proxy`, even to a loopback address.
+  'grpc.enable_http_proxy': 0,
   'grpc.service_config_disable_resolution': 1,
   // Channels aren't shared between clients, because closing a client must close its sockets.
   'grpc.use_local_subchannel_pool': 1,

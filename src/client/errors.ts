@@ -36,6 +36,8 @@ function describeConnectFailure(details: string): string {
   const [, reason] = /Last error: (?:Error: )?(.*?)(?:\. Resolution note:.*)?$/s.exec(details) ?? [];
   // grpc-js appends a timestamp to some reasons.
   const text = (reason ?? details).replace(/ \(\d{4}-\d\d-\d\dT[\d:.]+Z\)$/, '').trim();
+  // grpc-js formats its last error even if it has none.
+  if (['', 'undefined', 'null'].includes(text)) return 'the connection failed';
   // Scripts that were written for etcdctl look for these words.
   if (text.includes('ECONNREFUSED')) return `connection refused (${text})`;
   return TLS_FAILURES.find(([pattern]) => pattern.test(text))?.[1] ?? text;

@@ -164,7 +164,7 @@ function yamlEntries(path: string, text: string): readonly FileEntry[] | undefin
   // Loaded only when needed, because it takes 10 ms.
   const { isMap, isNode, isScalar, LineCounter, parseDocument } = loadPackage('yaml');
   const lineCounter = new LineCounter();
-  const document = parseDocument(text, { lineCounter, prettyErrors: false });
+  const document = parseDocument(text, { lineCounter, prettyErrors: false, logLevel: 'error' });
   const { contents, errors } = document;
   if (!isMap(contents)) return undefined;
   const locate = (offset: number): string => {

@@ -82,6 +82,8 @@ export class ConfetdError extends Error {
 
 /** The message of any thrown value. */
 export function messageOf(error: unknown): string {
+  // If all addresses of a host name fail, Node.js gives the error no message of its own.
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join(', ');
   return error instanceof Error ? error.message : String(error);
 }
 

@@ -132,6 +132,10 @@ const ENVIRONMENT = section(
       'replaces the default of a flag, for the authors of images: every other setting overrides it, without a warning',
     ],
     [
+      'HTTPS_PROXY, NO_PROXY',
+      'only for webhooks. Connections to the store, peers, backends and probed services never use an HTTP proxy',
+    ],
+    [
       'ETCDCTL_ENDPOINTS',
       'the cluster for `render` and `validate`, unless --node or another backend is given',
     ],

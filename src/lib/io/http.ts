@@ -6,6 +6,8 @@
 export interface HttpRequest {
   readonly method: 'GET' | 'PUT' | 'POST';
   readonly url: URL;
+  /** An HTTP proxy for this request, instead of the client's. */
+  readonly proxy?: URL | undefined;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
   /** Sent as an `application/x-www-form-urlencoded` body. */

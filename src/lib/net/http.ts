@@ -10,6 +10,7 @@ import { serverName } from './server-name.js';
 /*
  * The HTTP/1.1 client, in two layers as in Go's net/http: a transport makes one round trip, and `httpClient` adds
  * redirects and an overall timeout. `fetch` isn't used, because it supports neither client certificates nor proxies.
+ * Nor are Node's global agents, which follow the environment's proxies if NODE_USE_ENV_PROXY is set.
  */
 
 const DEFAULT_MAX_RESPONSE_BYTES = 1 << 20;
@@ -45,7 +46,8 @@ export interface HttpTransportOptions {
   readonly maxResponseBytes?: number;
 }
 
-export interface TransportRequest extends Pick<HttpRequest, 'url' | 'headersOnly' | 'excerptBytes'> {
+export interface TransportRequest
+  extends Pick<HttpRequest, 'url' | 'proxy' | 'headersOnly' | 'excerptBytes'> {
   readonly method: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
@@ -126,8 +128,7 @@ export class HttpTransport {
   }
 
   async #open(request: TransportRequest, signal: AbortSignal | undefined): Promise<ClientRequest> {
-    const { method, url, headers } = request;
-    const { proxy } = this.#options;
+    const { method, url, headers, proxy = this.#options.proxy } = request;
     const isSecure = url.protocol === 'https:';
     const tls = isSecure ? await this.#options.tls?.() : undefined;
     const options = { method, headers, signal };
@@ -141,11 +142,16 @@ export class HttpTransport {
       const forwarded = { ...headers, ...proxyAuthorization(proxy), Host: url.host };
       return createRequest(proxy, { ...options, headers: forwarded, path: url.href, agent: false });
     }
-    const socket = await openTunnel(proxy, url, signal);
+    const socket = await openTunnel(proxy, url, { ...tls, signal });
     const host = withoutBrackets(url.hostname);
-    const createConnection = () => connectTls({ servername: serverName(host), ...tls, socket, host });
+    const secure = connectTls({ servername: serverName(host), ...tls, socket, host });
+    // Node.js 26 fails a request whose socket has unread bytes, even if those belong to the handshake.
+    await once(secure, 'secureConnect', { signal }).catch((error: unknown) => {
+      secure.destroy();
+      throw error;
+    });
     // Any agent, even `false`, would ignore createConnection and connect directly.
-    return createRequest(url, { ...options, createConnection, defaultPort: 443 });
+    return createRequest(url, { ...options, createConnection: () => secure, defaultPort: 443 });
   }
 
   /** Increments {@link idleDisconnects} if the server closes this connection between two requests. */
@@ -255,10 +261,19 @@ function exchange(
 }
 
 /** Opens a tunnel through the proxy to the URL's host (RFC 9110, section 9.3.6). */
-async function openTunnel(proxy: URL, url: URL, signal: AbortSignal | undefined): Promise<Socket> {
+async function openTunnel(proxy: URL, url: URL, options: RequestOptions): Promise<Socket> {
   const target = `${url.hostname}:${url.port || 443}`;
   const headers = { ...proxyAuthorization(proxy), Host: target };
-  const request = createRequest(proxy, { method: 'CONNECT', path: target, headers, signal, agent: false });
+  // Node.js would check the certificate of an https:// proxy for the name in the Host header.
+  const servername = serverName(withoutBrackets(proxy.hostname));
+  const request = createRequest(proxy, {
+    ...options,
+    method: 'CONNECT',
+    path: target,
+    headers,
+    servername,
+    agent: false,
+  });
   // Node.js reports each response to CONNECT with this event, whatever its status.
   const [{ statusCode }, socket] = (await once(request.end(), 'connect')) as [IncomingMessage, Socket];
   if (statusCode === 200) return socket;

@@ -3,6 +3,7 @@ import { messageOf } from '../../lib/index.js';
 import type { Clock, SendHttp } from '../../lib/io/index.js';
 import { type Header, type Hook, parseHeader, type Webhook } from '../confdir/index.js';
 import { eventJson } from './event.js';
+import { type Environment, proxyFor } from './https-proxy.js';
 import type { HookInput } from './input.js';
 import type { RunResult } from './report.js';
 
@@ -16,6 +17,7 @@ export interface WebhookDeps {
   /** Resolves with undefined if there is no such file. */
   readonly readFile: (path: string) => Promise<Buffer | undefined>;
   readonly clock: Clock;
+  readonly env: Environment;
 }
 
 /** Posts the changes of one hook to its URL. */
@@ -37,7 +39,7 @@ export class WebhookClient {
     origin: string | undefined,
     signal: AbortSignal,
   ): Promise<RunResult> {
-    const { send, clock } = this.#deps;
+    const { send, clock, env } = this.#deps;
     const url = new URL(webhook.url);
     const startMs = clock.monotonicMs();
     const result = (is: RunResult['is'], outcome: string, output = ''): RunResult => ({
@@ -46,6 +48,7 @@ export class WebhookClient {
       output,
       durationMs: clock.monotonicMs() - startMs,
     });
+    let route = url.origin;
     try {
       const own = [...webhook.headers, ...(await this.#readHeaders(webhook.headersFile))];
       const changes = this.#changesOf(input, origin, patterns ?? subtrees).map((change) => ({
@@ -59,16 +62,26 @@ export class WebhookClient {
         ...(!batch && { 'idempotency-key': changes[0]?.id ?? '' }),
         ...Object.fromEntries(own),
       };
-      const request = { method: 'POST', url, headers, body, timeoutMs, excerptBytes: EXCERPT_BYTES } as const;
+      const proxy = proxyFor(url, env);
+      if (proxy !== undefined) route += ` through the proxy ${proxy.origin}`;
+      const request = {
+        method: 'POST',
+        url,
+        proxy,
+        headers,
+        body,
+        timeoutMs,
+        excerptBytes: EXCERPT_BYTES,
+      } as const;
       const response = await send(request, signal);
       if (response === undefined)
-        return result('failed', `no response from ${url.origin} within ${timeoutMs / 1_000}s`);
+        return result('failed', `no response from ${route} within ${timeoutMs / 1_000}s`);
       const { status, text } = response;
       const redirect = status >= 300 && status < 400 ? ', a redirect, which is never followed' : '';
-      const outcome = `HTTP ${status} from ${url.origin}${redirect}`;
+      const outcome = `HTTP ${status} from ${route}${redirect}`;
       return result(meaningOf(status), outcome, withoutSecrets(text, url, own));
     } catch (error) {
-      return result('failed', `can't post to ${url.origin}: ${messageOf(error)}`);
+      return result('failed', `can't post to ${route}: ${messageOf(error)}`);
     }
   }
 

@@ -1,10 +1,12 @@
 import {
   status as grpcStatus,
+  Metadata,
   type ServerDuplexStream,
   type ServerUnaryCall,
   type sendUnaryData,
 } from '@grpc/grpc-js';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { callError } from '../../../src/client/errors.js';
 import {
   AuthenticateResponse,
   AuthService,
@@ -123,4 +125,21 @@ test('a call that had no time left after the login names its whole time limit', 
   const credentials = { username: 'root', password: 'pw' };
   const client = createClient([server.endpoint], { requestTimeoutMs: 1_500, credentials });
   await expect(client.put({ key: KEY })).rejects.toThrow(`${server.endpoint} ${NO_RESPONSE} 1.5s`);
+});
+
+test('grpc-js prints nothing about a malformed header', async () => {
+  const put = (_call: unknown, callback: sendUnaryData<PutResponse>) => callback(null, PutResponse.create());
+  const server = await serve([[KVService, { put }]]);
+  closeLater(server);
+  await createClient([server.endpoint]).put({ key: KEY });
+  const printed = vi.spyOn(console, 'error');
+  onTestFinished(() => printed.mockRestore());
+  Metadata.fromHttp2Headers({ via: 'ü' });
+  expect(printed).not.toHaveBeenCalled();
+});
+
+test.each(['undefined', 'null'])('"%s" from grpc-js is not given as a reason', (reason) => {
+  const error = new Error(`No connection established. Last error: ${reason}. Resolution note: `);
+  const { message } = callError(Object.assign(error, { code: grpcStatus.UNAVAILABLE }), 'a:1');
+  expect(message).toBe('a:1: the connection failed');
 });

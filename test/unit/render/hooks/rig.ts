@@ -145,6 +145,7 @@ let processes = 0;
 
 /** One process with hooks. Its commands take `commandMs`, and fail if `fails` says so. */
 export class Host {
+  readonly env: Record<string, string> = {};
   /** `COMMAND: KEY KEY`, with `-KEY` for a deletion and `(GAP)` first, for each run that has ended by itself. */
   readonly attempts: string[] = [];
   readonly succeeded: string[] = [];
@@ -223,6 +224,7 @@ export class Host {
       maxQueuedEvents: source.maxQueuedEvents,
       run,
       sensitiveSubtrees: () => this.sensitiveSubtrees,
+      env: this.env,
       send: (...args) => this.send(...args),
       readFile: async (path) => (disk.has(path) ? Buffer.from(disk.get(path) ?? '') : undefined),
       files: { verdict: (...args) => this.verdict(...args), hasReceived: (event) => this.hasReceived(event) },

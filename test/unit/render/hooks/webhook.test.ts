@@ -119,6 +119,18 @@ test('headers_file is read for each request, and its errors quote nothing of it'
   expect(JSON.stringify(host.runs)).not.toContain('hunter2');
 });
 
+test('a timeout, and a failure of all addresses, name the proxy without its password', async () => {
+  const { source, clock, host } = await setup();
+  Object.assign(host.env, { https_proxy: 'bob:hunter2@proxy:3128' });
+  host.send = async () => undefined;
+  await source.put('/a/x');
+  host.send = () => Promise.reject(new AggregateError([new Error('refused'), new Error('unreachable')]));
+  await clock.advance(2_000);
+  const route = 'https://example.com through the proxy http://proxy:3128';
+  expect(host.runs[0]?.result.outcome).toContain(`no response from ${route} within`);
+  expect(host.runs[1]?.result.outcome).toBe(`can't post to ${route}: refused, unreachable`);
+});
+
 describe('the real client', () => {
   async function post(listener: RequestListener, timeoutMs = 60_000) {
     const server = createServer(listener).listen(0, '127.0.0.1');
