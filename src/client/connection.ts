@@ -1,8 +1,15 @@
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
-import type { ClientDuplexStream, Client as GrpcClient, Metadata, ServiceError } from '@grpc/grpc-js';
+import type {
+  ClientDuplexStream,
+  Client as GrpcClient,
+  Metadata,
+  ServiceError,
+  VerifyOptions,
+} from '@grpc/grpc-js';
 import { ConfetdError, codeOf, parseUnixUrl, USER_HEADER } from '../lib/index.js';
 import type { Clock } from '../lib/io/index.js';
+import { hostCaOption } from '../lib/net/index.js';
 import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.js';
 import type { Endpoint } from './endpoint.js';
 import { callError } from './errors.js';
@@ -337,12 +344,16 @@ function usesTls(endpoint: Endpoint, tls: TlsOptions | undefined): boolean {
 function channelCredentials(grpc: Grpc, endpoint: Endpoint, tls: TlsOptions | undefined) {
   if (!usesTls(endpoint, tls)) return grpc.credentials.createInsecure();
   const address = ipAddress(endpoint) ?? parseUnixUrl(endpoint.text)?.host;
-  return grpc.credentials.createSsl(tls?.ca ?? null, tls?.key ?? null, tls?.cert ?? null, {
+  const verify: VerifyOptions = {
     ...(tls?.skipVerify === true ? { rejectUnauthorized: false } : {}),
     ...(address === undefined
       ? {}
       : { checkServerIdentity: (_name, certificate) => checkServerIdentity(address, certificate) }),
-  });
+  };
+  const { secureContext } = hostCaOption(tls);
+  return secureContext === undefined
+    ? grpc.credentials.createSsl(tls?.ca ?? null, tls?.key ?? null, tls?.cert ?? null, verify)
+    : grpc.credentials.createFromSecureContext(secureContext, verify);
 }
 
 /**

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { messageOf, systemCode } from '../lib/index.js';
 import type { Clock } from '../lib/io/index.js';
-import { alternativeNames, serverName } from '../lib/net/index.js';
+import { alternativeNames, hostCaOption, serverName } from '../lib/net/index.js';
 import type { TlsOptions } from './tls-options.js';
 
 /** Time to wait for a rejection of the client's certificate, which in TLS 1.3 arrives after the handshake. */
@@ -32,6 +32,7 @@ export function diagnoseTlsFailure(
       ...(ca && { ca }),
       ...(cert && { cert }),
       ...(key && { key }),
+      ...hostCaOption(tls),
     });
     const finish = (diagnosis: string | undefined): void => {
       timer.cancel();

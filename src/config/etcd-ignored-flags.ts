@@ -9,7 +9,7 @@ const BOOLEAN_FLAGS = {
   'initial-election-tick-advance':
     'a member that is alone is elected at once, and others after one --election-timeout',
   'pre-vote': 'members always use pre-votes',
-  'enable-pprof': 'use the inspector of Node.js: NODE_OPTIONS=--inspect',
+  'enable-pprof': 'confetd is not a Go program',
   'enable-log-rotation': 'rotate the files of --log-outputs with logrotate and copytruncate',
   'discovery-insecure-transport': V3_DISCOVERY,
   'discovery-insecure-skip-tls-verify': V3_DISCOVERY,

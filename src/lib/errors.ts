@@ -84,8 +84,11 @@ export class ConfetdError extends Error {
 export function messageOf(error: unknown): string {
   // If all addresses of a host name fail, Node.js gives the error no message of its own.
   if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join(', ');
-  return error instanceof Error ? error.message : String(error);
+  return error instanceof Error ? error.message.replace(NODE_CA_ADVICE, '') : String(error);
 }
+
+/** Node.js appends this to errors about an unknown CA. The executable takes no flags of Node.js. */
+const NODE_CA_ADVICE = /; if the root CA is installed locally, try running Node\.js with --use-system-ca/;
 
 /** The code of any thrown value; undefined if it isn't a {@link ConfetdError}. */
 export function codeOf(error: unknown): ErrorCode | undefined {

@@ -32,3 +32,11 @@ export function hasOldNghttp2([program]: CommandLine): boolean {
   const version = execFileSync(program, ['-p', 'process.versions.nghttp2'], { encoding: 'utf8' }).trim();
   return version.localeCompare('1.68.1', 'en', { numeric: true }) < 0;
 }
+
+/** Whether {@link CONFETD} can trust the host's CAs. The npm package needs Node.js 22.15 for that. */
+export function readsHostCas(): boolean {
+  if (EXECUTABLE) return true;
+  return (
+    execFileSync(NPM_NODE, ['-p', 'typeof tls.getCACertificates'], { encoding: 'utf8' }) === 'function\n'
+  );
+}

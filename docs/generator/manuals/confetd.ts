@@ -143,7 +143,11 @@ const ENVIRONMENT = section(
       'NODE_TLS_REJECT_UNAUTHORIZED, NODE_DEBUG, NODE_DEBUG_NATIVE, OPENSSL_CONF, SSLKEYLOGFILE, GRPC_X',
       'confetd and confetctl ignore these variables, which may be meant for another program, but pass them on to templates and commands. The executable also ignores `NODE_OPTIONS`; the npm package ignores it only if it contains an option for TLS',
     ],
-    ['NODE_EXTRA_CA_CERTS', 'additional CAs to trust, on connections for which you haven’t configured a CA'],
+    ['NODE_EXTRA_CA_CERTS', 'additional CAs for connections without a configured CA'],
+    [
+      'SSL_CERT_FILE, SSL_CERT_DIR',
+      'the host’s CAs, by default in /etc/ssl/certs, which are read once. Without a configured CA, they verify endpoints, backends and webhooks, but never peers or clients. The npm package needs Node.js 22.15 for this',
+    ],
     ['NOTIFY_SOCKET, WATCHDOG_USEC, STATE_DIRECTORY', 'set by systemd'],
   ]),
 );

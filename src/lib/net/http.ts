@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { withoutBrackets } from '../address.js';
 import type { HttpRequest, HttpResponse, SendHttp } from '../io/http.js';
+import { hostCaOption } from './host-cas.js';
 import { serverName } from './server-name.js';
 
 /*
@@ -22,9 +23,9 @@ const BURST_IDLE_MS = 1_000;
 export interface ClientTlsOptions
   extends Pick<
     ConnectionOptions,
-    'minVersion' | 'maxVersion' | 'ciphers' | 'servername' | 'checkServerIdentity'
+    'minVersion' | 'maxVersion' | 'ciphers' | 'servername' | 'checkServerIdentity' | 'secureContext'
   > {
-  /** CA certificates to verify servers with; by default the system's. */
+  /** CA certificates to verify servers with; by default those of Node.js. */
   readonly ca?: Buffer;
   /** Presented to servers that request a client certificate. */
   readonly cert?: Buffer;
@@ -177,7 +178,9 @@ export function httpClient(proxy?: URL, tls?: () => Promise<ClientTlsOptions>): 
 }
 
 /** Returns a client for requests that come in bursts and may arrive twice. A burst shares its connections. */
-export function burstClient(tls?: () => Promise<ClientTlsOptions>): SendHttp {
+export function burstClient(
+  tls = (): Promise<ClientTlsOptions> => Promise.resolve(hostCaOption()),
+): SendHttp {
   return clientOf(new HttpTransport({ tls, idleTimeoutMs: BURST_IDLE_MS, isIdempotent: true }));
 }
 

@@ -8,6 +8,7 @@ export {
   warnAboutValidity,
 } from './certificate-expiry.js';
 export { nodeDns } from './dns.js';
+export { hostCaOption } from './host-cas.js';
 export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.js';
 export { importHttp, importReloadableTls } from './lazy.js';
 export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';

@@ -68,7 +68,7 @@ export class HttpNodes {
     const { scheme, tls, dialTimeoutMs = DIAL_TIMEOUT_MS, keepIdleConnections = false } = options;
     this.#nodes = nodes.map((node) => nodeUrl(node, scheme));
     this.#transport = new HttpTransport({
-      tls: tls && (async () => nodeTlsOptions(await tls())),
+      tls: async () => nodeTlsOptions(await tls?.()),
       idleTimeoutMs: keepIdleConnections ? 0 : dialTimeoutMs,
       maxResponseBytes: MAX_RESPONSE_BYTES,
     });

@@ -4,7 +4,7 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { type TlsOptions, tlsOptions } from '../../client/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { loadReloadableTls, type PemFile, serverName } from '../../lib/net/index.js';
+import { hostCaOption, loadReloadableTls, type PemFile, serverName } from '../../lib/net/index.js';
 
 /**
  * The files given by `--client-cert`, `--client-key` and `--client-ca-keys`. Plain data, because it is sent to the
@@ -56,14 +56,20 @@ export async function openTls(
   return await loadReloadableTls(paths, { ...deps, read: () => readTls(files, names) });
 }
 
-/** Converts the options for Node.js's TLS and HTTPS modules. */
-export function nodeTlsOptions({ skipVerify = false, serverName: name, ...pem }: TlsOptions) {
+/** Converts the options for Node.js's TLS and HTTPS modules. Without a CA, the host's CAs are trusted. */
+export function nodeTlsOptions(options: TlsOptions = {}) {
+  const { skipVerify = false, serverName: name, ...pem } = options;
   const identity = name !== undefined && {
     servername: serverName(name),
     checkServerIdentity: (_host: string, certificate: PeerCertificate) =>
       checkServerIdentity(name, certificate),
   };
-  return { ...pem, ...identity, ...(skipVerify ? { rejectUnauthorized: false } : {}) };
+  return {
+    ...pem,
+    ...hostCaOption(options),
+    ...identity,
+    ...(skipVerify ? { rejectUnauthorized: false } : {}),
+  };
 }
 
 async function readTls(files: TlsFiles, flags: TlsFlagNames): Promise<TlsOptions> {

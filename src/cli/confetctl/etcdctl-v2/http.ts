@@ -1,7 +1,7 @@
 import { diagnoseTlsFailure, type TlsOptions } from '../../../client/index.js';
 import { messageOf, systemCode, withBrackets, withoutBrackets } from '../../../lib/index.js';
 import type { Clock, HttpResponse } from '../../../lib/io/index.js';
-import { HttpTimeoutError, HttpTransport } from '../../../lib/net/index.js';
+import { HttpTimeoutError, HttpTransport, hostCaOption } from '../../../lib/net/index.js';
 import { RequestError } from './errors.js';
 
 /** Maximum size of a response; a longer one doesn't fit into a string. */
@@ -32,11 +32,13 @@ export interface SendOptions {
 export function createTransport(tls: () => Promise<TlsOptions>): HttpTransport {
   return new HttpTransport({
     tls: async () => {
-      const { ca, cert, key, skipVerify = false } = await tls();
+      const options = await tls();
+      const { ca, cert, key, skipVerify = false } = options;
       return {
         ...(ca && { ca }),
         ...(cert && { cert }),
         ...(key && { key }),
+        ...hostCaOption(options),
         rejectUnauthorized: !skipVerify,
       };
     },

@@ -199,7 +199,8 @@ function createRedisClient(
     socketTimeout: SOCKET_TIMEOUT_MS,
     reconnectStrategy: false,
   } as const;
-  const secure = tls === undefined ? {} : { tls: true as const, ...nodeTlsOptions(tls) };
+  const isSecure = tls !== undefined || ('url' in target && target.url.startsWith('rediss:'));
+  const secure = isSecure ? { tls: true as const, ...nodeTlsOptions(tls) } : {};
   return createClient({
     // Makes the replies independent of the server's version.
     RESP: 2,

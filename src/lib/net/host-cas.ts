@@ -1,0 +1,43 @@
+import tls, { type SecureContext } from 'node:tls';
+
+/*
+ * Go and curl trust the CAs that are installed on the host, but Node.js trusts only its own list. Its remedies would
+ * also apply to peers: `tls.setDefaultCACertificates`, and `--use-system-ca`, which doubles the time of every start. So
+ * each kind of connection that trusts the host's CAs asks for them here.
+ */
+
+interface ClientSettings {
+  readonly ca?: Buffer;
+  readonly cert?: Buffer;
+  readonly key?: Buffer;
+  readonly skipVerify?: boolean;
+}
+
+/** By client certificate, which is always read together with its key. Creating a context takes about 30 ms. */
+const contexts = new WeakMap<object, SecureContext>();
+const NO_CERTIFICATE = {};
+
+/**
+ * Returns the option of `tls.connect` with which a client trusts the host's CAs, beside those of Node.js and
+ * NODE_EXTRA_CA_CERTS. The option includes the client's certificate. The result is empty if a CA is given, if nothing is
+ * verified, or if this Node.js can't list the host's CAs. Node.js reads them once, at the first call.
+ */
+export function hostCaOption({ ca, cert, key, skipVerify }: ClientSettings = {}): {
+  readonly secureContext?: SecureContext;
+} {
+  const { getCACertificates: list } = tls;
+  if (ca !== undefined || skipVerify === true || list === undefined) return {};
+  const identity = cert ?? NO_CERTIFICATE;
+  let secureContext = contexts.get(identity);
+  if (secureContext === undefined) {
+    const trusted = new Set([...list('default'), ...list('system')]);
+    secureContext = tls.createSecureContext({ ca: [...trusted], cert, key });
+    contexts.set(identity, secureContext);
+  }
+  return { secureContext };
+}
+
+declare module 'tls' {
+  /** Since Node.js 22.15, so the types for version 20 lack it. */
+  const getCACertificates: ((type: 'default' | 'system') => string[]) | undefined;
+}
