@@ -11,12 +11,13 @@ export interface DevServer {
   stop(): Promise<unknown>;
 }
 
-/** Starts Consul with ACLs that deny by default. */
-export async function startConsul(program: string): Promise<DevServer> {
+/** Starts Consul with ACLs that deny by default. `extra` are further settings in HCL. */
+export async function startConsul(program: string, extra: readonly string[] = []): Promise<DevServer> {
   const [http, server, lan] = [await claimPort(), await claimPort(), await claimPort()];
   const settings = [
     'acl { enabled = true default_policy = "deny" tokens { master = "root" } }',
     `ports { http = ${http} server = ${server} serf_lan = ${lan} serf_wan = -1 dns = -1 grpc = -1 }`,
+    ...extra,
   ];
   const args = ['agent', '-dev', '-log-level=err', ...settings.flatMap((setting) => ['-hcl', setting])];
   return await start(program, args, http, 'x-consul-token', 'acl/token/self');
