@@ -1,6 +1,7 @@
 // The database file: how it is opened, and which tables it has.
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
+import { systemCode } from '../../../../lib/index.js';
 import { TABLES } from '../backend.js';
 import { type Connection, connectToMemory } from './driver.js';
 import { CorruptionError } from './errors.js';
@@ -44,9 +45,17 @@ export function connect(directory: string, mode: Mode): Connection {
  */
 export function attach(connection: Connection, name: string, directory: string, mode: Mode): void {
   const path = `${directory}/${DATABASE_FILE}`;
-  // SQLite would let every account read a new file. The write-ahead log inherits this mode.
-  if (mode === 'rwc' && !existsSync(path)) writeFileSync(path, '', { flag: 'wx', mode: 0o600 });
+  if (mode === 'rwc') createPrivateFile(path);
   connection.prepare(`ATTACH ? AS ${name}`).run(`${pathToFileURL(path).href}?mode=rw&vfs=unix-excl`);
+}
+
+/** SQLite would let every account read a new file. Its write-ahead log inherits the mode. An existing file isn't opened. */
+function createPrivateFile(path: string): void {
+  try {
+    writeFileSync(path, '', { flag: 'wx', mode: 0o600 });
+  } catch (error) {
+    if (systemCode(error) !== 'EEXIST') throw error;
+  }
 }
 
 /** Discards the open transaction, if there is one. After some errors, SQLite has done that already. */
