@@ -120,6 +120,7 @@ layers:
   render/service/drivers/:
     - select.ts
     - haproxy/ nginx/ recipe/
+    - references.ts
     - driver.ts
 
   render/service/drivers/haproxy/:
