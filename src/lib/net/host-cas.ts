@@ -39,5 +39,5 @@ export function hostCaOption({ ca, cert, key, skipVerify }: ClientSettings = {})
 
 declare module 'tls' {
   /** Since Node.js 22.15, so the types for version 20 lack it. */
-  const getCACertificates: ((type: 'default' | 'system') => string[]) | undefined;
+  export const getCACertificates: ((type: 'default' | 'system') => string[]) | undefined;
 }

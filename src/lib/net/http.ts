@@ -177,7 +177,10 @@ export function httpClient(proxy?: URL, tls?: () => Promise<ClientTlsOptions>): 
   return clientOf(new HttpTransport({ proxy, tls }));
 }
 
-/** Returns a client for requests that come in bursts and may arrive twice. A burst shares its connections. */
+/**
+ * Returns a client for requests that come in bursts and may arrive twice. A burst shares its connections.
+ * By default, the client trusts the host's CAs.
+ */
 export function burstClient(
   tls = (): Promise<ClientTlsOptions> => Promise.resolve(hostCaOption()),
 ): SendHttp {

@@ -7,6 +7,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { pipeline } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import { Daemon, directoryWith, runConfetctl } from '../../support/daemon.js';
+import { readsHostCas } from '../../support/programs.js';
 import { Certificates } from '../../unit/server/certificates.js';
 
 async function listen(server: http.Server): Promise<string> {
@@ -52,7 +53,7 @@ test.each(['http', 'https'])('a proxy with %s gets only the tunnels of webhooks'
     NODE_USE_ENV_PROXY: '1',
     // Node.js 22 warns about the variable above, before any program runs.
     NODE_NO_WARNINGS: '1',
-    NODE_EXTRA_CA_CERTS: ca.certFile,
+    [readsHostCas() ? 'SSL_CERT_FILE' : 'NODE_EXTRA_CA_CERTS']: ca.certFile,
   };
   const hooks = [
     ['/good', 'https://far.invalid/far'],
