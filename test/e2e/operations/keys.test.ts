@@ -52,7 +52,10 @@ describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIM
       // How many of the values fit depends on when the database is flushed.
       expect(await lan.run('a', page.block('delete'))).toMatch(/^[1-9]\d*\n$/);
       expect(page.outputOf('delete')).toMatch(/^[1-9]\d*\n$/);
-      for (const label of [block, 'disarm', 'defrag']) await lan.follow('a', page, label);
+      // The guide sets a timeout with a flag, and the hosts of these tests have that variable, unlike a reader's.
+      const adapt = (script: string) =>
+        script.replace(/^(?=.*--command-timeout)/gm, 'env -u ETCDCTL_COMMAND_TIMEOUT ');
+      for (const label of [block, 'disarm', 'defrag']) await lan.follow('a', page, label, { adapt });
       expect(
         await lan.run(
           'a',
