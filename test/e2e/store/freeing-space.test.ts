@@ -55,7 +55,8 @@ describe.skipIf(disk === undefined)('a full store', () => {
     }
     expect(await confetctl('alarm', 'list')).toContain('NOSPACE');
     const size: number = JSON.parse(await confetctl('endpoint', 'status', '-w', 'json'))[0].Status.dbSize;
-    const room = 1.5 * size + (valueBytes < 1_000 ? keys * 1_000 : 0);
+    // The 5 MB are for the pages that are still in SQLite's write-ahead log: the size counts them, but the file lacks them.
+    const room = 1.5 * size + 5e6 + (valueBytes < 1_000 ? keys * 1_000 : 0);
     const { bavail, bsize } = statfsSync(mounted);
     execFileSync('fallocate', ['--length', `${bavail * bsize - room}`, filler]);
 

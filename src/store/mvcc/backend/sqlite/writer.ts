@@ -73,6 +73,8 @@ export class SqliteWriter {
   /** Adds a slice to the open batch. After the last slice, the batch is durable. An error discards the whole batch. */
   write({ bytes, isLast }: Slice): void {
     const connection = this.#connection;
+    // The last batch's checkpoint may have been put off. Further batches must not take the space that it still needs.
+    if (!connection.isTransaction) this.#checkpoint(CHECKPOINT_BYTES);
     try {
       if (!connection.isTransaction) connection.exec('BEGIN');
       let growth = 0;
