@@ -96,10 +96,13 @@ export class RequestBody {
         if (bytes <= this.#maxBytes) onChunk(chunk);
         else this.#abort(this.#tooLongError());
       };
-      this.#abort = (error) => {
+      // V8 allocates a function that is assigned directly to a property in the old generation. This one refers to the
+      // request, so every request would then survive until a full collection.
+      const abort = (error: ConfetdError) => {
         request.off('data', receive);
         reject(error);
       };
+      this.#abort = abort;
       request.on('error', onClose);
       request.on('close', onClose);
       request.on('end', resolve);

@@ -152,7 +152,6 @@ function relay(client: ClientCall, connection: MemberConnection, options: RelayO
     connection.markReceived();
     if (!client.write(chunk)) call.pause();
   });
-  client.onDrain = () => void call.resume();
   call.on('end', () => {
     if (trailers !== undefined) client.end(trailers);
   });
@@ -163,13 +162,17 @@ function relay(client: ClientCall, connection: MemberConnection, options: RelayO
       failUnavailable(`lost the member during the call: ${connection.failure}`);
     else client.reset(call.rstCode);
   });
-  client.onCancel = () => {
+  const cancel = () => {
     // Node.js would keep a complete response until it has been read.
     if (call.closed) call.destroy();
     if (call.destroyed) return;
     if (!client.headersSent) options.onTimeout();
     call.close(constants.NGHTTP2_CANCEL);
   };
+  const resume = () => void call.resume();
+  // Without the constants, V8 would allocate both functions in the old generation, and keep each call until a full collection.
+  client.onCancel = cancel;
+  client.onDrain = resume;
   if (options.head !== undefined) call.write(options.head);
   client.pipe(call);
 }
