@@ -41,7 +41,7 @@ import { DamagedStateError } from '../../store/mvcc/index.js';
 import { ScheduledSnapshots, type ScheduledSnapshotsDeps, Snapshots } from '../../store/snapshot/index.js';
 import { memberFeed } from '../adapters/member-feed.js';
 import { memberKeys } from '../adapters/member-keys.js';
-import { sqliteStateDeps } from '../adapters/sqlite-state.js';
+import { sqliteStateDeps, withRowCache } from '../adapters/sqlite-state.js';
 import { BcryptClient } from '../threads/bcrypt/client.js';
 import { exportInThread } from '../threads/snapshot/client.js';
 import type { DaemonContext } from './context.js';
@@ -118,7 +118,7 @@ export async function startMemberServer(
     return await startMember(
       { ...config, ...memberOptions(flags), peerListener },
       {
-        ...sqliteStateDeps(disk, lifecycle.stopped),
+        ...withRowCache(sqliteStateDeps(disk, lifecycle.stopped), clock),
         clock,
         random,
         log,

@@ -4,7 +4,7 @@ import type { Row } from './backend/backend.js';
 import { pastKey } from './keys.js';
 import { RevisionScan, type ScannedRows } from './read/revision-scan.js';
 import { valueEndOf } from './record.js';
-import type { TableAccess } from './table-access.js';
+import type { TableReads } from './table-access.js';
 
 /** A hash takes about a second for a million keys, so it alternates between working and pausing for this long. */
 export const HASH_STEP_MS = 1;
@@ -28,7 +28,7 @@ export interface StoreHash {
  * later writes or on where runs end, which may all differ between members.
  */
 export class VersionHash {
-  readonly #tables: TableAccess;
+  readonly #tables: TableReads;
   readonly #keys: RevisionScan;
   /** The rows of `past` that remain. `start` is undefined after the last one. */
   readonly #past: { start: ByteString | undefined; readonly end: ByteString };
@@ -36,9 +36,9 @@ export class VersionHash {
   #hash = crc32c(0, Buffer.from('key'));
   #chunkRows = INITIAL_CHUNK_ROWS;
 
-  constructor(tables: TableAccess, compacted: number, revision: number) {
-    this.#tables = tables;
-    this.#keys = new RevisionScan(tables, { start: '', end: undefined }, revision);
+  constructor(tables: TableReads, compacted: number, revision: number) {
+    this.#tables = withoutCache(tables);
+    this.#keys = new RevisionScan(this.#tables, { start: '', end: undefined }, revision);
     this.#past = { start: pastKey(compacted + 1, ''), end: pastKey(revision + 1, '') };
   }
 
@@ -82,4 +82,14 @@ export class VersionHash {
     const bytes = rows.reduce((sum, { value }) => sum + value.length, 0);
     this.#chunkRows = Math.min(Math.max(Math.floor((CHUNK_BYTES * rows.length) / bytes), 1), MAX_CHUNK_ROWS);
   }
+}
+
+/** Members compare their hashes to find damage on a disk, which a cached row would hide. */
+function withoutCache(tables: TableReads): TableReads {
+  const range: TableReads['range'] = (table, rows) => tables.range(table, { ...rows, bypassesCache: true });
+  return {
+    get: (table, key) => range(table, { start: key, end: `${key}\0`, limit: 1 })[0]?.value,
+    range,
+    chunk: (table, rows) => tables.chunk(table, { ...rows, bypassesCache: true }),
+  };
 }

@@ -45,6 +45,8 @@ export interface RowRange {
   /** Reads from the end towards the start. */
   readonly reverse?: boolean;
   readonly keysOnly?: boolean;
+  /** Reads the rows from the disk even if a cache has them, in order to notice damage there. */
+  readonly bypassesCache?: boolean;
 }
 
 /** One change of a batch; without a value the row is removed. Keys are never empty. */

@@ -2,7 +2,7 @@ import type { ByteString } from '../../../lib/index.js';
 import type { Row } from '../backend/backend.js';
 import { type Bounds, endOfRun, keyOfRun, runBounds } from '../keys.js';
 import { modRevisionOf } from '../record.js';
-import type { TableAccess } from '../table-access.js';
+import type { TableReads } from '../table-access.js';
 import { recordAt, recordInRun, runOfLatest, runOfRow } from '../versions.js';
 
 /** Part of a {@link RevisionScan}. */
@@ -18,13 +18,13 @@ export interface ScannedRows {
  * may change between slices. The caller must prevent compaction from deleting the versions.
  */
 export class RevisionScan {
-  readonly #tables: Pick<TableAccess, 'get' | 'range' | 'chunk'>;
+  readonly #tables: TableReads;
   readonly #revision: number;
   readonly #end: ByteString | undefined;
   /** The first key of the next slice; undefined after the last slice. */
   #start: ByteString | undefined;
 
-  constructor(tables: Pick<TableAccess, 'get' | 'range' | 'chunk'>, bounds: Bounds, revision: number) {
+  constructor(tables: TableReads, bounds: Bounds, revision: number) {
     this.#tables = tables;
     this.#revision = revision;
     this.#start = bounds.start;

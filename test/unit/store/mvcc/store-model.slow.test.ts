@@ -312,7 +312,7 @@ async function checkAll(pair: StoreAndModel): Promise<void> {
 const SLICES = [undefined, 1, 2];
 
 describe.each(BACKENDS)('store over $name', (kind) => {
-  const numRuns = kind.name === 'memory' ? 300 : 60;
+  const numRuns = kind.name === 'SQLite' ? 60 : 300;
 
   test('matches the model for any order of writes, reads, watches, compactions, flushes and crashes', async () => {
     await fc.assert(
