@@ -76,31 +76,36 @@ describe.skipIf(process.platform !== 'linux')('a sequence of random faults under
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test(`${FAULTS} faults lose no acknowledged write and cause no stale read (TEST_SEED=${SEED})`, {
-    timeout: CLUSTER_TEST_TIMEOUT_MS + FAULTS * 15_000,
-  }, async () => {
-    const random = new Prng(SEED);
-    cluster = await Cluster.start({ proxied: true });
-    const workload = await new Workload(cluster, { seed: SEED }).start();
-    const injected: string[] = [];
-    const names = Object.keys(KINDS);
-    for (let number = 0; number < FAULTS; number++) {
-      const name = names[random.below(names.length)] ?? '';
-      const leader = await cluster.leader();
-      const victim = random.chance(0.6) ? leader : (cluster.members[random.below(3)] ?? leader);
-      injected.push(`${name} ${victim.name}${victim === leader ? ' (the leader)' : ''}`);
-      try {
-        const heal = await KINDS[name]?.(cluster, victim, random);
-        await workload.writes(50 + random.below(100));
-        await heal?.();
-        await workload.writes(20);
-        await cluster.waitForStableLeader();
-      } catch (error) {
-        throw new Error(`after ${injected.join(', ')}`, { cause: error });
+  // A few keys are written so often that every read finds them in the memtable. Many also come from the cache and the disk.
+  test.for([12, 200])(
+    `${FAULTS} faults lose no acknowledged write and cause no stale read of %i keys (TEST_SEED=${SEED})`,
+    {
+      timeout: CLUSTER_TEST_TIMEOUT_MS + FAULTS * 15_000,
+    },
+    async (keys) => {
+      const random = new Prng(SEED);
+      cluster = await Cluster.start({ proxied: true });
+      const workload = await new Workload(cluster, { seed: SEED, keys }).start();
+      const injected: string[] = [];
+      const names = Object.keys(KINDS);
+      for (let number = 0; number < FAULTS; number++) {
+        const name = names[random.below(names.length)] ?? '';
+        const leader = await cluster.leader();
+        const victim = random.chance(0.6) ? leader : (cluster.members[random.below(3)] ?? leader);
+        injected.push(`${name} ${victim.name}${victim === leader ? ' (the leader)' : ''}`);
+        try {
+          const heal = await KINDS[name]?.(cluster, victim, random);
+          await workload.writes(50 + random.below(100));
+          await heal?.();
+          await workload.writes(20);
+          await cluster.waitForStableLeader();
+        } catch (error) {
+          throw new Error(`after ${injected.join(', ')}`, { cause: error });
+        }
       }
-    }
-    await workload.stop();
-    await verify(injected.join(', '), cluster, workload);
-    expect(cluster.members.every(({ running }) => running)).toBe(true);
-  });
+      await workload.stop();
+      await verify(injected.join(', '), cluster, workload);
+      expect(cluster.members.every(({ running }) => running)).toBe(true);
+    },
+  );
 });

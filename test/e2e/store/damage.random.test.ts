@@ -17,6 +17,9 @@ import { NIGHTLY, SEED } from '../../support/nightly.js';
 const ADVICE = /the database in .* is damaged .*`confetctl snapshot (restore|save)`/;
 const PAGE_BYTES = 4_096;
 
+/** A twin of the rendered key, which is damaged along with it. The renderer doesn't read it, so it isn't in the member's cache. */
+const UNCACHED = '/s/servers/a';
+
 const databaseOf = ({ dataDir }: Daemon) => join(dataDir, 'member/snap/db/state.db');
 
 /** Changes a bit in every copy of a text, in place, so that a running daemon sees it too. */
@@ -49,7 +52,7 @@ async function startRendering(): Promise<{ daemon: Daemon; file: string }> {
     for (let at = 0; at < 8; at++) await daemon.confetctl('put', `${prefix}${at}`.padEnd(900, '.'), '-');
   };
   await pad('/r');
-  await daemon.confetctl('put', '/servers/a', '10.0.0.11:80');
+  for (const key of ['/servers/a', UNCACHED]) await daemon.confetctl('put', key, '10.0.0.11:80');
   await pad('/t');
   await waitForFile(file, (text) => text === '10.0.0.11:80');
   await daemon.stop();
@@ -58,8 +61,9 @@ async function startRendering(): Promise<{ daemon: Daemon; file: string }> {
 }
 
 test.each([
-  ['a read', '10.0.0.11:80', ['get', '/servers/a']],
-  ['a write', '/servers/a', ['put', '/servers/a', '10.0.0.12:80']],
+  ['a read', '10.0.0.11:80', ['get', UNCACHED]],
+  ['a write', '/servers/a', ['put', UNCACHED, '10.0.0.12:80']],
+  ['a hash', '10.0.0.11:80', ['endpoint', 'hashkv']],
   ['a snapshot', '10.0.0.11:80', ['snapshot', 'save', 'SNAPSHOT']],
 ])('damage that %s meets stops the member with advice, and its files are kept', async (_, text, command) => {
   const { daemon, file } = await startRendering();
@@ -82,7 +86,7 @@ test('a read that meets damage fails as unavailable, so that its client turns to
   await eventually(async () => expect((await fetch(`${daemon.url}/readyz/render`)).status).toBe(200));
   await damageText(daemon, '10.0.0.11:80');
   const rpc = new Rpc(daemon.endpoint);
-  const outcome = await rpc.outcome(KVService.range, range('/servers/a'));
+  const outcome = await rpc.outcome(KVService.range, range(UNCACHED));
   rpc.close();
   expect(outcome).toEqual({ code: GRPC_STATUS.unavailable, details: expect.stringMatching(ADVICE) });
 });

@@ -53,7 +53,10 @@ const rarely = fc.nat(5).map((number) => number === 0);
 const write = fc.record({
   table,
   key,
-  value: fc.option(fc.string({ maxLength: 2 }).map(Buffer.from), { nil: undefined, freq: 3 }),
+  value: fc.option(
+    fc.string({ maxLength: 2 }).map((text) => Buffer.from(text)),
+    { nil: undefined, freq: 3 },
+  ),
 });
 const range = fc.record({
   start: fc.oneof(key, fc.constant('')),
