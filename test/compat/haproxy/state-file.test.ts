@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { askHaproxy } from '../../support/ask-haproxy.js';
 import { Instance, type Setup } from './instance.js';
@@ -235,6 +237,23 @@ describe.each(await haproxyPrograms())('HAProxy $version with a server state fil
     await haproxy.apply(files('server a 127.0.0.1:81\n# changed', scope));
     expect(await column(haproxy, 'srv_uweight')).toEqual({ a: '7' });
     expect(readFileSync(haproxy.path(scope === 'local' ? 'web' : 'state'), 'utf8')).toBe('1\n');
+  });
+
+  test('the port and address of a check cause no warning at a reload', async () => {
+    const server = createServer().listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+    const line = `server a 127.0.0.1:81 check addr 127.0.0.1 port ${port}`;
+    const haproxy = await start(line);
+    writeFileSync(haproxy.path('state'), '1\n');
+    await haproxy.command('set server web/a weight 7');
+    for (const serial of [1, 2]) {
+      // With `zero-warning`, HAProxy refuses a reload that has a warning.
+      const { status, reason } = await haproxy.apply(files(`${line}\nglobal\n  zero-warning # ${serial}`));
+      expect(status, reason).toBe('active');
+    }
+    expect(await column(haproxy, 'srv_uweight')).toEqual({ a: '7' });
   });
 
   test('the state is gone after a refused reload', async () => {

@@ -19,6 +19,7 @@ import {
   inheritsAddress,
   isSet,
   lineOfNewServer,
+  lineOfUnchangedServer,
   outdatedSettings,
   runsAsDeclared,
 } from './state-overrides.js';
@@ -173,10 +174,10 @@ function* selectState(
   for (const [index, state] of states.entries()) {
     if (budget.consume(1)) yield;
     const name = fullName(state);
-    let line = rest[index];
-    const values = line?.split(' ') ?? [];
+    const values = rest[index]?.split(' ') ?? [];
     if (values.length !== columns.length) throw new Error('incomplete response from HAProxy');
     const row = Object.fromEntries(columns.map((column, at) => [column, values[at]]));
+    let line: string | undefined = lineOfUnchangedServer(row);
     const server = next.servers.get(name);
     if (server !== undefined && !next.stateless.has(state.backend)) {
       const isUnchanged =

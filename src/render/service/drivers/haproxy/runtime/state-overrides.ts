@@ -19,6 +19,15 @@ export function runsAsDeclared(server: DeclaredServer, state: RunningServer, row
 }
 
 /**
+ * Returns the line for a server that keeps its state. HAProxy shows the address and port of a health check as those of an
+ * agent too, and warns when it loads them for a server without an agent. So such a server is saved without them.
+ */
+export function lineOfUnchangedServer(row: StateRow): string {
+  const hasNoAgent = row.srv_agent_state === '0' && row.srv_agent_port !== undefined;
+  return Object.values(hasNoAgent ? { ...row, srv_agent_addr: '-', srv_agent_port: '0' } : row).join(' ');
+}
+
+/**
  * Returns the line for a server that is to start like a new one: none, unless an operator has taken the server out of
  * service. It then has only the columns that HAProxy requires, with the values of a server that is up and not yet checked.
  */
