@@ -1,9 +1,10 @@
 // Hosts with --ephemeral, beside real load balancers: when they take their records with them, and when they must not.
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Child } from '../../support/child.js';
 import {
+  claimPort,
   Daemon,
   directoryWith,
   eventually,
@@ -144,6 +145,33 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
     expect(await records(), host.output).not.toContain('/pod');
   });
 
+  test('leaves a rollout halted that has failed on it', async () => {
+    const { daemon, records, startHost } = await startStore();
+    async function startPod(name: string) {
+      const balancer = await Balancer.create('nginx');
+      const { directory } = balancer;
+      const rollout = 'rollout = { name = "web", parallel = 1, healthy_for = "100ms" }';
+      const probe = `probe = { http = "http://127.0.0.1:${balancer.port}/", host = "localhost", timeout = "2s" }`;
+      appendFileSync(join(directory, 'conf.d/web.toml'), `${rollout}\n${probe}\n`);
+      const host = await startHost(directory, '--ephemeral', `--name=${name}`);
+      await waitForFile(join(directory, 'config'), () => true);
+      return { name, host, service: await balancer.start(), config: join(directory, 'config') };
+    }
+    const [first, second] = [await startPod('pod1'), await startPod('pod2')];
+    expect(await daemon.confetctl('wait')).toMatchObject({ code: 0 });
+    const unreachable = JSON.stringify({ address: '127.0.0.1:3', off: false });
+    expect(await daemon.confetctl('put', '--wait', '/web/a', unreachable)).toMatchObject({ code: 1 });
+    const halted = (await daemon.confetctl('rollout', 'status')).stdout;
+    const [failed, other] = halted.includes('pod1:') ? [first, second] : [second, first];
+
+    await failed.service.end('SIGTERM');
+    await failed.host.end('SIGTERM');
+    expect(await records(), failed.host.output).not.toContain(`hosts/${failed.name}`);
+    expect(await daemon.confetctl('wait')).toMatchObject({ code: 1 });
+    expect((await daemon.confetctl('rollout', 'status')).stdout).toContain('HALTED');
+    expect(readFileSync(other.config, 'utf8')).not.toContain('127.0.0.1:3 ');
+  });
+
   test('without the flag, it stays although its service has stopped', async () => {
     const { host, service, drain } = await startBalancer('nginx');
     await service.end('SIGTERM');
@@ -186,6 +214,23 @@ test('a host with --ephemeral stays although its reload_cmd has been removed', a
   await host.end('SIGTERM');
   expect(await records(), host.output).toContain('hosts/pod');
   expect(host.output).toContain('the reload_cmd in');
+});
+
+test('a store proxy with CONFETD_EPHEMERAL leaves', async () => {
+  const { daemon, records } = await startStore();
+  const directory = directoryWith({ 'templates/a.hbs': '{{getv "/web/a"}}' });
+  writeFiles(directory, { 'conf.d/a.toml': `[template]\nsrc = "a.hbs"\ndest = "${directory}/a"\n` });
+  const listen = `--listen-client-urls=http://127.0.0.1:${await claimPort()}`;
+  const host = spawnConfetd(['--proxy=on', `--node=${daemon.url}`, listen, '--name=pod', '--confdir=.'], {
+    cwd: directory,
+    env: { CONFETD_EPHEMERAL: 'true' },
+  });
+  onTestFinished(async () => {
+    await host.end('SIGKILL');
+  });
+  await eventually(async () => expect(await records()).toContain('hosts/pod'), { what: () => host.output });
+  await host.end('SIGTERM');
+  expect(await records(), host.output).not.toContain('/pod');
 });
 
 test('a member refuses --ephemeral', async () => {
