@@ -67,7 +67,7 @@ export class FileControls {
     const retaining = retention.dests;
     const isGuarded = (file: ManagedFile): boolean =>
       block !== undefined ||
-      file.awaitsRevision ||
+      file.reads.awaitsRevision ||
       file.reason?.code === 'KeysMissing' ||
       retaining.has(file.dest);
     const isAcceptable = (file: ManagedFile): boolean => {

@@ -265,7 +265,7 @@ export class Controller {
       const relevant = file.onKeysChanged(keys, candidates);
       const isAffected = relevant.length > 0;
       // A file that is new, lacks keys or is being evaluated becomes dirty for all of its `keys`, but only as a precaution.
-      const read = file.finished === undefined ? [] : relevant.filter((name) => file.hasRead(name));
+      const read = file.finished === undefined ? [] : relevant.filter((name) => file.reads.hasRead(name));
       if (read.length > 0) marks.push({ file, names: read });
       const { wait } = file.resource;
       if (isAffected) this.files.refresh(file);
@@ -278,7 +278,7 @@ export class Controller {
           files: grouped ?? [file],
           trigger: 'change',
         });
-      } else if (isAffected || file.awaitsRevision) now.push(file);
+      } else if (isAffected || file.reads.awaitsRevision) now.push(file);
     }
     this.markDirty(now, {});
     // The group of these files is busy or stalled, so they still have their old definitions. Their new ones may read

@@ -707,7 +707,8 @@ export class ReloadGroup {
     if (stopping.aborted) return undefined;
     // A file that is blocked because the source is behind waits for any newer revision. One that has arrived during the
     // evaluation has found the file not yet waiting, and may be the last for a long time.
-    if (currentKeys() !== snapshot) for (const file of taken.keys()) if (file.awaitsRevision) queue.add(file);
+    if (currentKeys() !== snapshot)
+      for (const file of taken.keys()) if (file.reads.awaitsRevision) queue.add(file);
     // A scanned file that differs waits for the end of the scan, so that all such files share one reload.
     const found = evaluated.files.filter(({ dest, type }) => {
       const file = managedFiles.get(dest);

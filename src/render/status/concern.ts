@@ -1,7 +1,6 @@
 /**
- * Which files a wait concerns: those that its change has marked dirty, and those that read one of its keys. A file is
- * judged by what its latest render, even a failed one, and the version on disk have read. If that isn't known, it is judged
- * by its `keys`.
+ * Which files a wait concerns: those that its change has marked dirty, those of the `for_each` items that it has
+ * changed, and those that read one of its keys, which each file's `FileReads` decides.
  */
 import { type FileSet, itemKeyOf, type ManagedFile } from '../desired/index.js';
 import type { RecentChange } from './recent-changes.js';
@@ -43,22 +42,17 @@ export class Concern {
 
   /** Whether a file from the last {@link find} is still concerned. */
   includes(file: ManagedFile): boolean {
-    const { names, isListed, hasKeyIn } = this.change;
-    const { resource, knownReads, pendingRevision = Number.POSITIVE_INFINITY } = file;
+    const { hasKeyIn } = this.change;
+    const { resource, reads } = file;
     // Of the files that are no longer managed, only those that were removed with their item have a result.
     if (!this.#deps.files.has(file) && !resource.absent) return false;
     if (this.#marked.has(file) || this.#redefined.has(file)) return true;
     // The keys of an item decide whether its file exists, whatever the template reads.
     const item = itemKeyOf(resource);
     if (item !== undefined && (resource.absent || file.matchedRevision === 0) && hasKeyIn(item)) return true;
-    if (resource.absent) return false;
-    if (!isListed && file.hasUnfollowedKeys) return true;
-    // An earlier change may make the file read other keys, which only its render will show.
-    const awaitsRender = file.hasStaleLookups && pendingRevision <= this.#revision;
-    if (names === undefined || knownReads === 'none' || awaitsRender) return resource.subtrees.some(hasKeyIn);
-    for (const name of knownReads === 'complete' ? (this.#candidates.get(file) ?? []) : names)
-      if (file.mayRead(name)) return true;
-    return false;
+    return (
+      !resource.absent && reads.concernsWait(this.change, this.#revision, this.#candidates.get(file) ?? [])
+    );
   }
 
   /** The keys of the change that none of the `concerned` files reads, or has as its item. */
@@ -69,8 +63,8 @@ export class Concern {
     for (const file of concerned) {
       const item = itemKeyOf(file.resource);
       if (item !== undefined) unread.delete(item);
-      const names = file.knownReads === 'complete' ? (this.#candidates.get(file) ?? []) : unread;
-      for (const name of names) if (file.mayRead(name)) unread.delete(name);
+      const names = file.reads.areKnown ? (this.#candidates.get(file) ?? []) : unread;
+      for (const name of names) if (file.reads.mayRead(name)) unread.delete(name);
     }
     return [...unread];
   }

@@ -137,7 +137,7 @@ function hasRoutes(found: DrainState): boolean | undefined {
 export function readersOf(keys: readonly string[], files: FileSet): readonly ManagedFile[] {
   return files
     .candidates(new Set(keys.map(cleanKey)))
-    .flatMap(([file, names]) => ([...names].some((name) => file.mayRead(name)) ? file : []));
+    .flatMap(([file, names]) => ([...names].some((name) => file.reads.mayRead(name)) ? file : []));
 }
 
 /** The state of a host, from those of its load balancers. */

@@ -452,7 +452,7 @@ export class Progress {
     const seen = new Set<string>();
     for (const file of controller.files) {
       const name = file.resource.item?.of ?? file.dest;
-      if (!seen.has(name)) yield* soughtPaths(file.resource, file.latestReadSet ?? file.appliedReadSet);
+      if (!seen.has(name)) yield* soughtPaths(file.resource, file.reads.readSets[0]);
       seen.add(name);
     }
   }

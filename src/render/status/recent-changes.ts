@@ -1,5 +1,5 @@
 import { cleanKey, inSubtrees, textPrefix } from '../backends/index.js';
-import type { KeysChanged, Mark, Range } from '../desired/index.js';
+import type { AwaitedChange, KeysChanged, Mark, Range } from '../desired/index.js';
 
 /** Bounds on the entries that are remembered, and on the sum of their keys and marks. */
 const MAX_ENTRIES = 2_048;
@@ -15,14 +15,8 @@ interface Entry {
   readonly size: number;
 }
 
-/** The change that a caller waits for. */
-export interface RecentChange {
-  /** Undefined if the change is no longer remembered, or hasn't arrived. It may then have changed any key. */
-  readonly names: ReadonlySet<string> | undefined;
-  /** Whether the caller has named the keys. Otherwise, `names` lacks those that the renderer doesn't follow. */
-  readonly isListed: boolean;
-  readonly hasKeyIn: (subtree: string) => boolean;
-  /** The files that these keys have marked dirty. */
+export interface RecentChange extends AwaitedChange {
+  /** The files that the keys of the change have marked dirty. */
   readonly marks: readonly Mark[];
 }
 

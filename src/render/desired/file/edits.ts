@@ -20,8 +20,7 @@ export function provenanceOf({
   record,
   history,
   drift,
-  knownReads,
-  latestReadSet,
+  reads,
   destination: { disk },
 }: ManagedFile): Provenance {
   const { applied } = record.value;
@@ -30,7 +29,7 @@ export function provenanceOf({
   return {
     hasEdit: disk !== undefined && disk.sha256 !== drift.swappedSha256 && isEdited(record.value, disk),
     renderedSha256: isFromKeys ? applied.sha256 : undefined,
-    readSets: knownReads === 'complete' ? [latestReadSet ?? [], applied?.readSet ?? []].flat() : undefined,
+    readSets: reads.areKnown ? reads.readSets : undefined,
   };
 }
 

@@ -5,8 +5,6 @@ import type { Resource } from '../../confdir/index.js';
 import type { Warning } from '../../model/index.js';
 import type { KeysChanged } from '../keys/changes.js';
 import { KeyIndex } from '../keys/key-index.js';
-import { selectorOfReadSet } from '../keys/read-set.js';
-import { selectorOf, selectorOfSubtrees } from '../keys/selector.js';
 import { ItemCounters } from './item-counters.js';
 import type { ManagedFile } from './managed-file.js';
 import { PendingRevisions } from './pending-revisions.js';
@@ -96,17 +94,12 @@ export class FileSet {
    * no render, but a wait for one of them has to find the file.
    */
   endEvaluation(file: ManagedFile): void {
-    const { appliedReadSet } = file;
-    const selectors = [
-      selectorOf(file.resource, file.relevantLookups),
-      selectorOfSubtrees(file.formerSubtrees),
-      ...(appliedReadSet === undefined ? [] : [selectorOfReadSet(appliedReadSet)]),
-    ];
+    const { selectors, awaitsRevision } = file.reads;
     this.#byKey.set(file, {
       keys: selectors.flatMap(({ keys }) => keys),
       prefixes: selectors.flatMap(({ prefixes }) => prefixes),
     });
-    if (file.awaitsRevision) this.#unindexed.add(file);
+    if (awaitsRevision) this.#unindexed.add(file);
     else this.#unindexed.delete(file);
   }
 
