@@ -97,7 +97,7 @@ layers:
     - evaluator.ts lookup-poller.ts
     - file/
     - key-guard.ts lookup-guard.ts pauses.ts snapshot.ts validate.ts
-    - misspelled-key.ts near-miss.ts
+    - near-miss.ts
     - lists.ts
     - definitions/ certificates/
     - keys/ sensitive/
@@ -106,7 +106,7 @@ layers:
   render/service/:
     - index.ts
     - services.ts command.ts lazy.ts
-    - activation/ supervisor/ without-proc/
+    - activation/ supervisor/ without-proc.ts
     - service.ts
     - plan/ observation/
     - drivers/

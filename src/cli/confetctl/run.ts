@@ -1,5 +1,5 @@
 import { type FlagSet, type GivenFlags, parseFlags, resolveSettings } from '../../lib/flags/index.js';
-import { messageOf } from '../../lib/index.js';
+import { ETCD_V2_UNAUTHORIZED, etcdMessage, messageOf } from '../../lib/index.js';
 import { printable } from '../../lib/text/index.js';
 import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../command-set.js';
 import { EXIT, exitCodeOf, failure, NoRendererError, onlyInEtcdctl } from '../exit-error.js';
@@ -8,7 +8,6 @@ import { API_2 } from './etcdctl-v2/registry.js';
 import { Invocation } from './invocation/command.js';
 import type { CliDeps } from './invocation/deps.js';
 import { GLOBAL_FLAGS, resolveEndpoints } from './invocation/globals.js';
-import { withLoginAdvice } from './invocation/login-advice.js';
 import { API_3, COMMANDS, DAEMON_COMMANDS } from './registry.js';
 
 /** Environment variables that etcdctl or a command reads and that don't correspond to a global flag. */
@@ -45,6 +44,31 @@ function withPrintableMessages(deps: CliDeps): CliDeps {
     ...deps,
     stdout: (output) => deps.stdout(typeof output === 'string' ? printable(output) : output),
     stderr: (text) => deps.stderr(printable(text)),
+  };
+}
+
+/** The text by which each of etcd's APIs asks for a login, and how to give one to the commands of that API. */
+const LOGIN_ADVICE = [
+  [
+    etcdMessage('userEmpty'),
+    'The store requires a login: pass --user NAME, or set ETCDCTL_USER=NAME:PASSWORD.',
+  ],
+  [
+    ETCD_V2_UNAUTHORIZED,
+    'The store requires a user who may do this: with API 2, pass --username NAME, or set ETCDCTL_USERNAME=NAME:PASSWORD.',
+  ],
+] as const;
+
+/**
+ * Adds a line that says how to log in, after the first message that quotes etcd's demand for a login. The stream is
+ * wrapped because that text arrives in many ways: as an error, in a warning, for each endpoint, or as the end of a watch.
+ */
+function withLoginAdvice(stderr: CliDeps['stderr']): CliDeps['stderr'] {
+  let hasAdvised = false;
+  return (text) => {
+    const advice = hasAdvised ? undefined : LOGIN_ADVICE.find(([demand]) => text.includes(demand))?.[1];
+    hasAdvised ||= advice !== undefined;
+    return stderr(advice === undefined ? text : `${text}${advice}\n`);
   };
 }
 

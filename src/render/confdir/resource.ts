@@ -1,10 +1,9 @@
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { hasPlaceholder, namesSrc, unsupportedAction } from '../../lib/subprocess/index.js';
 import { type Environment, expandVariables } from './environment.js';
-import { readForEach, watchedSubtrees } from './for-each.js';
+import { commonSubtree, readForEach, watchedSubtrees } from './for-each.js';
 import { withService } from './instances.js';
-import { readKeepExpired } from './keep-expired.js';
-import { type KeysContext, readSubtrees } from './keys.js';
+import { joinKey, type KeysContext, quotedDirectoryOf, readSubtrees } from './keys.js';
 import { FRAGMENT_ROLE, MAIN_ROLE, type Recipe } from './recipes/types.js';
 import { type ReloadConfig, type ReloadContext, readCommandTimeout, readReloadConfig } from './reloading.js';
 import { readDelimiters } from './template-spec.js';
@@ -134,6 +133,39 @@ function readMinEntries(fields: Fields, prunes: boolean): Pick<Resource, 'minEnt
   const minEntries = fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER);
   // With `prune`, an empty store would remove the files of all items. `ForEach.mayBeEmptied` is the exception.
   return minEntries === 0 ? { minEntries, mayBeEmpty: true } : { minEntries: minEntries ?? (prunes ? 1 : 0) };
+}
+
+/** Reads `keep_expired`, whose entries are written like those of `keys`. An entry that can have no effect is an error. */
+function readKeepExpired(
+  fields: Fields,
+  { prefix, subtrees }: Pick<Resource, 'prefix' | 'subtrees'>,
+  env: Environment,
+): readonly string[] {
+  const setting = 'keep_expired';
+  const reject = (problem: string) => fields.error(setting, `${setting} ${problem}`) ?? [];
+  return (fields.strings(setting, '["/services/web"]') ?? []).flatMap((written) => {
+    const entry = expandVariables(fields, setting, written, env)?.replace(/\/\*$/, '');
+    if (entry === undefined) return [];
+    if (/[*?]/.test(entry))
+      return reject(
+        `takes directories, not the pattern ${JSON.stringify(written)}: write ${quotedDirectoryOf(entry)}`,
+      );
+    const directory = joinKey(prefix, entry);
+    const common = commonSubtree(directory);
+    if (common !== directory && !fields.has('for_each'))
+      return reject('has a placeholder, but there is no for_each to fill it in');
+    if (!subtrees.some((subtree) => overlaps(commonSubtree(subtree), common)))
+      return reject(
+        `names ${directory || '/'}, which the template can't read: correct it, or add it to keys`,
+      );
+    return directory;
+  });
+}
+
+/** A subtree that ends in `//` selects all keys that begin with the text before that. */
+function overlaps(subtree: string, directory: string): boolean {
+  const start = subtree.endsWith('//') ? subtree.slice(0, -2) : `${subtree}/`;
+  return start.startsWith(`${directory}/`) || `${directory}/`.startsWith(start);
 }
 
 function readRole(fields: Fields, recipe: Recipe | undefined, isInGroup: boolean): string | undefined {

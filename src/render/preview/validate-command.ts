@@ -2,9 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join } from 'node:path';
-import { ConfetdError, type ErrorPosition, messageOf } from '../../lib/index.js';
+import { ConfetdError, type ErrorPosition, groupsOf, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/log/index.js';
-import { goQuote, plural, truncatedList } from '../../lib/text/index.js';
+import { commandText } from '../../lib/subprocess/index.js';
+import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/index.js';
 import { type Finding, isFailure } from '../../success/index.js';
 import { cleanKey, combinedSubtrees, denialOf, type Snapshot, type Source } from '../backends/index.js';
 import {
@@ -13,24 +14,26 @@ import {
   type LoadOptions,
   load,
   type Problem,
+  Recipes,
   type Resource,
   requireDefinitions,
 } from '../confdir/index.js';
-import { discard } from '../desired/index.js';
+import { discard, itemKeyOf } from '../desired/index.js';
 import type { RenderFiles } from '../disk/index.js';
 import { describeReason } from '../model/index.js';
 import type { Verdict } from './checks.js';
 import { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.js';
-import { abridgeItems, type ItemProblem, namingItem } from './item-problems.js';
 import { locateReason } from './locate-error.js';
 import { printDocument } from './output.js';
 import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.js';
 import { namesOutside, unreadNames } from './proposal.js';
-import { checkUnitReload } from './unit-reloads.js';
 import { validateTemplates } from './validation.js';
 
 /** Maximum number of keys that the warning about unread ones names. */
 const MAX_UNREAD_NAMES = 20;
+/** Of the items with equal problems, so many get a line each, and so many more are named. */
+const MAX_ITEM_LINES = 3;
+const MAX_NAMED_ITEMS = 10;
 
 export interface ValidationRequest {
   readonly deps: PreviewOptions['deps'];
@@ -142,6 +145,19 @@ async function checkDestDirectory(
   }
   const message = `the directory ${directory} of dest ${dest} doesn't exist: make it, or write create_dest_dirs = true`;
   return [{ severity: 'error', ...position, message }];
+}
+
+const UNIT_RELOAD =
+  /^(?:\S*\/)?systemctl +(?:reload|(?:try-)?reload-or-restart) +(\w[\w@.:-]*?)(?:\.service)?$/;
+
+/** Suggests `service` in place of a `reload_cmd` that only reloads a systemd unit. */
+function checkUnitReload({ reloadCmd, service, position }: Resource): readonly Problem[] {
+  if (reloadCmd === undefined || service !== undefined) return [];
+  const [, unit] = UNIT_RELOAD.exec(commandText(reloadCmd).trim()) ?? [];
+  if (unit === undefined) return [];
+  const name = new Recipes().names.includes(unit) ? unit : `${unit}.service`;
+  const message = `systemctl can succeed without reloading a unit that is starting, which then keeps the old file: replace reload_cmd with service = "${name}"`;
+  return [{ severity: 'warning', ...position, message }];
 }
 
 /** The entry for a resource whose template was checked but not rendered. */
@@ -356,4 +372,36 @@ export function printValidationResult(
   lines.push(`${plural(files.length, 'file')} from ${plural(templates.length, 'template')}: ${counts}`);
   writeStdout(`${lines.join('\n')}\n`);
   return ok;
+}
+
+/** All items of a `for_each` share one template, so the position of a problem doesn't identify its item. */
+interface ItemProblem extends Problem {
+  /** `fingerprint` is equal for problems that differ only in their item. */
+  readonly item?: { readonly key: string; readonly fingerprint: string };
+}
+
+/** Adds the key and the destination of an item to its problem. The problem of any other file stays as it is. */
+function namingItem(problem: Problem, resource: Resource): ItemProblem {
+  const key = itemKeyOf(resource);
+  if (key === undefined) return problem;
+  const { dest } = resource;
+  const { message } = problem;
+  const general = withoutVolatile(message).replaceAll(dest, '').replaceAll(key, '');
+  return {
+    ...problem,
+    message: `item ${goQuote(key)}, ${message.startsWith(dest) ? message : `${dest}: ${message}`}`,
+    item: { key, fingerprint: JSON.stringify({ ...problem, message: general }) },
+  };
+}
+
+/** Keeps the first few of equal problems, and replaces the others with one that counts them. */
+export function abridgeItems(problems: readonly ItemProblem[]): readonly Problem[] {
+  const groups = groupsOf(problems, (problem) => problem.item?.fingerprint ?? problem);
+  return groups.flatMap((group) => {
+    const next = group[MAX_ITEM_LINES];
+    if (next === undefined) return group;
+    const keys = group.slice(MAX_ITEM_LINES).map(({ item }) => goQuote(item?.key ?? ''));
+    const message = `the same for ${plural(keys.length, 'more item')}: ${truncatedList(keys, MAX_NAMED_ITEMS)} (--output json lists all)`;
+    return [...group.slice(0, MAX_ITEM_LINES), { ...next, message }];
+  });
 }

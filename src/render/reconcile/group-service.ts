@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../lib/index.js';
+import type { Resource } from '../confdir/index.js';
 import { type ManagedFile, type Pauses, reloaderOf } from '../desired/index.js';
 import { afterObservation, hasMissedFile, isReloadDue, type Policy } from '../model/index.js';
-import { type Health, loadingOf, type Probe } from '../service/index.js';
+import { type Health, loadingOf, type Probe, probeKey } from '../service/index.js';
 import type { Change } from './change.js';
 import type { Activator, Reloader } from './commands/activator.js';
 import { type GroupFiles, groupKeyOf } from './group-files.js';
-import { selectProbes } from './rules/select-probes.js';
 
 export interface GroupServiceDeps {
   readonly activator: Pick<Activator, 'reloaderOf'>;
@@ -183,4 +183,23 @@ export class GroupService {
       this.#deps.pauses.reason(dest) === undefined
     );
   }
+}
+
+interface ProbedFile {
+  readonly resource: Resource;
+  readonly isRemoved: boolean;
+}
+
+/**
+ * The probes that judge a change. A file with a probe is judged by that one alone, so that a site that is down doesn't hold
+ * up the others. Any other file, such as the main one, may break every site. It gets the service's own probe, and those
+ * of the `others` of its reload group. So does a removed file, whose own site is gone.
+ */
+function selectProbes(files: readonly ProbedFile[], others: () => readonly Probe[]): readonly Probe[] {
+  const shared = files.find(({ resource, isRemoved }) => isRemoved || resource.probe === undefined);
+  const probes = [
+    ...files.map(({ resource, isRemoved }) => (isRemoved ? undefined : resource.probe)),
+    ...(shared === undefined ? [] : [shared.resource.service?.probe, ...others()]),
+  ].filter((probe) => probe !== undefined);
+  return [...new Map(probes.map((probe) => [probeKey(probe), probe])).values()];
 }

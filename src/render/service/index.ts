@@ -10,7 +10,7 @@
  * its result. The parts, from the top (src/layers.yaml says which may import which):
  *
  * - `services.ts` for recipes, and `command.ts` for a `reload_cmd`: the services, with their locks and their state
- * - `activation/`: the steps of a change; `supervisor/`: the command of `[exec]`; `without-proc/`: reloads without /proc
+ * - `activation/`: the steps of a change; `supervisor/`: the command of `[exec]`; `without-proc.ts`: reloads without /proc
  * - `service.ts`: what the reconciler can ask of a service
  * - `plan/`: chooses an update, a reload, a restart or a start; `observation/`: what is known between two changes
  * - `drivers/`: what confetd knows about nginx, about HAProxy, and about other services from their recipes

@@ -7,12 +7,14 @@ import { printableLine } from '../../../lib/text/index.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { ask, type KnownFleet, NO_ANSWER_TEXT } from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
+import { storeConnection, suggest } from '../invocation/suggestions.js';
 import { hostsByMessage } from '../wait/host-lines.js';
 import { describeAnswer, type HostResult } from '../wait/report.js';
-import { downBackendWarner } from './down-backends.js';
 
 /** Where there is no terminal, lines are printed at most this often. */
 const LINE_INTERVAL_MS = 2_000;
+/** With more keys than this, the advice for a rollback names their directories. */
+const MAX_NAMED_KEYS = 20;
 
 export interface HostDrain extends HostResult {
   readonly state: FleetAnswer<'drain'>['state'] | 'stopped' | 'offline';
@@ -70,6 +72,50 @@ export async function requestDrain(
   });
   warnOfDownBackends(replies);
   return replies;
+}
+
+/** Returns a function that warns, once for each host, if a drain has left a backend without a server that is up. */
+function downBackendWarner(
+  invocation: Invocation,
+  request: FleetRequest<'drain'>,
+): (replies: Replies<'drain'>) => void {
+  const warned = new Set<string>();
+  return ({ answered, pending }) => {
+    for (const [name, { downBackends }] of [
+      ...pending,
+      ...answered.map((one) => [one.name, one.answer] as const),
+    ]) {
+      if (downBackends === undefined || warned.has(name)) continue;
+      const lines = [
+        `warning: ${name}: no server is up in ${downBackends}, so its requests fail`,
+        ...(warned.size === 0 ? rollbackAdvice(invocation, request) : []),
+      ];
+      warned.add(name);
+      void invocation.deps.stderr(`${lines.map(printableLine).join('\n')}\n`);
+    }
+  };
+}
+
+/** Empty if the command has written nothing, or stops the server whatever happens. */
+function rollbackAdvice(
+  invocation: Invocation,
+  { change, revision = 0, stopsAnyway }: FleetRequest<'drain'>,
+): readonly string[] {
+  if (change === undefined || change.since > revision || stopsAnyway) return [];
+  const { keys, since } = change;
+  const paths =
+    keys.length <= MAX_NAMED_KEYS ? keys : [...new Set(keys.map((key) => key.replace(/(?<=.)\/[^/]*$/, '')))];
+  const operands = paths.length === 0 ? ['PREFIX'] : paths;
+  const separator = operands.some((path) => path.startsWith('-')) ? ['--'] : [];
+  const command = suggest(
+    storeConnection(invocation),
+    'rollback',
+    `--revision=${since - 1}`,
+    '--wait',
+    ...separator,
+    ...operands,
+  );
+  return [`To undo the change, run: ${command}`];
 }
 
 /** The result of each host that counts, by name. */

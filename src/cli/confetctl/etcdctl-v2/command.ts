@@ -1,7 +1,9 @@
 import { messageOf } from '../../../lib/index.js';
 import { retryFor } from '../../../lib/io/index.js';
+import type { GoJson } from '../../../lib/text/index.js';
 import { type Command as CommandFor, commandsFor } from '../../command-set.js';
 import { failure } from '../../exit-error.js';
+import { jsonLine } from '../../output/json-line.js';
 import { srvEndpoints } from '../../srv-discovery.js';
 import type { CliDeps } from '../invocation/deps.js';
 import { loadTlsOptions } from '../invocation/globals.js';
@@ -10,9 +12,8 @@ import { promptPassword } from '../invocation/password.js';
 import { V2Client } from './client.js';
 import { badArguments, EXIT, RequestError } from './errors.js';
 import type { Globals } from './globals.js';
-import type { KeysResponse } from './keys-api.js';
+import type { KeyNode, KeysResponse } from './keys-api.js';
 import { listMembers } from './members-api.js';
-import { formatResponse } from './output.js';
 
 /** One run of one command. */
 export class Invocation {
@@ -97,4 +98,42 @@ export const command = commandsFor<Invocation>();
 export function keyArgument({ args: [key] }: Invocation): string {
   if (key === undefined) throw badArguments('key required');
   return key;
+}
+
+/** Formats a response as etcdctl does with --output. */
+function formatResponse(response: KeysResponse, format: Globals['output']): string {
+  const { action, node, prevNode, index } = response;
+  if (format === 'json') {
+    return jsonLine({
+      action,
+      node: nodeJson(node),
+      prevNode: prevNode === undefined ? null : nodeJson(prevNode),
+    });
+  }
+  const previous = `PrevNode.Value: ${prevNode?.value ?? ''}\n`;
+  const value = `${node.value ?? ''}\n`;
+  if (format === 'simple') return action === 'delete' ? previous : value;
+  return [
+    `Key: ${node.key ?? ''}\n`,
+    `Created-Index: ${node.createdIndex ?? 0}\n`,
+    `Modified-Index: ${node.modifiedIndex ?? 0}\n`,
+    prevNode === undefined ? '' : previous,
+    `TTL: ${node.ttl ?? 0}\n`,
+    `Index: ${index}\n`,
+    action === 'delete' ? '' : `\n${value}`,
+  ].join('');
+}
+
+/** Unlike the server, etcdctl writes fields that are empty. */
+function nodeJson(node: KeyNode): GoJson {
+  return {
+    key: node.key ?? '',
+    dir: node.dir || undefined,
+    value: node.value ?? '',
+    nodes: node.nodes?.map(nodeJson) ?? null,
+    createdIndex: node.createdIndex ?? 0,
+    modifiedIndex: node.modifiedIndex ?? 0,
+    expiration: node.expiration,
+    ttl: node.ttl || undefined,
+  };
 }

@@ -6,6 +6,7 @@ import {
   clientApi,
   type FleetRequest,
   GRACE_MS,
+  type Host,
   hasPermissions,
   hostMatcher,
   isHostOf,
@@ -28,18 +29,19 @@ import {
 } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.js';
-import { AlarmType } from '../../../proto/generated/etcd_rpc.js';
+import { AlarmType, type Member } from '../../../proto/generated/etcd_rpc.js';
+import type { RenderHostResponse } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { badArguments, type Invocation } from '../invocation/command.js';
 import { storeConnection, suggest } from '../invocation/suggestions.js';
 import { endpointHost, hostAt } from './endpoint.js';
 import type { HostFlags } from './flags.js';
-import { askAbsentMembers } from './members.js';
 import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.js';
 
 const MAX_NAMED_HOSTS = 10;
 const POLL_MS = 500;
+const MEMBER_TIMEOUT_MS = 1_000;
 
 /** The fleet before a request. */
 export interface KnownFleet
@@ -97,6 +99,45 @@ export async function prepareRequest(
     starting: running,
     removed: removedMembers(hosts, members),
   };
+}
+
+interface AbsentMembers {
+  /** The members that run and render files. */
+  readonly rendering: readonly RenderHostResponse[];
+  /** The names of the members that run without a renderer. */
+  readonly others: readonly string[];
+}
+
+/**
+ * Asks the members that no report shows as running or offline, because the records of a member that has just started
+ * are missing, or say that it has stopped. A member that can't be reached is in neither list.
+ */
+async function askAbsentMembers(
+  invocation: Invocation,
+  members: readonly Member[],
+  hosts: readonly Host[],
+): Promise<AbsentMembers> {
+  const rendering: RenderHostResponse[] = [];
+  const others: string[] = [];
+  const ask = async ({ ID, name, clientURLs }: Member): Promise<void> => {
+    const client = await invocation.createClient(clientURLs, MEMBER_TIMEOUT_MS);
+    try {
+      // A URL such as localhost:2379 may lead to another member.
+      if ((await client.memberList(false)).header?.memberId !== ID) return;
+      const host = await hostAt(client);
+      if (host === undefined) others.push(name);
+      else rendering.push(host);
+    } finally {
+      client.close();
+    }
+  };
+  const present = hosts.filter(
+    ({ presence, summary }) => presence === 'running' || summary?.stopped === false,
+  );
+  await Promise.allSettled(
+    members.filter((member) => !present.some((host) => isHostOf(member, host))).map(ask),
+  );
+  return { rendering, others };
 }
 
 /** Like {@link prepareRequest}, but also fails for a glob that selects no host, once a new host has had time to report. */

@@ -1,12 +1,12 @@
+import { existsSync, readdirSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { listPackageFiles, messageOf, readPackageFile, systemCode } from '../../../lib/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
 import { findTomlFiles, readConfigFile } from '../directory.js';
 import { type ConfdFile, fileProblem, NO_DEFINITIONS, type Problem } from '../types.js';
-import { type FindVersions, findVersionsOnDisk, withInstalledVersions } from './installed-versions.js';
 import { type ParsedRecipe, readRecipe } from './read-recipe.js';
-import type { Recipe, RecipeOrError } from './types.js';
+import type { Recipe, RecipeOrError, Setting } from './types.js';
 
 /** The directory of the recipes that ship with confetd, relative to the package. */
 const SHIPPED_DIRECTORY = 'src/assets/recipes';
@@ -66,6 +66,40 @@ export class Recipes {
     if ('error' in recipe) return recipe;
     const unit = { help: '', ...recipe.settings.get('unit'), fallback: name };
     return { ...recipe, name, settings: new Map([...recipe.settings, ['unit', unit]]) };
+  }
+}
+
+/** Returns the installed versions, highest first, for an absolute path with one `*` in place of the version. */
+type FindVersions = (pattern: string) => readonly string[];
+
+const VERSION = /^\d+(?:\.\d+)*$/;
+
+/** Makes the highest installed version the default of each setting with `find`. */
+function withInstalledVersions(recipe: Recipe, findVersions: FindVersions): Recipe {
+  const settings = [...recipe.settings].map(([name, setting]): [string, Setting] => {
+    const installed = setting.find === undefined ? [] : findVersions(setting.find);
+    return [name, installed.length === 0 ? setting : { ...setting, fallback: installed[0], installed }];
+  });
+  return { ...recipe, settings: new Map(settings) };
+}
+
+export const findVersionsOnDisk: FindVersions = (pattern) => {
+  const [before = '', after = ''] = pattern.split('*');
+  const [suffix = ''] = after.split('/');
+  const prefix = basename(`${before}*`).slice(0, -1);
+  return namesIn(dirname(`${before}*`))
+    .filter((name) => name.startsWith(prefix) && name.endsWith(suffix))
+    .map((name) => name.slice(prefix.length, name.length - suffix.length))
+    .filter((version) => VERSION.test(version) && existsSync(before + version + after))
+    .sort((a, b) => b.localeCompare(a, 'en', { numeric: true }));
+};
+
+function namesIn(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory);
+  } catch {
+    // The program isn't installed.
+    return [];
   }
 }
 

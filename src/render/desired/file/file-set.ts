@@ -1,3 +1,4 @@
+import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
 import { ConfetdError } from '../../../lib/index.js';
 import { filesNamed, truncatedList } from '../../../lib/text/index.js';
 import type { ResourceCounters } from '../../../proto/index.js';
@@ -5,12 +6,12 @@ import type { Resource } from '../../confdir/index.js';
 import type { Warning } from '../../model/index.js';
 import type { KeysChanged } from '../keys/changes.js';
 import { KeyIndex } from '../keys/key-index.js';
-import { ItemCounters } from './item-counters.js';
 import type { ManagedFile } from './managed-file.js';
-import { PendingRevisions } from './pending-revisions.js';
 
 /** Maximum number of files listed in an error. */
 const MAX_NAMED = 20;
+/** Entries per node of the tree of pending revisions. */
+const NODE_SIZE = 32;
 
 /** All managed files, indexed so that the cost of a change depends only on the files that it affects. */
 export class FileSet {
@@ -154,6 +155,81 @@ export class FileSet {
   #compare(a: ManagedFile, b: ManagedFile): number {
     return (this.#order.get(a) ?? 0) - (this.#order.get(b) ?? 0);
   }
+}
+
+/** The first revision that each file has yet to apply, and the oldest of all of them. */
+export class PendingRevisions<File> {
+  readonly #byFile = new Map<File, number>();
+  /** The number of files for each revision, in order. */
+  readonly #counts = bulkLoad<number, number>([], [], NODE_SIZE, (a, b) => a - b);
+
+  /** Infinity if no revision is pending. */
+  get oldest(): number {
+    return this.#counts.minKey() ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** `revision` is Infinity if none is pending for the file. */
+  set(file: File, revision: number): void {
+    this.delete(file);
+    if (revision === Number.POSITIVE_INFINITY) return;
+    this.#byFile.set(file, revision);
+    this.#counts.set(revision, (this.#counts.get(revision) ?? 0) + 1);
+  }
+
+  delete(file: File): void {
+    const revision = this.#byFile.get(file);
+    if (revision === undefined) return;
+    this.#byFile.delete(file);
+    const others = (this.#counts.get(revision) ?? 0) - 1;
+    if (others > 0) this.#counts.set(revision, others);
+    else this.#counts.delete(revision);
+  }
+}
+
+type Sums = Omit<ResourceCounters, 'name' | 'dest'>;
+
+const ZERO: Sums = {
+  renders: 0,
+  renderMs: 0,
+  failures: 0,
+  swaps: 0,
+  drifts: 0,
+  reloads: 0,
+  failedReloads: 0,
+};
+
+/** Sums the counters of the files of each `for_each`. Removed files stay included, because Prometheus takes a decrease for a restart. */
+class ItemCounters {
+  /** By the name of the resource. */
+  readonly #ofRemoved = new Map<string, Sums>();
+
+  onRemoved(file: ManagedFile): void {
+    const name = file.resource.item?.of;
+    if (name !== undefined)
+      this.#ofRemoved.set(name, addCounters(this.#ofRemoved.get(name) ?? { ...ZERO }, file));
+  }
+
+  of(resources: readonly Resource[], files: Iterable<ManagedFile>): readonly ResourceCounters[] {
+    const sums = new Map<string, ResourceCounters>();
+    for (const { name, dest, forEach } of resources)
+      if (forEach !== undefined) sums.set(name, { name, dest, ...(this.#ofRemoved.get(name) ?? ZERO) });
+    for (const file of files) {
+      const sum = sums.get(file.resource.item?.of ?? '');
+      if (sum !== undefined) addCounters(sum, file);
+    }
+    return [...sums.values()];
+  }
+}
+
+function addCounters(sums: Sums, { history: { totals }, drift }: ManagedFile): Sums {
+  sums.renders += totals.renders;
+  sums.renderMs += totals.renderMs;
+  sums.failures += totals.failures;
+  sums.swaps += totals.swaps;
+  sums.drifts += drift.count;
+  sums.reloads += totals.reloads;
+  sums.failedReloads += totals.failedReloads;
+  return sums;
 }
 
 export function isKeyWarning({ code }: Warning): boolean {

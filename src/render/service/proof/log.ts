@@ -1,14 +1,45 @@
+import { withoutVolatile } from '../../../lib/text/index.js';
 import { readJournal } from '../os/log-tail.js';
 import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { findMatches } from '../recipe/regex-search.js';
 import type { Proof, ServiceSpec } from '../types.js';
-import { EarlierErrors, findEntries, type LogEntry } from './earlier-errors.js';
 import type { PollResult, ProofStrategy } from './strategy.js';
 
 const MAX_JOURNAL_LINES = 1_000;
 const RECENT_BYTES = 1 << 20;
 /** How far back the last load is looked for in a log file, and in its rotated predecessor. */
 const HISTORY_BYTES = 16 << 20;
+
+/** A line of a log that one of the patterns of a proof matches. */
+interface LogEntry {
+  readonly type: 'loaded' | 'error';
+  readonly text: string;
+}
+
+/**
+ * The errors that a service logged when it loaded its files earlier. A log doesn't show where one load ends and the next
+ * begins: some services log them before the line that says that they have loaded the files, and others after it. But
+ * the same error is always on the same side of that line, so it is looked for only there.
+ */
+class EarlierErrors {
+  /** The errors before the first `loaded` line, between each two, and after the last. */
+  readonly #sections: Set<string>[] = [new Set()];
+
+  constructor(entries: readonly LogEntry[]) {
+    for (const { type, text } of entries) {
+      if (type === 'loaded') this.#sections.push(new Set());
+      else this.#sections.at(-1)?.add(withoutVolatile(text));
+    }
+  }
+
+  /** Whether the service logged an error at its last load, or at all loads that the log shows. */
+  has(error: string, side: 'before' | 'after', at: 'last' | 'all'): boolean {
+    const loads = side === 'before' ? this.#sections.slice(0, -1) : this.#sections.slice(1);
+    const examined = at === 'last' ? loads.slice(-1) : loads;
+    const text = withoutVolatile(error);
+    return examined.length > 0 && examined.every((errors) => errors.has(text));
+  }
+}
 
 /** The errors of earlier loads in each log of a service. One of them may have errors that the other never gets. */
 type ErrorsByLog = Readonly<Record<'file' | 'journal', EarlierErrors>>;
@@ -120,6 +151,17 @@ function report(state: 'active' | 'rejected', line: string): PollResult {
 
 function showsLoad(entries: readonly LogEntry[]): boolean {
   return entries.some(({ type }) => type === 'loaded');
+}
+
+/** The entries of a log, in its order. */
+function findEntries(log: string, { loaded, refused }: Proof & { type: 'log' }): readonly LogEntry[] {
+  const find = (type: LogEntry['type'], pattern: string | undefined) =>
+    (pattern === undefined ? [] : findMatches(log, pattern)).map((match) => ({
+      type,
+      text: match[1] ?? match[0],
+      index: match.index,
+    }));
+  return [...find('error', refused), ...find('loaded', loaded)].sort((a, b) => a.index - b.index);
 }
 
 async function readEntries(

@@ -1,5 +1,4 @@
 import type { TemplateFunction } from '../function.js';
-import { addressFunctions } from './addresses.js';
 import { collectionFunctions } from './collections.js';
 import { acceptingParsed } from './conversions.js';
 import { encodingFunctions } from './encoding.js';
@@ -8,7 +7,7 @@ import { checkingPath } from './key-arguments.js';
 import { treeFunctions } from './key-trees.js';
 import { listFunctions } from './lists.js';
 import { logicFunctions } from './logic.js';
-import { networkFunctions } from './network.js';
+import { addressFunctions, networkFunctions } from './network.js';
 import { numberFunctions } from './numbers.js';
 import { pathFunctions } from './paths.js';
 import { printFunctions } from './print.js';

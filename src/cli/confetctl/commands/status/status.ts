@@ -9,6 +9,7 @@ import { LOCAL_FLAG } from '../../hosts/scope.js';
 import { command } from '../../invocation/command.js';
 import { formatFields, formatTable, responseJson } from './files/status.js';
 import { statusText } from './files/status-text.js';
+import { driftText, hostsFields, hostsJson, hostsTable, hostsText } from './hosts/output.js';
 import { hidesSomething, type Overview, showOverview } from './hosts/overview.js';
 import {
   findProblems,
@@ -19,8 +20,6 @@ import {
   shownBy,
 } from './hosts/problems.js';
 import { isOnDaemon, select } from './hosts/selection.js';
-import { hostsJson } from './hosts/status-json.js';
-import { driftText, hostsFields, hostsTable, hostsText } from './hosts/status-text.js';
 
 const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
 

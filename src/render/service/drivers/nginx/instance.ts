@@ -8,7 +8,6 @@ import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js'
 import { runsProgram } from '../../process/search.js';
 import { ifAlive } from '../../process/tree.js';
 import type { ServiceSpec } from '../../types.js';
-import { type Build, parseBuild } from './build.js';
 import { readTopLevel } from './configuration.js';
 import { type FileCache, Snapshot } from './files.js';
 import { isMasterTitle } from './processes.js';
@@ -35,6 +34,16 @@ export interface Invocation {
   readonly defaultPidFile: string | undefined;
   /** The default of `error_log`: the value of `-e`, or the one that is compiled in. */
   readonly defaultLog: string | undefined;
+}
+
+/** The paths that are compiled into an nginx. Relative ones refer to the prefix, which `-p` replaces. */
+interface Build {
+  /** Undefined if it is the working directory. */
+  readonly prefix: string | undefined;
+  readonly config: string;
+  readonly pidFile: string;
+  /** May be `stderr`. */
+  readonly log: string;
 }
 
 /** Finds the PID file, the log and the workers' account of one nginx. Methods reject if the host can't be examined. */
@@ -336,5 +345,22 @@ function parseOptions(commandLine: string, directory: string, build: Build | und
     globals: runToCompletion(parseFile(option('-g') ?? '')).directives,
     defaultPidFile: build?.pidFile,
     defaultLog: option('-e') ?? build?.log,
+  };
+}
+
+/** Reads the output of `nginx -V`. An option that it lacks has the default of the `configure` script. */
+function parseBuild(output: string): Build | undefined {
+  const [, line] = /^configure arguments:(.*)$/m.exec(output) ?? [];
+  if (line === undefined) return undefined;
+  const words = (line.match(/(?:'[^']*'|\S)+/g) ?? []).map((word) => word.replaceAll("'", ''));
+  const option = (name: string): string | undefined =>
+    words.findLast((word) => word.startsWith(`${name}=`))?.slice(name.length + 1);
+  const program = /^Angie version/m.test(output) ? 'angie' : 'nginx';
+  const prefix = option('--prefix') ?? `/usr/local/${program}`;
+  return {
+    prefix: prefix.startsWith('/') ? prefix : undefined,
+    config: option('--conf-path') || `conf/${program}.conf`,
+    pidFile: option('--pid-path') || `logs/${program}.pid`,
+    log: option('--error-log-path') || 'logs/error.log',
   };
 }

@@ -1,9 +1,9 @@
 import { access } from 'node:fs/promises';
 import type { Clock, SendHttp } from '../../../../lib/io/index.js';
+import { findAccount, findGroup, findUser } from '../../../../lib/linux/index.js';
 import { importHttp } from '../../../../lib/net/index.js';
 import { commandRunner } from '../../../../lib/subprocess/index.js';
-import type { OperatingSystem } from '../operating-system.js';
-import { linuxAccounts } from './accounts.js';
+import type { OperatingSystem, OsAccounts } from '../operating-system.js';
 import { linuxFiles } from './files.js';
 import { launcher } from './launch.js';
 import { linuxProcesses } from './processes.js';
@@ -27,6 +27,20 @@ export function linuxOs(clock: Clock): OperatingSystem {
       ),
   };
 }
+
+/** Accounts as the host's name service knows them. */
+const linuxAccounts: OsAccounts = {
+  ownUid: process.geteuid?.() ?? -1,
+
+  async user(name) {
+    const uid = /^\d+$/.test(name) ? Number(name) : await findUser(name);
+    if (uid === undefined || process.platform !== 'linux') return undefined;
+    const account = await findAccount(uid);
+    return account && { ...account, uid };
+  },
+
+  group: async (name) => (/^\d+$/.test(name) ? Number(name) : findGroup(name)),
+};
 
 /** Loaded by the first request, because Node's modules for HTTP and TLS take more than a megabyte in each thread. */
 function probeClient(): SendHttp {

@@ -1,11 +1,11 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { availableParallelism, constants, uptime } from 'node:os';
+import { availableParallelism, constants, totalmem, uptime } from 'node:os';
+import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { isTrusted } from '../../../../lib/fs/index.js';
 import { systemCode } from '../../../../lib/index.js';
 import { isShortage } from '../errors.js';
 import type { Processes, ProcessInfo } from '../operating-system.js';
-import { memoryLimit } from './memory.js';
 import { parseCommandLine, readProcessStart } from './process-start.js';
 
 // This file reads /proc synchronously: that takes a tenth of the processor time, and never waits for a disk.
@@ -253,6 +253,33 @@ function find(pid: number): ProcessInfo | undefined {
     program: stat.slice(stat.indexOf('(') + 1, nameEnd),
     started: Number(fields[19]),
   };
+}
+
+/**
+ * Returns the bytes of memory available to a process: the host's RAM, or the lowest limit of its control group and that
+ * group's ancestors. `cgroups` is the text of /proc/PID/cgroup.
+ */
+export function memoryLimit(cgroups: string, mountPoint = '/sys/fs/cgroup'): number {
+  const [, v1Group] = /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(\/.*)$/m.exec(cgroups) ?? [];
+  const [, v2Group = '/'] = /^0::(\/.*)$/m.exec(cgroups) ?? [];
+  const [root, file] =
+    v1Group === undefined
+      ? [mountPoint, 'memory.max']
+      : [join(mountPoint, 'memory'), 'memory.limit_in_bytes'];
+  let limit = totalmem();
+  for (let group = join('/', v1Group ?? v2Group); ; group = dirname(group)) {
+    limit = Math.min(limit, readLimit(join(root, group, file)));
+    if (group === '/') return limit;
+  }
+}
+
+/** A group without a limit has `max` in its file, or no file. */
+function readLimit(path: string): number {
+  try {
+    return Number(readFileSync(path, 'utf8')) || Number.POSITIVE_INFINITY;
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
 }
 
 /** Maps the items and drops undefined results, yielding to the event loop after each batch. */

@@ -1,11 +1,11 @@
-import type { ParamType, ResultType, TemplateFunction } from '../../function.js';
+import { FunctionError, type ParamType, type ResultType, type TemplateFunction } from '../../function.js';
 import { functions } from '../../functions/registry.js';
-import { isList, typedList, type Value } from '../../values.js';
-import { arithmeticBuiltins } from './builtins/arithmetic.js';
+import { phrase } from '../../phrase.js';
+import { isList, normalizeInt, typedList, type Value } from '../../values.js';
 import { collectionBuiltins } from './builtins/collections.js';
 import { compareBuiltins } from './builtins/compare.js';
 import { textBuiltins } from './builtins/text.js';
-import type { GoFunction, GoType } from './signature.js';
+import { type GoFunction, type GoType, goFunction } from './signature.js';
 
 const GO_PARAM_TYPES: Readonly<Record<ParamType, GoType>> = {
   string: 'string',
@@ -74,6 +74,34 @@ function clampToSafeInteger(fn: TemplateFunction, index: number, value: Value): 
   if (typeof value !== 'bigint' || fn.param(index) !== 'int') return value;
   return value < 0 ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
 }
+
+/** Each operation has a fast version for safe integers and an exact version for the rest of the 64-bit range. */
+const OPERATIONS: readonly [
+  name: string,
+  fast: (a: number, b: number) => number,
+  exact: (a: bigint, b: bigint) => bigint,
+][] = [
+  ['add', (a, b) => a + b, (a, b) => a + b],
+  ['sub', (a, b) => a - b, (a, b) => a - b],
+  ['mul', (a, b) => a * b, (a, b) => a * b],
+  ['div', (a, b) => Math.trunc(a / b), (a, b) => a / b],
+  ['mod', (a, b) => a % b, (a, b) => a % b],
+];
+
+/** Like Go's int, results wrap around at 64 bits. */
+const arithmeticBuiltins = OPERATIONS.map(([name, fast, exact]) =>
+  goFunction(name, ['int', 'int'], (_, args) => {
+    const [a, b] = args as readonly [number | bigint, number | bigint];
+    if ((name === 'div' || name === 'mod') && (b === 0 || b === 0n))
+      throw new FunctionError(phrase`runtime error: integer divide by zero`);
+    if (typeof a === 'number' && typeof b === 'number') {
+      const result = fast(a, b);
+      // Adding 0 turns -0 into 0.
+      if (Number.isSafeInteger(result)) return result + 0;
+    }
+    return normalizeInt(BigInt.asIntN(64, exact(BigInt(a), BigInt(b))));
+  }),
+);
 
 /** Every function of Go templates: Go's own builtins, and those of the registry. */
 export const goFunctions: ReadonlyMap<string, GoFunction> = new Map(

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { StartInspector } from '../../../../../../src/render/service/check/inspector.js';
 import type { Driver } from '../../../../../../src/render/service/drivers/driver.js';
-import { nginxDriver } from '../../../../../../src/render/service/drivers/nginx/driver.js';
+import { nginxDriver, readNginxWarnings } from '../../../../../../src/render/service/drivers/nginx/driver.js';
 import type { ProcessInfo } from '../../../../../../src/render/service/os/operating-system.js';
 import { prove } from '../../../../../../src/render/service/proof/prove.js';
 import type { FileChange, ServiceSpec } from '../../../../../../src/render/service/types.js';
@@ -455,5 +455,37 @@ describe.each([
     const site = (listen: string): string => `server { listen ${listen}; ${inner} }`;
     const file = change(SITE, site(before), site(after));
     expect((await analyze([file], startMaster())).startupSettings(file, 'before', '').state).toBe(state);
+  });
+});
+
+describe("nginx's warnings", () => {
+  const conflict = 'conflicting server name "a" on 127.0.0.1:80, ignored';
+
+  test('are found in both formats, without other lines', () => {
+    const output = `2026/12/29 15:30:01 [warn] 31556#31556: ${conflict}
+nginx: [warn] the "user" directive makes sense only if the master process runs with super-user privileges, ignored in /n.conf:1
+nginx: the configuration file /n.conf syntax is ok
+nginx: [warn] duplicate MIME type "text/html" in /etc/n.conf:2`;
+    expect(readNginxWarnings(output)).toMatchObject([
+      { text: conflict, path: undefined },
+      { text: 'duplicate MIME type "text/html" in /etc/n.conf:2', path: '/etc/n.conf' },
+    ]);
+  });
+
+  test('are the same in another line and directory, but not in another file or for another port', () => {
+    const fingerprints = [
+      'x in /etc/n.conf:2',
+      'x in /tmp/copy/n.conf:7',
+      'x in /etc/other.conf:2',
+      conflict,
+      conflict.replace('80', '81'),
+    ].map((text) => readNginxWarnings(`nginx: [warn] ${text}`)[0]?.fingerprint);
+    expect(fingerprints.map((one) => fingerprints.indexOf(one))).toEqual([0, 0, 2, 3, 4]);
+  });
+
+  test('are only those of the master process at a reload', () => {
+    const log = `2026/12/29 15:30:01 [warn] 7#7: ${conflict}
+2026/12/29 15:30:01 [warn] 8#8: *5 an upstream response is buffered to a temporary file`;
+    expect(readNginxWarnings(log, 7)).toMatchObject([{ text: conflict }]);
   });
 });

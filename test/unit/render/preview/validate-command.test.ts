@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import { REASONS } from '../../../../src/render/model/reasons/table.js';
-import { abridgeItems } from '../../../../src/render/preview/item-problems.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
 import type { Sandbox } from '../../../../src/render/preview/sandbox/types.js';
-import { checkMockOutput } from '../../../../src/render/preview/validate-command.js';
+import { abridgeItems, checkMockOutput } from '../../../../src/render/preview/validate-command.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 /** Validates 300 sites, whose verify command finds an error in one of them. */

@@ -1,11 +1,14 @@
+// The hosts in the output of `status`, in each of its formats.
+
 import {
   describeTotals,
   HOST_STATES,
+  type HostDetails,
   occurrencesOf,
   type Variant,
   variantsOf,
 } from '../../../../../fleet/index.js';
-import { plural, printableLine } from '../../../../../lib/text/index.js';
+import { type GoJsonObject, plural, printableLine } from '../../../../../lib/text/index.js';
 import { stateText } from '../../../../../proto/index.js';
 import { fieldLine } from '../../../../output/fields.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.js';
@@ -13,8 +16,10 @@ import { listTable } from '../../../../output/table.js';
 import { goQuote } from '../../../../output/text.js';
 import { abbreviateList } from '../../../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../../../width.js';
+import { reportedReasonJson } from '../../../hosts/reports.js';
 import type { HostStatus } from './overview.js';
 import { type Problems, textOf } from './problems.js';
+import type { StoreSpace } from './store-space.js';
 
 /** Of more hosts, those with the same state and details share a line. */
 const MAX_HOST_LINES = 20;
@@ -154,4 +159,47 @@ function variantLines(variants: readonly Variant[], one: string, several: string
       ? [`${INDENT}and ${variants.length - shown.length} more: see -w json`]
       : []),
   ];
+}
+
+export function hostsJson(hosts: readonly HostStatus[], store: StoreSpace): GoJsonObject {
+  return {
+    totals: Object.fromEntries(
+      HOST_STATES.map((state) => [state, hosts.filter((host) => host.state === state).length]),
+    ),
+    store: { full: store.isFull, warnings: store.warnings },
+    hosts: hosts.map(({ host: { name, summary }, state, details }) => ({
+      name,
+      state,
+      report:
+        summary === undefined
+          ? null
+          : {
+              revision: summary.revision,
+              version: summary.version,
+              digest: summary.digest,
+              files: summary.files,
+              hooks: summary.hooks,
+              problem_count: summary.problems,
+              warning_count: summary.warnings,
+            },
+      details: details === undefined ? null : detailsJson(details),
+    })),
+  };
+}
+
+function detailsJson({ files, hooks, warnings, errors, staleLists, skipped }: HostDetails) {
+  return {
+    files: files.map(({ dest, name, state, revision, reason }) => ({
+      dest,
+      name,
+      state,
+      revision,
+      reason: reportedReasonJson(reason),
+    })),
+    hooks: hooks.map(({ name, state, reason }) => ({ name, state, reason: reportedReasonJson(reason) })),
+    warnings: warnings.map(({ dest, reason }) => ({ dest, reason: reportedReasonJson(reason) })),
+    errors,
+    stale_lists: staleLists?.map(reportedReasonJson),
+    skipped,
+  };
 }

@@ -1,38 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { readHaproxyWarnings } from '../../../../../src/render/service/drivers/haproxy/warnings.js';
-import { readNginxWarnings } from '../../../../../src/render/service/drivers/nginx/warnings.js';
-
-describe("nginx's warnings", () => {
-  const conflict = 'conflicting server name "a" on 127.0.0.1:80, ignored';
-
-  test('are found in both formats, without other lines', () => {
-    const output = `2026/12/29 15:30:01 [warn] 31556#31556: ${conflict}
-nginx: [warn] the "user" directive makes sense only if the master process runs with super-user privileges, ignored in /n.conf:1
-nginx: the configuration file /n.conf syntax is ok
-nginx: [warn] duplicate MIME type "text/html" in /etc/n.conf:2`;
-    expect(readNginxWarnings(output)).toMatchObject([
-      { text: conflict, path: undefined },
-      { text: 'duplicate MIME type "text/html" in /etc/n.conf:2', path: '/etc/n.conf' },
-    ]);
-  });
-
-  test('are the same in another line and directory, but not in another file or for another port', () => {
-    const fingerprints = [
-      'x in /etc/n.conf:2',
-      'x in /tmp/copy/n.conf:7',
-      'x in /etc/other.conf:2',
-      conflict,
-      conflict.replace('80', '81'),
-    ].map((text) => readNginxWarnings(`nginx: [warn] ${text}`)[0]?.fingerprint);
-    expect(fingerprints.map((one) => fingerprints.indexOf(one))).toEqual([0, 0, 2, 3, 4]);
-  });
-
-  test('are only those of the master process at a reload', () => {
-    const log = `2026/12/29 15:30:01 [warn] 7#7: ${conflict}
-2026/12/29 15:30:01 [warn] 8#8: *5 an upstream response is buffered to a temporary file`;
-    expect(readNginxWarnings(log, 7)).toMatchObject([{ text: conflict }]);
-  });
-});
+import { readHaproxyWarnings } from '../../../../../../src/render/service/drivers/haproxy/warnings.js';
 
 describe("HAProxy's warnings", () => {
   const rule = "a 'http-request' rule placed after a 'use_backend' rule will still be processed before.";

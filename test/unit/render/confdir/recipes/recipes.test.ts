@@ -1,9 +1,12 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { findVersionsOnDisk } from '../../../../../src/render/confdir/recipes/installed-versions.js';
 import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
-import { Recipes, shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
+import {
+  findVersionsOnDisk,
+  Recipes,
+  shippedRecipes,
+} from '../../../../../src/render/confdir/recipes/recipes.js';
 import { fillService, readService } from '../../../../../src/render/confdir/recipes/service.js';
 import { openDocument } from '../../../../../src/render/confdir/toml/fields.js';
 import { root, useDirectory } from '../temporary-confdir.js';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PendingRevisions } from '../../../../../src/render/desired/file/pending-revisions.js';
+import { PendingRevisions } from '../../../../../src/render/desired/file/file-set.js';
 
-test('knows the oldest revision after any change', () => {
+test('PendingRevisions knows the oldest revision after any change', () => {
   const revision = fc.oneof(fc.nat(5), fc.constantFrom(Number.POSITIVE_INFINITY, undefined));
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(4), revision), { maxLength: 40 }), (edits) => {

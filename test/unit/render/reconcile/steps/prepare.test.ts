@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { atomicSets } from '../../../../../src/render/reconcile/rules/atomic-sets.js';
+import { atomicSets } from '../../../../../src/render/reconcile/steps/prepare.js';
 import { started } from '../../scenarios/support/service-pair.js';
 
 const setsOf = (...files: readonly (readonly [changeset: string, revisions: number[] | undefined])[]) => [
