@@ -8,9 +8,9 @@ import {
   formatSections,
   type GivenFlags,
   parseFlags,
-  type Row,
   resolveSettings,
   type Settings,
+  type UsageRow,
   wrapLines,
 } from '../lib/flags/index.js';
 import { ConfetdError, messageOf } from '../lib/index.js';
@@ -32,7 +32,7 @@ export interface Command<Invocation> {
   readonly synopsis: string;
   readonly description?: string;
   /** Whole command lines, each with what it does. */
-  readonly examples?: readonly Row[];
+  readonly examples?: readonly UsageRow[];
   readonly flags: FlagSet;
   /** The values of its argument, for shell completion. */
   readonly suggestions?: readonly string[];
@@ -179,7 +179,7 @@ export function summaryLines({ commands }: CommandSet, group?: string): string {
   return formatRows(summaryRows(Object.fromEntries(names)));
 }
 
-export function summaryRows(commands: CommandSet['commands']): readonly Row[] {
+export function summaryRows(commands: CommandSet['commands']): readonly UsageRow[] {
   return Object.entries(commands).map(([name, { summary }]) => [name, summary]);
 }
 

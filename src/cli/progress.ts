@@ -35,7 +35,7 @@ const CLEAR = '\r\u001b[2K';
  * A status line at the end of a terminal's output that describes a slow operation. It appears after half a second, shows
  * the elapsed time and is cleared before any other output. On a pipe nothing is shown.
  */
-export class Progress {
+export class ProgressLine {
   readonly #stream: StatusStream;
   readonly #clock: Clock;
   /** Whether the stream is a terminal that can show a status line. */

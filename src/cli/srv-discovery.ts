@@ -1,4 +1,4 @@
-import { describeOrigin, type Origin, overriddenWarning } from '../lib/flags/index.js';
+import { describeOrigin, type FlagOrigin, overriddenWarning } from '../lib/flags/index.js';
 import { ConfetdError, messageOf } from '../lib/index.js';
 import type { Dns, SrvTarget } from '../lib/io/index.js';
 
@@ -36,7 +36,7 @@ export function srvConflicts({
   origins,
 }: {
   readonly values: SrvFlags;
-  readonly origins: Readonly<Record<'endpoints' | 'discovery-srv', Origin>>;
+  readonly origins: Readonly<Record<'endpoints' | 'discovery-srv', FlagOrigin>>;
 }): readonly string[] {
   if (values['discovery-srv'] === '' || origins.endpoints === 'default') return [];
   const winner = describeOrigin('discovery-srv', origins['discovery-srv']);

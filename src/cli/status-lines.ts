@@ -4,10 +4,10 @@ import { relative } from 'node:path';
 import type { Clock } from '../lib/io/index.js';
 import { type SourceSpec, sourceAddresses } from '../render/backends/index.js';
 import type { Activity } from '../render/index.js';
-import { abbreviateList, formatElapsed, Progress, type StatusStream } from './progress.js';
+import { abbreviateList, formatElapsed, ProgressLine, type StatusStream } from './progress.js';
 
 /** The status line of `confetd --onetime` and `confetd render`: the backend, file or command that they are waiting for. */
-export class OnetimeProgress extends Progress {
+export class OnetimeProgress extends ProgressLine {
   #fileCount = 0;
   readonly #startedFiles = new Set<string>();
 
@@ -55,7 +55,7 @@ interface LeaderState {
 }
 
 /** The daemon's status line during a slow start. Once the daemon has started, only the log reports what happens. */
-export class DaemonProgress extends Progress {
+export class DaemonProgress extends ProgressLine {
   #member: LeaderState | undefined;
   #isRendered = false;
   #source: string | undefined;

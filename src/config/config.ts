@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import {
   describeOrigin,
+  type FlagOrigin,
   type GivenFlags,
-  type Origin,
   overriddenWarning,
   parseFlags,
   type Settings,
@@ -222,7 +222,7 @@ export function renderOptions(flags: DaemonFlags) {
  * @throws `config` instead under --strict.
  */
 function ignoredFlagWarnings(
-  origins: Readonly<Record<keyof typeof DAEMON_FLAGS, Origin>>,
+  origins: Readonly<Record<keyof typeof DAEMON_FLAGS, FlagOrigin>>,
   flags: DaemonFlags,
 ): readonly string[] {
   const { strict, 'template-cache': cached, 'feature-gates': gates } = flags;

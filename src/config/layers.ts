@@ -1,6 +1,6 @@
 // Converts --backend, and the flags of the backends, to layers.
 
-import { describeOrigin, type FlagValues, type Origin } from '../lib/flags/index.js';
+import { describeOrigin, type FlagOrigin, type FlagValues } from '../lib/flags/index.js';
 import { ConfetdError } from '../lib/index.js';
 import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
 import { UNSUPPORTED_BACKENDS } from './unsupported-backends.js';
@@ -80,7 +80,7 @@ export function withMemberAsEtcd<Flags extends Layered>(flags: Flags, client: Pa
  */
 export function readLayers(
   values: BackendSettings & { readonly backend: readonly string[] },
-  origins: Readonly<Record<BackendFlag | 'backend', Origin>>,
+  origins: Readonly<Record<BackendFlag | 'backend', FlagOrigin>>,
 ): Layered & { readonly warnings: readonly string[] } {
   const names = Object.keys(BACKEND_FLAGS) as BackendFlag[];
   const given = names.filter(

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import {
+  type FlagOrigin,
   type FlagSet,
   type GivenFlags,
-  type Origin,
   parseFlags,
   resolveSettings,
   type Settings,
@@ -52,7 +52,7 @@ export function readDaemonSettings(
   return runsStore ? readSettings(given, env, forkSyntax, ['CONFETD_', 'ETCD_', 'CONFD_']) : settings;
 }
 
-function isFromFileOrDefault(origin: Origin): boolean {
+function isFromFileOrDefault(origin: FlagOrigin): boolean {
   return typeof origin === 'string' ? origin === 'default' : 'file' in origin;
 }
 

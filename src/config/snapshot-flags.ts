@@ -1,4 +1,4 @@
-import { type FlagValues, flag, type Origin } from '../lib/flags/index.js';
+import { type FlagOrigin, type FlagValues, flag } from '../lib/flags/index.js';
 import { ConfetdError } from '../lib/index.js';
 import { under } from './headings.js';
 
@@ -15,7 +15,7 @@ const MIN_INTERVAL_MS = 1_000;
 /** @throws `usage` for flags that would silently leave the operator without the expected backups. */
 export function checkSnapshotFlags(
   flags: FlagValues<typeof SNAPSHOT_FLAGS>,
-  origins: Readonly<Record<keyof typeof SNAPSHOT_FLAGS, Origin>>,
+  origins: Readonly<Record<keyof typeof SNAPSHOT_FLAGS, FlagOrigin>>,
   isMember: boolean,
 ): void {
   if (flags['snapshot-dir'] === '') {

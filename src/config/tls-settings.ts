@@ -1,6 +1,6 @@
 // Checks the TLS flags, and converts etcd's names of versions and cipher suites to those of Node.js.
 
-import type { Origin } from '../lib/flags/index.js';
+import type { FlagOrigin } from '../lib/flags/index.js';
 import { ConfetdError, isTlsUrl } from '../lib/index.js';
 import type { TlsProtocol } from '../server/index.js';
 import type { DAEMON_FLAGS, DaemonFlags } from './flags.js';
@@ -13,7 +13,7 @@ import { proxiesBackend } from './layers.js';
  */
 export function checkTlsFlags(
   flags: DaemonFlags,
-  origins: Readonly<Record<keyof typeof DAEMON_FLAGS, Origin>>,
+  origins: Readonly<Record<keyof typeof DAEMON_FLAGS, FlagOrigin>>,
 ): readonly string[] {
   for (const [removed, current] of [
     ['ca-file', 'trusted-ca-file'],
@@ -62,7 +62,7 @@ export function checkTlsFlags(
 }
 
 /** Names the flag, variable or file that a setting comes from, for messages. */
-function describeOrigin(name: string, origin: Origin): string {
+function describeOrigin(name: string, origin: FlagOrigin): string {
   if (typeof origin === 'string') return `--${name}`;
   return 'variable' in origin ? `${origin.variable} in the environment` : `${name} in ${origin.file}`;
 }

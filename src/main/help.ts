@@ -6,15 +6,15 @@ import {
   type FlagSet,
   flagRows,
   formatSections,
-  type Row,
   type Sections,
+  type UsageRow,
   wrapLines,
 } from '../lib/flags/index.js';
 import type { Subcommand } from './commands/subcommand.js';
 
 export const ABOUT = 'confetd stores keys like etcd, and renders configuration files from them like confd.\n';
 
-export const USAGES: readonly Row[] = [
+export const USAGES: readonly UsageRow[] = [
   ['confetd [flags]', 'store keys, and keep the files of conf.d up to date'],
   ['confetd --onetime [flags]', 'render once, and exit'],
   ['confetd [flags] -- COMMAND', 'render, then supervise a command; with --onetime, become it'],
@@ -37,7 +37,7 @@ const MAIN_FLAGS: Sections = {
   ],
 };
 
-export const EXAMPLES: readonly Row[] = [
+export const EXAMPLES: readonly UsageRow[] = [
   ['confetd init nginx', 'start with a load balancer'],
   ['confetd render --diff', 'show what would change'],
   ['confetd validate --mock keys.yaml', 'check templates and their output, as in CI'],
@@ -65,7 +65,7 @@ export function flagSections(flags: FlagSet): Sections {
 /** The output of `confetd --help` or `--help-all`, whichever `argv` has. */
 export function daemonHelp(argv: readonly string[]): string {
   const commands = Object.entries(SUBCOMMAND_SUMMARIES).map(
-    ([name, summary]): Row => [`confetd ${name}`, summary],
+    ([name, summary]): UsageRow => [`confetd ${name}`, summary],
   );
   const start = ABOUT + formatSections({ Usage: [...USAGES, ...commands] });
   return asksForAllHelp(argv)

@@ -12,7 +12,7 @@ export interface TreeEntry {
   readonly count?: number;
 }
 
-export interface Listing {
+export interface TreePage {
   readonly entries: readonly TreeEntry[];
   /** The first key of the next page; undefined on the last page. */
   readonly next: ByteString | undefined;
@@ -36,7 +36,7 @@ export async function listDirectory(
   directory: ByteString,
   range: KeyRange,
   from = range.key,
-): Promise<Listing> {
+): Promise<TreePage> {
   const entries: TreeEntry[] = [];
   for (let next = from; entries.length <= PAGE_SIZE; ) {
     const { pairs, hasMore } = await readRange({ key: next, end: range.end }, LIST_BATCH_SIZE, true);

@@ -16,7 +16,7 @@ import { type HostView, localHostView, toHostView } from './model/host.js';
 import { findProblems } from './model/problems.js';
 import { capitalize } from './model/text.js';
 
-export interface Member {
+export interface MemberSummary {
   /** In hexadecimal, as confetctl prints it. */
   readonly id: string;
   /** '' until the member has been started. */
@@ -30,18 +30,18 @@ export interface Cluster {
   /** The member that serves the page. */
   readonly name: string;
   readonly leader: string;
-  readonly members: readonly Member[];
+  readonly members: readonly MemberSummary[];
   readonly revision: number;
 }
 
-export interface Connection {
+export interface ConnectionStatus {
   readonly state: 'connecting' | 'live' | 'lost';
   /** When the connection was lost, and when it is retried, in Unix milliseconds by the browser's clock. */
   readonly since: number;
   readonly retryAt: number;
 }
 
-export const connection = signal<Connection>({ state: 'connecting', since: 0, retryAt: 0 });
+export const connection = signal<ConnectionStatus>({ state: 'connecting', since: 0, retryAt: 0 });
 export const session = signal<Session | undefined>(undefined);
 /** Which members the serving one reaches; undefined for a single member, and for etcd. */
 export const clusterView = signal<ClusterView | undefined>(undefined);

@@ -1,6 +1,6 @@
 import { NodeClock } from '../../src/lib/node/clock.js';
 import {
-  type Configuration,
+  type NginxConfiguration,
   readConfiguration,
 } from '../../src/render/service/drivers/nginx/configuration.js';
 import { FileCache, type FileDeps, Snapshot } from '../../src/render/service/drivers/nginx/files.js';
@@ -12,7 +12,7 @@ export async function readNginx(
   changed: Readonly<Record<string, string | undefined>> = {},
   host: FileDeps = { files: linuxFiles, clock: new NodeClock() },
   cache = new FileCache(host),
-): Promise<Configuration> {
+): Promise<NginxConfiguration> {
   const snapshot = new Snapshot(host, cache);
   const overlay = new Map<string, Buffer | undefined>();
   for (const [dest, text] of Object.entries(changed)) {

@@ -4,7 +4,7 @@ import { API_2 } from '../../../src/cli/confetctl/etcdctl-v2/registry.js';
 import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/invocation/globals.js';
 import { COMMANDS, COMMANDS_BY_HEADING } from '../../../src/cli/confetctl/registry.js';
 import { ExitError } from '../../../src/cli/exit-error.js';
-import { flagRows, type Row } from '../../../src/lib/flags/usage.js';
+import { flagRows, type UsageRow } from '../../../src/lib/flags/usage.js';
 import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.js';
 
 interface CommandHelp {
@@ -13,8 +13,8 @@ interface CommandHelp {
   readonly summary: string;
   /** The lines of the description. */
   readonly lines: readonly string[];
-  readonly examples: readonly Row[];
-  readonly flags: readonly Row[];
+  readonly examples: readonly UsageRow[];
+  readonly flags: readonly UsageRow[];
 }
 
 /** A flag or a sentence that this many commands have in common is described only once. */
@@ -48,18 +48,18 @@ function common<Item>(items: readonly Item[]): readonly Item[] {
   });
 }
 
-const exampleLine = ([example, purpose]: Row): string => `${example}  # ${purpose}`;
+const exampleLine = ([example, purpose]: UsageRow): string => `${example}  # ${purpose}`;
 
 function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
   // The first line of a description continues the summary, so it can't stand alone.
   const commonLines = common(commands.flatMap(({ lines }) => lines.slice(1))).filter((line) => line !== '');
   const allFlags = commands.flatMap(({ flags }) => flags);
-  const uses = (row: Row) => allFlags.filter((other) => isDeepStrictEqual(other, row)).length;
+  const uses = (row: UsageRow) => allFlags.filter((other) => isDeepStrictEqual(other, row)).length;
   // If a flag has several meanings, only the most frequent one is common.
   const commonFlags = common(allFlags).filter(
     (row) => !allFlags.some((other) => other[0] === row[0] && uses(other) > uses(row)),
   );
-  const isCommon = (row: Row) => commonFlags.some((other) => isDeepStrictEqual(other, row));
+  const isCommon = (row: UsageRow) => commonFlags.some((other) => isDeepStrictEqual(other, row));
 
   const describe = ({ usage, summary, lines, examples, flags }: CommandHelp): Block => {
     const description = lines.filter((line) => !commonLines.includes(line)).join('\n');

@@ -1,11 +1,11 @@
 // A manual, apart from its format: roff.ts turns it into a man page, and markdown.ts into a page of docs/reference.
-import type { Row } from '../../../src/lib/flags/usage.js';
+import type { UsageRow } from '../../../src/lib/flags/usage.js';
 
 /** Text is plain, as in --help, except that backticks enclose code. */
 export type Block =
   | { readonly kind: 'paragraph'; readonly text: string }
   | { readonly kind: 'code'; readonly text: string; readonly language: string }
-  | { readonly kind: 'terms'; readonly rows: readonly Row[] }
+  | { readonly kind: 'terms'; readonly rows: readonly UsageRow[] }
   | { readonly kind: 'section'; readonly heading: string; readonly blocks: readonly Block[] };
 
 export interface Manual {
@@ -22,7 +22,7 @@ export const paragraph = (text: string): Block => ({ kind: 'paragraph', text });
 export const code = (text: string, language = 'text'): Block => ({ kind: 'code', text, language });
 
 /** A list of flags, commands or other literal terms, each with a description. */
-export const terms = (rows: readonly Row[]): Block => ({
+export const terms = (rows: readonly UsageRow[]): Block => ({
   kind: 'terms',
   rows: rows.map(([term, text]) => [term.trim(), text]),
 });

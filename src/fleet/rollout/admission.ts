@@ -6,7 +6,7 @@ import { PERMISSION_HINT } from '../keys.js';
 import { acquireSlot, type Slot } from '../queue/queue.js';
 import { type FollowListener, follow } from '../records/follow.js';
 import { changeRevision } from './change-revision.js';
-import { decide, type Place, type Situation, type Step } from './decide.js';
+import { decide, type Place, type RolloutDecision, type Situation } from './decide.js';
 import { type Attempt, type Candidate, isSameTester, type Tester } from './record.js';
 import type { RolloutStore, RolloutView, SlotDeps } from './store.js';
 
@@ -186,7 +186,7 @@ export class Admission {
   }
 
   async #begin(
-    { record }: Step & { is: 'Begin' },
+    { record }: RolloutDecision & { is: 'Begin' },
     view: RolloutView,
     request: SlotRequest,
     holder: Candidate & { readonly attempt: Attempt },
@@ -203,7 +203,7 @@ export class Admission {
   }
 
   #join(
-    { round, delayMs }: Step & { is: 'Join' },
+    { round, delayMs }: RolloutDecision & { is: 'Join' },
     view: RolloutView,
     request: SlotRequest,
     tester: Tester,

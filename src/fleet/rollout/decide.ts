@@ -53,7 +53,7 @@ interface Denial {
   readonly goodRevision?: number | undefined;
 }
 
-export type Step =
+export type RolloutDecision =
   /** Change without a slot. */
   | { readonly is: 'Proceed' }
   /** Change in the slot that the host holds. `record` is to be written with that. */
@@ -65,7 +65,7 @@ export type Step =
   | ({ readonly is: 'Wait'; readonly reason: string } & Denial)
   | ({ readonly is: 'Stop'; readonly reason: RolloutStop } & Denial);
 
-export function decide(situation: Situation): Step {
+export function decide(situation: Situation): RolloutDecision {
   const { request, record } = situation;
   const { phase } = record;
   if (record.pause !== undefined || phase.state === 'aborted') return stop(situation, '', '');
@@ -82,7 +82,7 @@ function rejecterOf({ request: { templates, definitions }, self, record }: Situa
 }
 
 /** Only `tester` may change. The others are pending while it may yet pass their content, so that a wait doesn't fail too early. */
-function whileRejected(situation: Situation, tester: Tester): Step {
+function whileRejected(situation: Situation, tester: Tester): RolloutDecision {
   const { request, self, record, holders, asked } = situation;
   const { phase, rejected } = record;
   const { host } = tester;
@@ -112,7 +112,7 @@ function whileRejected(situation: Situation, tester: Tester): Step {
 }
 
 /** `host` is where the rollout was halted, or '' for an operator. A pause takes precedence. */
-function stop(situation: Situation, host: string, advice: string): Step & { is: 'Stop' } {
+function stop(situation: Situation, host: string, advice: string): RolloutDecision & { is: 'Stop' } {
   const { rollout, isNew } = situation.request;
   const goodRevision = goodRevisionOf(situation);
   const lack =
@@ -155,14 +155,14 @@ function isHurried({ request: { edits, hasKeyChange }, record, round, revision, 
 }
 
 /** A new host needs no slot, and a read-only run gets none. Neither takes a change that other hosts are about to test. */
-function asNewHost(situation: Situation): Step {
+function asNewHost(situation: Situation): RolloutDecision {
   const { request, isBusy } = situation;
   if (!isBusy || hasPassed(situation)) return { is: 'Proceed' };
   const reason = `waits until another host has tested the change in the rollout of ${request.rollout}`;
   return { is: 'Wait', reason, recheckMs: VERDICT_POLL_MS, goodRevision: goodRevisionOf(situation) };
 }
 
-function inQueue(situation: Situation, gatherMs: number): Step {
+function inQueue(situation: Situation, gatherMs: number): RolloutDecision {
   const { request, round, revision, holders, place, asked } = situation;
   const { canTest } = request;
   const delayMs = canTest ? gatherMs : Math.max(gatherMs, STOPPED_DELAY_MS + request.spreadMs - asked.agoMs);

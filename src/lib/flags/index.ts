@@ -18,7 +18,7 @@ export {
 } from './parse.js';
 export {
   describeOrigin,
-  type Origin,
+  type FlagOrigin,
   overriddenWarning,
   resolveSettings,
   type Settings,
@@ -30,7 +30,7 @@ export {
   flagRows,
   formatRows,
   formatSections,
-  type Row,
   type Sections,
+  type UsageRow,
   wrapLines,
 } from './usage.js';

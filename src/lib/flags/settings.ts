@@ -4,7 +4,7 @@ import { type FlagValue, type FlagValues, type GivenFlags, isSameValue, parseFla
 import type { FlagSet, FlagSpec } from './spec.js';
 
 /** Where a flag's value came from, for messages and `--help`. */
-export type Origin = 'flag' | 'default' | { readonly variable: string } | { readonly file: string };
+export type FlagOrigin = 'flag' | 'default' | { readonly variable: string } | { readonly file: string };
 
 export interface SettingsOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
@@ -20,7 +20,7 @@ export interface SettingsOptions {
 
 export interface Settings<Flags extends FlagSet> {
   readonly values: FlagValues<Flags>;
-  readonly origins: Readonly<Record<keyof Flags & string, Origin>>;
+  readonly origins: Readonly<Record<keyof Flags & string, FlagOrigin>>;
   /** Warnings about variables and entries of the file that another source overrides with a different value. */
   readonly conflicts: readonly string[];
   /**
@@ -32,7 +32,7 @@ export interface Settings<Flags extends FlagSet> {
 
 /** A place that sets a flag. */
 interface Source {
-  readonly origin: Origin;
+  readonly origin: FlagOrigin;
   /** @throws `usage` if the value is invalid. */
   readonly read: () => FlagValue;
 }
@@ -48,7 +48,7 @@ export function resolveSettings<Flags extends FlagSet>(
 ): Settings<Flags> {
   const { env = {}, envPrefixes = [], defaultPrefix, file } = options;
   const values: Record<string, FlagValue> = {};
-  const origins: Record<string, Origin> = {};
+  const origins: Record<string, FlagOrigin> = {};
   const conflicts: string[] = [];
   const prefixes = prefixesInUse(envPrefixes, env);
   const defaultPrefixes = prefixesInUse(defaultPrefix === undefined ? [] : [defaultPrefix], env);
@@ -78,7 +78,7 @@ export function resolveSettings<Flags extends FlagSet>(
 }
 
 /** Names the place that has set a flag: `--data-dir`, `ETCD_DATA_DIR` or `data-dir in etcd.yaml`. */
-export function describeOrigin(name: string, origin: Origin): string {
+export function describeOrigin(name: string, origin: FlagOrigin): string {
   if (typeof origin === 'string') return `--${name}`;
   return 'file' in origin ? `${name} in ${origin.file}` : origin.variable;
 }

@@ -8,13 +8,13 @@ const WIDTH = 100;
 const MAX_TERM_WIDTH = 40;
 
 /** A command, a flag or an example, and its description. */
-export type Row = readonly [term: string, description: string];
+export type UsageRow = readonly [term: string, description: string];
 
 /** Rows by their heading. */
-export type Sections = Readonly<Record<string, readonly Row[]>>;
+export type Sections = Readonly<Record<string, readonly UsageRow[]>>;
 
 /** Each flag with its default, as on a command line, and its description. */
-export function flagRows(flags: FlagSet): readonly Row[] {
+export function flagRows(flags: FlagSet): readonly UsageRow[] {
   const shown = Object.entries(flags).filter(([, { hidden }]) => hidden !== true);
   return shown.map(([name, spec]) => {
     const short = spec.short === undefined ? '    ' : `-${spec.short}, `;
@@ -36,7 +36,7 @@ export function formatSections(sections: Sections): string {
 }
 
 /** Two aligned columns, of which the second is wrapped. */
-export function formatRows(rows: readonly Row[]): string {
+export function formatRows(rows: readonly UsageRow[]): string {
   const lengths = rows.map(([term]) => term.length).filter((length) => length <= MAX_TERM_WIDTH);
   const margin = ' '.repeat(Math.max(0, ...lengths) + 4);
   return rows

@@ -18,7 +18,14 @@ export type { PathOperation } from './mounts/protocol.js';
 export { serveOperations } from './mounts/serve.js';
 export { readToEnd } from './read-to-end.js';
 export { REAL_PATH, realPath, realPaths } from './real-path.js';
-export { type Entry, type OpenFile, openFile, renameFile, withEntry, withSocket } from './safe-path.js';
+export {
+  type DirectoryEntry,
+  type OpenFile,
+  openFile,
+  renameFile,
+  withEntry,
+  withSocket,
+} from './safe-path.js';
 export { makeTemporaryDirectory, openMemoryFile } from './temporary.js';
 export { untrustedDirectoryWarning, untrustedFileWarning } from './untrusted-directory.js';
 export { watchEntry } from './watch-entry.js';

@@ -39,7 +39,7 @@ const hasDescriptorPaths = process.platform === 'linux' && existsSync(DESCRIPTOR
 const sharedDirectories = new BurstCache<Directory>();
 
 /** The directory entry that a path resolves to. It is valid only during the call of {@link withEntry}. */
-export interface Entry {
+export interface DirectoryEntry {
   /** Absolute, without links. */
   readonly path: string;
   /**
@@ -81,7 +81,7 @@ export interface WalkOptions {
  * target; otherwise this fails with `config`. Other failures are system errors. ENOENT has the missing directory as
  * `path`.
  */
-export function withEntry<T>(path: string, options: WalkOptions, use: (entry: Entry) => T): T {
+export function withEntry<T>(path: string, options: WalkOptions, use: (entry: DirectoryEntry) => T): T {
   const opened = new Map<number, string>();
   try {
     return use(walk(path, options, opened));
@@ -174,7 +174,7 @@ export function renameFile(from: string, to: string): void {
 /**
  * Opens an entry and repeats the ownership checks on the open file, since the entry may have been replaced meanwhile.
  */
-function openEntry(entry: Entry, flags: number): OpenFile {
+function openEntry(entry: DirectoryEntry, flags: number): OpenFile {
   if (entry.stats === undefined) throw missing(entry.path);
   checkHardLinks(entry, entry.stats);
   const file = unlessReplaced(entry.path, () => openSync(entry.handle, flags | constants.O_NOFOLLOW));
@@ -196,7 +196,7 @@ function openEntry(entry: Entry, flags: number): OpenFile {
 }
 
 /** Resolves a path one component at a time. Adds the directories that it opens to `opened`, with their paths. */
-function walk(fullPath: string, options: WalkOptions, opened: Map<number, string>): Entry {
+function walk(fullPath: string, options: WalkOptions, opened: Map<number, string>): DirectoryEntry {
   const { follow, create, root: top = '' } = options;
   const shared = options.isShared === true && top === '' ? sharedDirectories : undefined;
   const root: Directory = shared?.get('/') ?? {
@@ -317,7 +317,7 @@ function checkLinks(links: readonly Link[], target: string, stats: Stats): void 
   }
 }
 
-function checkHardLinks({ path, directory }: Entry, stats: Stats): void {
+function checkHardLinks({ path, directory }: DirectoryEntry, stats: Stats): void {
   const writer = isHardLinked(stats) ? nonOwnerWriter(stats, writersOf(directory, stats)) : undefined;
   if (writer !== undefined)
     throw unsafePathError(

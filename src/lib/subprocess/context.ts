@@ -9,7 +9,7 @@ const SETUP = 'CONFETD_SETUP';
 const SETUP_AND_RUN = `eval "$${SETUP}"; unset ${SETUP}; exec "$@"`;
 
 /** A program to start, with its arguments and its whole environment. */
-export interface Invocation {
+export interface SpawnSpec {
   readonly argv: readonly string[];
   readonly env: NodeJS.ProcessEnv;
 }
@@ -22,7 +22,7 @@ export function invocationOf(
   spec: CommandSpec,
   added: Readonly<Record<string, string>> | undefined,
   context: CommandContext | undefined,
-): Invocation {
+): SpawnSpec {
   const argv = argvOf(spec, context?.args);
   if (context === undefined) return { argv, env: commandEnvironment(added) };
   const { credentials, variables, inheritsVariables, directory } = context;

@@ -6,7 +6,7 @@ import { type LoadOptions, parseSavedCopies, readFiles, reservedDirectories } fr
 import { resolveConfiguration } from './resolve.js';
 import type { TemplateSpec } from './template-spec.js';
 import type { ConfdFile, Configuration, PreviousConfiguration } from './types.js';
-import { type PathWatcher, type WatchOptions, watchConfdir } from './watch.js';
+import { type ConfdirWatchOptions, type PathWatcher, watchConfdir } from './watch.js';
 
 /** A daemon's access to its configuration directory. */
 export interface ConfigDirectory {
@@ -14,7 +14,7 @@ export interface ConfigDirectory {
   readonly resourceDirectory?: string;
   /** See {@link configDigest}. */
   digest(): Promise<string>;
-  watch(listeners: Omit<WatchOptions, 'clock'>): Promise<PathWatcher>;
+  watch(listeners: Omit<ConfdirWatchOptions, 'clock'>): Promise<PathWatcher>;
   /** See {@link parseSavedCopies}. */
   parseCopies(copies: readonly Pick<ConfdFile, 'name' | 'text' | 'env'>[]): readonly ConfdFile[];
   /** Reads conf.d. A file that is invalid, or whose template is, stays in its `previous` version. */

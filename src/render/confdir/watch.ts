@@ -6,7 +6,7 @@ import { Mutex, mapConcurrently, messageOf } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import { PathEvents } from './path-events.js';
 
-export interface WatchOptions {
+export interface ConfdirWatchOptions {
   readonly clock: Clock;
   /**
    * Called once after each burst of changes, when no more have arrived for a while. The callee has to determine what
@@ -38,7 +38,7 @@ const CHECK_WHILE_FAILING_MS = 30_000;
 const MAX_DEPTH = 32;
 
 /** Watches conf.d, templates, helpers and services. */
-export function watchConfdir(confdir: string, options: WatchOptions): Promise<PathWatcher> {
+export function watchConfdir(confdir: string, options: ConfdirWatchOptions): Promise<PathWatcher> {
   const paths = ['conf.d', 'templates', 'helpers', 'services'].map((name) => resolve(confdir, name));
   return watchPaths(paths, options);
 }
@@ -47,7 +47,10 @@ export function watchConfdir(confdir: string, options: WatchOptions): Promise<Pa
  * Watches files, and directories with all of their contents. Links are followed, and missing paths may be created
  * later. Resolves once every later change will be reported.
  */
-export async function watchPaths(paths: readonly string[], options: WatchOptions): Promise<PathWatcher> {
+export async function watchPaths(
+  paths: readonly string[],
+  options: ConfdirWatchOptions,
+): Promise<PathWatcher> {
   const watch = new DebouncedWatcher(paths, options);
   await watch.open();
   return watch;
@@ -55,7 +58,7 @@ export async function watchPaths(paths: readonly string[], options: WatchOptions
 
 class DebouncedWatcher implements PathWatcher {
   readonly #paths: readonly string[];
-  readonly #options: WatchOptions;
+  readonly #options: ConfdirWatchOptions;
   #watcher: FSWatcher | undefined;
   #pathEvents: PathEvents | undefined;
   #isCheckQueued = false;
@@ -70,7 +73,7 @@ class DebouncedWatcher implements PathWatcher {
   /** Closing a file causes no event, although one that was refused because of its writer can be loaded then. */
   readonly #removeListener = completeFiles.onComplete(() => this.#changed());
 
-  constructor(paths: readonly string[], options: WatchOptions) {
+  constructor(paths: readonly string[], options: ConfdirWatchOptions) {
     this.#paths = paths;
     this.#options = options;
     this.#debouncer = new Debouncer(options.clock, () => {

@@ -2,7 +2,7 @@ import type { Mirror } from '../backends/index.js';
 import type { KeyFeed, KeyRetention, Loader, Range } from '../desired/index.js';
 import type { Policy } from '../model/index.js';
 import type { Controller } from '../reconcile/index.js';
-import type { Progress } from '../status/index.js';
+import type { RenderProgress } from '../status/index.js';
 import type { Assembly, RenderDeps } from '../wiring.js';
 import type { Timers } from './timers.js';
 
@@ -14,7 +14,7 @@ export interface DaemonParts extends RenderDeps, Assembly {
   readonly feed: KeyFeed;
   readonly loader: Loader;
   readonly controller: Controller;
-  readonly progress: Progress;
+  readonly progress: RenderProgress;
   readonly timers: Timers;
   readonly stopping: AbortSignal;
 }

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import {
   type Directory,
+  type DirectoryEntry,
   describeWriter,
-  type Entry,
   isTrusted,
   withEntry,
   writersOf,
@@ -56,7 +56,7 @@ export function planOwnCopy(directory: string): CopyPlan | undefined {
   );
 }
 
-function isReadOnly({ handle }: Entry): boolean {
+function isReadOnly({ handle }: DirectoryEntry): boolean {
   try {
     accessSync(handle, constants.W_OK);
     return false;
@@ -65,7 +65,7 @@ function isReadOnly({ handle }: Entry): boolean {
   }
 }
 
-function temporaryFor(entry: Entry, why = `${entry.path} is read-only`): string {
+function temporaryFor(entry: DirectoryEntry, why = `${entry.path} is read-only`): string {
   try {
     return makeTemporary(entry);
   } catch (error) {
@@ -88,7 +88,7 @@ function closedAncestor(directory: Directory | undefined): Directory | undefined
 }
 
 /** Creates a directory with links to the entries of another one, so that relative includes work. */
-function makeTemporary({ path, handle }: Entry): string {
+function makeTemporary({ path, handle }: DirectoryEntry): string {
   const neighbors = readdirSync(handle, { withFileTypes: true })
     .filter(({ name }) => !name.startsWith('.'))
     .sort((a, b) => Number(b.isDirectory()) - Number(a.isDirectory()))

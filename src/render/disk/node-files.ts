@@ -24,7 +24,14 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import pLimit from 'p-limit';
-import { describeUser, type Entry, isTrusted, openFile, renameFile, withEntry } from '../../lib/fs/index.js';
+import {
+  type DirectoryEntry,
+  describeUser,
+  isTrusted,
+  openFile,
+  renameFile,
+  withEntry,
+} from '../../lib/fs/index.js';
 import { ConfetdError, isAddonError, messageOf, systemCode, systemError } from '../../lib/index.js';
 import { BlockingWritePolicy, type Clock, type Log, sleep } from '../../lib/io/index.js';
 import { planCopy, planOwnCopy, removeTemporary } from './check-copy.js';
@@ -334,11 +341,11 @@ export class NodeRenderFiles implements RenderFiles {
 }
 
 /** For calls that act on a name, and don't follow it if it is a link. */
-function atName<T>(path: string, use: (entry: Entry) => T): T {
+function atName<T>(path: string, use: (entry: DirectoryEntry) => T): T {
   return withEntry(path, { follow: false }, use);
 }
 
-function inDirectory<T>(directory: string, use: (entry: Entry) => T): T {
+function inDirectory<T>(directory: string, use: (entry: DirectoryEntry) => T): T {
   return withEntry(`${directory}/.`, { follow: true }, use);
 }
 

@@ -2,7 +2,7 @@ import { cleanKey } from '../backends/index.js';
 import { type Observed, octal } from '../disk/index.js';
 import { describeReason, type Reason } from '../model/index.js';
 import { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from '../status/index.js';
-import type { KeyChange } from './key-changes.js';
+import type { PreviewedKeyChange } from './key-changes.js';
 import { type PreviewFile, problemOf } from './previewer.js';
 
 /** How a destination would change. */
@@ -17,7 +17,7 @@ export interface Difference {
   /** A unified diff of the content; empty if it doesn't change. Undefined if the file is too large or isn't text. */
   readonly diff: string | undefined;
   /** The changed keys on which the file depends, and the number of further ones. */
-  readonly keys: readonly KeyChange[];
+  readonly keys: readonly PreviewedKeyChange[];
   readonly moreKeys: number;
 }
 
@@ -66,7 +66,7 @@ const MAX_KEYS = 10;
 export function compareRevisions(
   before: PreviewFile | undefined,
   after: PreviewFile | undefined,
-  changes: readonly KeyChange[],
+  changes: readonly PreviewedKeyChange[],
   options: Context & { readonly from: number; readonly to: number },
 ): Difference | undefined {
   const newest = after ?? before;

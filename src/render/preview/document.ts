@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Problem, Resource } from '../confdir/index.js';
 import { stateOf } from '../model/index.js';
 import { type Difference, explainProblem } from './compare.js';
-import type { KeyChange } from './key-changes.js';
+import type { PreviewedKeyChange } from './key-changes.js';
 import { locateReason } from './locate-error.js';
 import type { PreviewFile } from './previewer.js';
 
@@ -27,7 +27,7 @@ export interface FileDocument {
   readonly attributes?: readonly string[];
   /** Null if the file is too large or isn't text. */
   readonly diff?: string | null;
-  readonly keys?: readonly KeyChange[];
+  readonly keys?: readonly PreviewedKeyChange[];
   readonly moreKeys?: number;
   /** Result of the file's checks, if it has any. `ok` is null if it has stayed unchecked. */
   readonly check?: { readonly ok: boolean | null; readonly outcome: string };

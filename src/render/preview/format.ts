@@ -1,7 +1,7 @@
 import pc from 'picocolors';
 import { colored, printable, printableLine } from '../../lib/text/index.js';
 import type { Difference } from './compare.js';
-import type { KeyChange } from './key-changes.js';
+import type { PreviewedKeyChange } from './key-changes.js';
 import type { PreviewFile } from './previewer.js';
 
 const LINE_FEED = 10;
@@ -48,7 +48,7 @@ export function formatDifference(difference: Difference, { color, isTerminal }: 
   return bold + colored(diff ?? '', c);
 }
 
-function formatKeyChange({ key, type, revision }: KeyChange): string {
+function formatKeyChange({ key, type, revision }: PreviewedKeyChange): string {
   // A key may contain a line break, but the heading must be a single line.
   const name = printableLine(key) === key ? key : JSON.stringify(key);
   return `${name} ${type}${revision === undefined ? '' : ` at rev ${revision}`}`;

@@ -12,7 +12,7 @@ export function requireHistory(source: Pick<Source, 'name' | 'history'>, flag: s
 }
 
 /** A key that was changed, added or deleted. */
-export interface KeyChange {
+export interface PreviewedKeyChange {
   readonly key: string;
   readonly type: 'put' | 'deleted';
   /** Undefined if the revision isn't known. */
@@ -23,9 +23,9 @@ export interface KeyChange {
  * Returns the keys that differ between two revisions of one store, in order. Changes that were reverted in between
  * aren't included.
  */
-export function changedKeys(before: Snapshot, after: Snapshot): readonly KeyChange[] {
+export function changedKeys(before: Snapshot, after: Snapshot): readonly PreviewedKeyChange[] {
   const old = new Map(before.pairs.map(({ key, modRevision }) => [key, modRevision]));
-  const changes: KeyChange[] = [];
+  const changes: PreviewedKeyChange[] = [];
   for (const { key, modRevision } of after.pairs) {
     if (old.get(key) !== modRevision) changes.push({ key, type: 'put', revision: modRevision });
     old.delete(key);
@@ -40,10 +40,10 @@ const LOOKUP_CONCURRENCY = 8;
 
 /** Adds the revisions of deletions, for the first hundred of them. */
 export async function withDeletionRevisions(
-  changes: readonly KeyChange[],
+  changes: readonly PreviewedKeyChange[],
   history: History,
   { from, to, signal }: { readonly from: number; readonly to: number; readonly signal: AbortSignal },
-): Promise<readonly KeyChange[]> {
+): Promise<readonly PreviewedKeyChange[]> {
   const deleted = changes.filter(({ type }) => type === 'deleted').slice(0, MAX_LOOKUPS);
   const found = await mapConcurrently(deleted, LOOKUP_CONCURRENCY, async ({ key }) => {
     return [key, await history.deletedAt(key, from, to, signal)] as const;

@@ -16,7 +16,7 @@ import type { FileWriter, Locks } from '../disk/index.js';
 import { type EvaluatedFile, type Policy, type RecordUpdate, stateOf } from '../model/index.js';
 import { type Change, newChange } from './change.js';
 import { changesetOf, type GroupFiles } from './group-files.js';
-import { type Listener, setWarning } from './listener.js';
+import { type ReconcileListener, setWarning } from './listener.js';
 import { SLICE } from './work-queue.js';
 
 export interface EvaluateDeps {
@@ -24,7 +24,7 @@ export interface EvaluateDeps {
   readonly evaluator: Evaluator;
   readonly locks: Locks;
   readonly writer: FileWriter;
-  readonly listener: Pick<Listener, 'onEvaluated' | 'onWarning'>;
+  readonly listener: Pick<ReconcileListener, 'onEvaluated' | 'onWarning'>;
   readonly index: Pick<FileSet, 'beginEvaluation' | 'endEvaluation'>;
   readonly policy: Pick<Policy, 'runsCommands'>;
 }

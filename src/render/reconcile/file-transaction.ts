@@ -18,7 +18,7 @@ import {
 import { type CommandRecord, type Reason, ReasonError, reasonOf } from '../model/index.js';
 import type { Change } from './change.js';
 import type { Checker } from './commands/checker.js';
-import { type Listener, setWarning } from './listener.js';
+import { type ReconcileListener, setWarning } from './listener.js';
 
 /** Checks of one group that run at the same time. Thousands of them must leave room for those of other groups. */
 const MAX_CHECKS = 16;
@@ -32,7 +32,7 @@ export interface FileTransactionDeps {
   readonly backups: Backups;
   readonly journals: Journals;
   readonly checker: Pick<Checker, 'check'>;
-  readonly listener: Pick<Listener, 'onTakeover' | 'onWarning'>;
+  readonly listener: Pick<ReconcileListener, 'onTakeover' | 'onWarning'>;
   readonly log: Log;
   /** Whether a staged file that fails its check is kept for inspection. */
   readonly keepsStage: boolean;

@@ -9,7 +9,7 @@ import type { GroupFiles } from './group-files.js';
 import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
 import type { GroupWarnings } from './group-warnings.js';
-import type { Listener } from './listener.js';
+import type { ReconcileListener } from './listener.js';
 import type { Pacing } from './pacing.js';
 import type { GroupRollout } from './rollout/rollout.js';
 
@@ -28,7 +28,7 @@ export interface GroupParts {
   readonly activator: Activator;
   readonly pauses: Pick<Pauses, 'reason'>;
   readonly sensitivity: Pick<Sensitivity, 'outputRedactor' | 'quoteRedactor'>;
-  readonly listener: Listener;
+  readonly listener: ReconcileListener;
   readonly disk: ObserveDeps & { readonly clock: Clock };
   readonly clock: Clock;
   readonly policy: Pick<Policy, 'runsCommands' | 'retries'>;

@@ -19,7 +19,7 @@ import { firstPosition } from './commands/diagnostics.js';
 import type { GroupFiles } from './group-files.js';
 import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
-import type { Listener } from './listener.js';
+import type { ReconcileListener } from './listener.js';
 import type { FileReport } from './reports.js';
 
 export interface GroupWarningsDeps {
@@ -28,7 +28,7 @@ export interface GroupWarningsDeps {
   readonly service: GroupService;
   readonly checker: Pick<Checker, 'readWarningsInPlace' | 'takeWarnings'>;
   readonly sensitivity: Pick<Sensitivity, 'outputRedactor' | 'isSensitive'>;
-  readonly listener: Pick<Listener, 'onServiceWarning'>;
+  readonly listener: Pick<ReconcileListener, 'onServiceWarning'>;
 }
 
 /**

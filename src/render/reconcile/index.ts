@@ -21,7 +21,7 @@ export { Controller, type ControllerDeps } from './controller.js';
 export { editBeforeLoad, factsOf } from './facts.js';
 export { changesetOf, groupKeyOf } from './group-files.js';
 export { problemOfFilesInPlace } from './last-good.js';
-export type { Listener } from './listener.js';
+export type { ReconcileListener } from './listener.js';
 export type { ReloadGroup, ReloadGroupDeps } from './reload-group.js';
 export type { FileReport, GroupReport, ReportedGroup, Schedule } from './reports.js';
 export type {

@@ -17,7 +17,7 @@ import type { Change } from './change.js';
 import type { GroupReport, ReportedGroup } from './reports.js';
 
 /** No method may throw. */
-export interface Listener {
+export interface ReconcileListener {
   emit(event: RenderEvent): void;
   /** Something has begun that may take a while. */
   activity(activity: Activity): void;
@@ -50,7 +50,7 @@ export function setWarning(
   file: ManagedFile,
   topic: WarningTopic,
   warning: Warning | undefined,
-  listener: Pick<Listener, 'onWarning'>,
+  listener: Pick<ReconcileListener, 'onWarning'>,
 ): void {
   if (file.setWarning(topic, warning) && warning !== undefined) listener.onWarning(file, warning);
 }
@@ -62,7 +62,7 @@ export async function whileRunning<T>(
   {
     clock,
     listener,
-  }: { readonly clock: Clock; readonly listener: Pick<Listener, 'activity' | 'onCommandEnded'> },
+  }: { readonly clock: Clock; readonly listener: Pick<ReconcileListener, 'activity' | 'onCommandEnded'> },
   run: () => Promise<T>,
 ): Promise<T> {
   const running = { kind, sinceMs: clock.monotonicMs() };

@@ -42,7 +42,7 @@ import { GroupService } from './group-service.js';
 import { GroupWarnings } from './group-warnings.js';
 import { InclusionTracker } from './inclusion-tracker.js';
 import { KeyPairs } from './key-pairs.js';
-import { type Listener, setWarning } from './listener.js';
+import { type ReconcileListener, setWarning } from './listener.js';
 import { Pacing } from './pacing.js';
 import type { GroupReport } from './reports.js';
 import { GroupRollout, type GroupRolloutDeps } from './rollout/rollout.js';
@@ -56,7 +56,7 @@ export interface ReloadGroupDeps {
   readonly random: Random;
   readonly log: Log;
   readonly policy: Policy;
-  readonly listener: Listener;
+  readonly listener: ReconcileListener;
   /** Aborted when confetd begins to stop. */
   readonly stopping: AbortSignal;
   /** The current keys: the same object until they change. */

@@ -17,7 +17,7 @@ export {
 } from './drain.js';
 export { encodeReason } from './encode.js';
 export { hookEvent, withHookOutcomes, withHooks } from './hooks.js';
-export { Progress } from './progress.js';
+export { RenderProgress } from './progress.js';
 export { awaitServers } from './readiness.js';
 export { Reporter, type ReporterDeps } from './reporter.js';
 export { awaitsReloads, type RenderSummary, summaryText } from './summary.js';

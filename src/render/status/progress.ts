@@ -46,7 +46,7 @@ import { type RevisionReport, type WaitedFiles, type WaitRequest, Waits } from '
 /** Enough to tell the versions of one template apart. */
 const TEMPLATE_DIGEST_LENGTH = 8;
 
-export interface ProgressDeps {
+export interface RenderProgressDeps {
   readonly clock: Clock;
   readonly mirror: Pick<Mirror, 'revision' | 'get'>;
   readonly feed: Pick<KeyFeed, 'loaded' | 'state'>;
@@ -86,7 +86,7 @@ function isPastEvent({ code }: Warning): boolean {
 
 /**
  * Follows how far a daemon's files have got, and answers those who ask for the status or wait for a revision.
- * `Progress` changes no file, and keeps no results: each answer is derived from the present state of the feed (which
+ * `RenderProgress` changes no file, and keeps no results: each answer is derived from the present state of the feed (which
  * keeps the *mirror*, the copy of the keys), the loader (which turns conf.d into files) and the files. The daemon calls
  * `update` whenever one of them may have advanced, and so after each reconcile.
  *
@@ -125,8 +125,8 @@ function isPastEvent({ code }: Warning): boolean {
  * - At revision 8, `put --wait` writes `/web/b`. The wait succeeds once `web.conf` is written and its service reloaded,
  *   and mentions `shop.conf` in a notice. With `includesEarlier`, a wait for revision 8 would fail on `shop.conf`.
  */
-export class Progress {
-  readonly #deps: ProgressDeps;
+export class RenderProgress {
+  readonly #deps: RenderProgressDeps;
   readonly #waits: Waits;
   readonly #milestones: Milestones;
   /** The newest revision that changed a key which a template may read, until it is processed. */
@@ -137,7 +137,7 @@ export class Progress {
    */
   #changedRevision = 0;
 
-  constructor(deps: ProgressDeps) {
+  constructor(deps: RenderProgressDeps) {
     this.#deps = deps;
     this.#waits = new Waits(deps.clock, deps.controller, {
       knownRevision: () => this.#expandedRevision(),

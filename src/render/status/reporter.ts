@@ -30,7 +30,13 @@ import {
   stateOf,
   type Warning,
 } from '../model/index.js';
-import type { Change, FileReport, GroupReport, Listener, ReportedGroup } from '../reconcile/index.js';
+import type {
+  Change,
+  FileReport,
+  GroupReport,
+  ReconcileListener,
+  ReportedGroup,
+} from '../reconcile/index.js';
 import { markExpected, withAssumedConfig } from './change-warnings.js';
 import { unifiedDiff } from './diff.js';
 import { Meters } from './meters.js';
@@ -60,7 +66,7 @@ export interface ReporterDeps {
 }
 
 /** Says what happens to files: in the log, as events, in their histories and in metrics. A repeated failure is logged at debug level. */
-export class Reporter implements Listener {
+export class Reporter implements ReconcileListener {
   readonly meters = new Meters();
   readonly #deps: ReporterDeps;
   /** Why the last reload of each group has failed, if it has. */

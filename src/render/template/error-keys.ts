@@ -4,7 +4,7 @@ import type { FunctionContext } from './function.js';
 import { type Phrase, phrase, plain } from './phrase.js';
 import { quotedKey } from './skipped-keys.js';
 import type { KeyView } from './types.js';
-import { KeyValue, type Value } from './values.js';
+import { KvPair, type Value } from './values.js';
 
 /** Maximum number of keys that an error names. */
 const MAX_NAMED_KEYS = 3;
@@ -14,7 +14,7 @@ export interface FailureSite {
   /** The text that the running function was processing, if any. */
   readonly input: string | undefined;
   /** The current item of the innermost loop over pairs, if any. */
-  readonly pair: KeyValue | undefined;
+  readonly pair: KvPair | undefined;
 }
 
 /**
@@ -76,6 +76,6 @@ function possibleCauses(keys: KeyView, { input, pair }: FailureSite): readonly s
 }
 
 /** Whether an item is a pair with its whole key; those of `tree` and `safeLs` have relative ones. */
-export function isStoredPair(item: Value): item is KeyValue {
-  return item instanceof KeyValue && item.key.startsWith('/');
+export function isStoredPair(item: Value): item is KvPair {
+  return item instanceof KvPair && item.key.startsWith('/');
 }

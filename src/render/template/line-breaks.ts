@@ -1,4 +1,4 @@
-import { isList, isMap, KeyValue, newMap, type Value } from './values.js';
+import { isList, isMap, KvPair, newMap, type Value } from './values.js';
 
 /**
  * Removes the line break that `echo` or an editor puts after a text of one line. Returns anything else as it is: the
@@ -21,7 +21,7 @@ export function markParsed(value: Value): void {
 /** Like {@link withoutFinalBreak}, also for the texts in pairs, and in lists and maps that weren't parsed. */
 export function withoutFinalBreaks(value: Value, tick: () => void): Value {
   tick();
-  if (value instanceof KeyValue) return new KeyValue(value.key, withoutFinalBreak(value.value));
+  if (value instanceof KvPair) return new KvPair(value.key, withoutFinalBreak(value.value));
   if (!(isList(value) || isMap(value)) || parsed.has(value)) return withoutFinalBreak(value);
   if (isList(value)) return value.map((item) => withoutFinalBreaks(item, tick));
   return newMap(Object.entries(value).map(([name, field]) => [name, withoutFinalBreaks(field, tick)]));

@@ -7,7 +7,7 @@ import { MissingVariables, missingVariableOf } from './missing-variables.js';
 import { plain } from './phrase.js';
 import { describeSkipped, SkippedKeys } from './skipped-keys.js';
 import type { KeyView, RenderContext, RenderResult } from './types.js';
-import { isList, type KeyValue, type Value } from './values.js';
+import { isList, type KvPair, type Value } from './values.js';
 
 /** Number of steps between two checks of the deadline and the memory. */
 const TICKS_PER_CHECK = 64;
@@ -34,7 +34,7 @@ export abstract class RenderRun implements FunctionContext {
   #ticks = 0;
   /** What the render is doing, for {@link withKeys}. An error leaves both as they were when it was thrown. */
   #args: readonly Value[] | undefined;
-  #pair: KeyValue | undefined;
+  #pair: KvPair | undefined;
   /** The last list that a function has returned, and the text that it was made from, as by `split`. */
   #list: Value;
   #listInput: string | undefined;
@@ -143,14 +143,14 @@ export abstract class RenderRun implements FunctionContext {
   }
 
   /** Must be called before each iteration of a loop. Returns the argument for {@link afterIteration}. */
-  beforeIteration(item: Value): KeyValue | undefined {
+  beforeIteration(item: Value): KvPair | undefined {
     this.tick();
     const outer = this.#pair;
     if (isStoredPair(item)) this.#pair = item;
     return outer;
   }
 
-  afterIteration(outer: KeyValue | undefined): void {
+  afterIteration(outer: KvPair | undefined): void {
     this.#pair = outer;
   }
 

@@ -16,7 +16,7 @@ export type Value =
   | Uint
   | Complex128
   | Time
-  | KeyValue
+  | KvPair
   | SrvRecord
   | readonly Value[]
   | ValueMap;
@@ -74,7 +74,7 @@ export class Time {
 }
 
 /** A key and its value. Templates can access only these two fields. */
-export class KeyValue {
+export class KvPair {
   readonly key: string;
   readonly value: string;
 
@@ -122,7 +122,7 @@ export function isMap(value: Value): value is ValueMap {
     typeof value === 'object' &&
     value !== null &&
     !isList(value) &&
-    !(value instanceof KeyValue) &&
+    !(value instanceof KvPair) &&
     !(value instanceof Float64) &&
     !(value instanceof Time) &&
     !(value instanceof SrvRecord) &&
@@ -169,8 +169,7 @@ export function describeValue(value: Value): string {
   if (value instanceof Float64 || value instanceof Uint) return `the number ${value.value}`;
   if (value instanceof Complex128) return 'a complex number';
   if (value instanceof Time) return 'a time';
-  if (value instanceof KeyValue)
-    return `the pair of ${JSON.stringify(truncated(value.key, MAX_SHOWN_LENGTH))}`;
+  if (value instanceof KvPair) return `the pair of ${JSON.stringify(truncated(value.key, MAX_SHOWN_LENGTH))}`;
   if (value instanceof SrvRecord) return 'a service record';
   if (isList(value)) return 'a list';
   return 'a map';

@@ -17,14 +17,14 @@ export interface Viewer {
 }
 
 /** What a file or a hook is made from. */
-export interface Origin {
+export interface ContentOrigin {
   readonly subtrees: readonly string[];
   /** Whether it may contain more than keys: variables or files of this host, or values of other backends. */
   readonly isPrivate?: boolean;
 }
 
 /** Stands for conf.d, the templates and whatever else belongs to no single file. */
-export const WHOLE_HOST: Origin = { subtrees: [''] };
+export const WHOLE_HOST: ContentOrigin = { subtrees: [''] };
 
 export type Part =
   /** That it exists, its state and its counters. */
@@ -39,7 +39,7 @@ export type Part =
   | 'secrets';
 
 /** Decides what a caller may see of a file or a hook. Every method of the Render service asks here. */
-export function maySee(viewer: Viewer, part: Part, { subtrees, isPrivate = false }: Origin): boolean {
+export function maySee(viewer: Viewer, part: Part, { subtrees, isPrivate = false }: ContentOrigin): boolean {
   const { isUser, isOperator, hasPageToken, asksForSecrets } = viewer;
   if (isOperator && asksForSecrets) return true;
   switch (part) {

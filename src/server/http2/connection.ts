@@ -50,7 +50,7 @@ export interface ConnectionDeps {
 }
 
 /** A session of `node:http2`, with the limits that its streams share. */
-export class Connection implements StreamOwner {
+export class Http2Connection implements StreamOwner {
   readonly socket: Duplex;
   readonly requestBudget: RequestBudget | undefined;
   readonly #deps: ConnectionDeps;

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { Connection, type ConnectionDeps } from './connection.js';
+import { type ConnectionDeps, Http2Connection } from './connection.js';
 import { MemoryBudget } from './limits.js';
 import type { Http2Stream } from './stream.js';
 
@@ -13,7 +13,7 @@ export type InterceptStream = (stream: Http2Stream) => boolean;
  */
 export class Http2Server {
   readonly #deps: ConnectionDeps;
-  readonly #connections = new Set<Connection>();
+  readonly #connections = new Set<Http2Connection>();
 
   constructor(deps: Omit<ConnectionDeps, 'memory'>) {
     this.#deps = { ...deps, memory: new MemoryBudget(deps.limits.maxBufferedBytes) };
@@ -24,7 +24,7 @@ export class Http2Server {
     const serve = (stream: Http2Stream): void => {
       if (intercept?.(stream) !== true) this.#deps.serve(stream);
     };
-    const connection = new Connection(socket, { ...this.#deps, serve });
+    const connection = new Http2Connection(socket, { ...this.#deps, serve });
     const { memory } = this.#deps;
     memory.connections = this.#connections.add(connection).size;
     socket.on('close', () => {

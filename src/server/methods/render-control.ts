@@ -11,7 +11,7 @@ import type {
   RenderWhyResponse,
 } from '../../proto/generated/render.js';
 import type { BriefStatus, FileSelection } from '../../proto/index.js';
-import type { Origin } from '../authorization/visibility.js';
+import type { ContentOrigin } from '../authorization/visibility.js';
 
 export interface Explanation extends RenderWhyResponse {
   /** The diff has lines that weren't rendered from the file's keys, such as those of a manual edit. */
@@ -67,7 +67,10 @@ export interface RenderControl {
    * The validations of templates that would reject a value for a key; none if any accepts it. Both are byte strings.
    * `newFile` is set for a file that the key would create.
    */
-  validate(key: string, value: string): Promise<readonly (RejectedValue & { readonly newFile?: Origin })[]>;
+  validate(
+    key: string,
+    value: string,
+  ): Promise<readonly (RejectedValue & { readonly newFile?: ContentOrigin })[]>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
   /** Also runs the services' checks on those files, in a sandbox. One check runs at a time. */
@@ -77,7 +80,7 @@ export interface RenderControl {
 /** What the daemon's files are made from, which decides who may see them and the output of their commands. */
 export interface FileOrigins {
   /** By destination. A command that runs for a file may quote every file in its `groups`. */
-  readonly files: ReadonlyMap<string, Origin & { readonly groups: readonly string[] }>;
+  readonly files: ReadonlyMap<string, ContentOrigin & { readonly groups: readonly string[] }>;
   /** By the name of a group, the subtrees of each resource in it. A group of one item of a `for_each` is left out. */
   readonly groups: ReadonlyMap<string, readonly (readonly string[])[]>;
 }

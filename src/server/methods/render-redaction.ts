@@ -17,7 +17,7 @@ import {
   type Status,
 } from '../../proto/generated/render.js';
 import { caveatOf, isWarning, sortedBySeverity } from '../../success/index.js';
-import { maySee, type Origin, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
+import { type ContentOrigin, maySee, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { Explanation, FileOrigins } from './render-control.js';
 
 // A reason may quote keys, files and the output of commands in any of its fields. So for a caller who may not see those,
@@ -32,7 +32,7 @@ const SHARED =
 const HIDDEN_LIST = 'a list is stale, at a prefix that this user may not read';
 const HIDDEN_ITEM_ERROR = 'the items of a for_each would have an error, which this user may not see';
 /** Permission for a file's keys covers only what was made from them, not whatever else is found at its path. */
-const FOREIGN: Origin = { ...WHOLE_HOST, isPrivate: true };
+const FOREIGN: ContentOrigin = { ...WHOLE_HOST, isPrivate: true };
 
 /** What health checks and metrics, which need no user, may know of a file or a hook: its state and the codes. */
 export function redactStatus(status: Status, message: string): Status {
@@ -150,7 +150,7 @@ export class Redactor {
     };
   }
 
-  #shows(origin: Origin): boolean {
+  #shows(origin: ContentOrigin): boolean {
     return maySee(this.#viewer, 'status', origin);
   }
 
@@ -159,7 +159,7 @@ export class Redactor {
   }
 
   /** Nothing is known about a file that has just been removed. */
-  #originOf(dest: string): Origin & { readonly groups: readonly string[] } {
+  #originOf(dest: string): ContentOrigin & { readonly groups: readonly string[] } {
     return this.#origins.files.get(dest) ?? { ...WHOLE_HOST, isPrivate: true, groups: [] };
   }
 
@@ -224,7 +224,7 @@ export class Redactor {
 function redactDiff<File extends { readonly diff?: string | undefined; readonly diffIsPrivate: boolean }>(
   viewer: Viewer,
   file: File,
-  origin: Origin,
+  origin: ContentOrigin,
 ): File {
   return file.diff === '' || maySee(viewer, 'text', origin)
     ? { ...file, diffIsPrivate: false }

@@ -32,7 +32,7 @@ export interface MembershipDeps extends HttpSenders {
 }
 
 /** Keeps the endpoints up to date while members are added, removed and replaced. */
-export class Membership {
+export class MembershipTracker {
   readonly #endpoints: Endpoints;
   readonly #refreshMs: number;
   readonly #deps: MembershipDeps;

@@ -22,7 +22,7 @@ import { HttpForwarder } from './http-forwarder.js';
 import { MemberCalls } from './member-calls.js';
 import { ConnectionPool } from './member-connections.js';
 import type { HttpSenders } from './member-urls.js';
-import { type KnownPeers, Membership } from './membership.js';
+import { type KnownPeers, MembershipTracker } from './membership.js';
 import { ProxyApi, SELF_PATH } from './proxy-api.js';
 import { type ListKeys, proxyRenderAuthorizer } from './render-authorizer.js';
 import type { SavedPeers } from './saved-peers.js';
@@ -79,7 +79,7 @@ export class ClusterProxy {
   readonly #loopDetector: LoopDetector;
   readonly #endpoints: Endpoints;
   readonly #connections: ConnectionPool;
-  readonly #membership: Membership | undefined;
+  readonly #membership: MembershipTracker | undefined;
   readonly #calls: MemberCalls;
   readonly #grpc: GrpcForwarder;
   readonly #http: HttpForwarder;
@@ -99,7 +99,7 @@ export class ClusterProxy {
       this.#endpoints.markInitialized();
     } else {
       const isSelf = (url: string, signal: AbortSignal) => this.#isSelf(url, signal);
-      this.#membership = new Membership(peers, this.#endpoints, refreshMs, { ...deps, log, isSelf });
+      this.#membership = new MembershipTracker(peers, this.#endpoints, refreshMs, { ...deps, log, isSelf });
     }
     const dialTimeoutMs = timeouts.dialMs || NO_LIMIT_MS;
     this.#connections = new ConnectionPool(this.#endpoints, { clock, tls, dialTimeoutMs });

@@ -4,7 +4,7 @@ import { HookFeed } from '../../../src/render/hooks/feed.js';
 import { FileGate } from '../../../src/render/hooks/file-gate.js';
 import type { HookBatch } from '../../../src/render/hooks/input.js';
 import { RendererSession } from '../../../src/render/session.js';
-import { Progress } from '../../../src/render/status/progress.js';
+import { RenderProgress } from '../../../src/render/status/progress.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 
@@ -34,7 +34,7 @@ const ignoreFiles: PlantedBug = {
   ...OF_HOOKS,
   name: 'run a hook before its files',
   plant: () =>
-    wrap(Progress.prototype, 'verdict', () => () => Promise.resolve({ is: 'applied', revision: 0 })),
+    wrap(RenderProgress.prototype, 'verdict', () => () => Promise.resolve({ is: 'applied', revision: 0 })),
 };
 
 const resumeWithoutGap: PlantedBug = {

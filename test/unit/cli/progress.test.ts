@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { abbreviateList, formatElapsed, Progress, type StatusStream } from '../../../src/cli/progress.js';
+import { abbreviateList, formatElapsed, ProgressLine, type StatusStream } from '../../../src/cli/progress.js';
 import type { Log } from '../../../src/lib/io/log.js';
 import { ManualClock } from '../../support/clocks.js';
 
@@ -34,7 +34,7 @@ function setup(options: { isTTY?: boolean; columns?: number; term?: string; enab
   const screen = new Screen(options);
   const clock = new ManualClock();
   const env = { TERM: options.term ?? 'xterm' };
-  const progress = new Progress({ stream: screen, clock, env, enabled: options.enabled ?? true });
+  const progress = new ProgressLine({ stream: screen, clock, env, enabled: options.enabled ?? true });
   return { screen, clock, progress };
 }
 

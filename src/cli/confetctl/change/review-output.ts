@@ -17,7 +17,7 @@ import { excerpts, quotedIfNeeded } from '../../output/value-change.js';
 import { enumJson, reasonJson } from '../files/json.js';
 import { shortenPath } from '../files/paths.js';
 import { type IsMasked, MASK } from '../keys/masking.js';
-import type { KeyChange } from '../keys/plan.js';
+import type { PlannedKeyChange } from '../keys/plan.js';
 import { unreadText } from '../wait/change.js';
 
 export type CheckOutcome =
@@ -32,8 +32,12 @@ export interface SkippedCheck {
 const OVERWRITES_EDIT = 'warning: the file was edited by hand, and the edit would be overwritten';
 
 /** Formats one printable line for each key, such as `~ /app/port  "80" → "8080"`. */
-export function changesText(changes: readonly KeyChange[], isMasked: IsMasked, colors: Colors): string {
-  const line = ({ key, before, value }: KeyChange): string => {
+export function changesText(
+  changes: readonly PlannedKeyChange[],
+  isMasked: IsMasked,
+  colors: Colors,
+): string {
+  const line = ({ key, before, value }: PlannedKeyChange): string => {
     const values = isMasked(key) ? [MASK] : Object.values(excerpts(before?.value, value, goQuote));
     return `${signOf({ key, before, value })} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}`;
   };
@@ -41,12 +45,12 @@ export function changesText(changes: readonly KeyChange[], isMasked: IsMasked, c
   return asLines(changes.map((change) => paints[signOf(change)](printable(line(change)))));
 }
 
-export function signOf({ before, value }: KeyChange): '+' | '-' | '~' {
+export function signOf({ before, value }: PlannedKeyChange): '+' | '-' | '~' {
   return value === undefined ? '-' : before === undefined ? '+' : '~';
 }
 
 /** Keys and values are in base64, as in the output of `history`. */
-export function changesJson(changes: readonly KeyChange[], isMasked: IsMasked): GoJson {
+export function changesJson(changes: readonly PlannedKeyChange[], isMasked: IsMasked): GoJson {
   return changes.map(({ key, before, value }) => ({
     type: value === undefined ? 'delete' : 'put',
     key,

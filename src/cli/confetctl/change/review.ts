@@ -10,7 +10,7 @@ import { formatElapsed } from '../../progress.js';
 import type { Invocation } from '../invocation/command.js';
 import type { Report } from '../invocation/report.js';
 import { maskedSubtrees, masking, readHostResources } from '../keys/masking.js';
-import type { KeyChange } from '../keys/plan.js';
+import type { PlannedKeyChange } from '../keys/plan.js';
 import { enforceContract } from '../wait/judge.js';
 import {
   type CheckOutcome,
@@ -27,7 +27,7 @@ const KEY_OVERHEAD_BYTES = 12;
 export const DISABLED: SkippedCheck = { type: 'disabled', reason: '--check is false' };
 
 export interface Proposal {
-  readonly changes: readonly KeyChange[];
+  readonly changes: readonly PlannedKeyChange[];
   /** Why no check is run, if none is. */
   readonly skipped?: SkippedCheck | undefined;
   /** How to write the keys in spite of a failure; follows "or" in the error. */
@@ -86,7 +86,10 @@ function findingsOf(outcome: CheckOutcome): readonly Finding[] {
  * Says why the changes are too large for a check, if they are. A part of them would give files that no host is meant
  * to keep.
  */
-export function tooLargeToCheck(changes: readonly KeyChange[], maxBytes: number): SkippedCheck | undefined {
+export function tooLargeToCheck(
+  changes: readonly PlannedKeyChange[],
+  maxBytes: number,
+): SkippedCheck | undefined {
   const bytes = changes.reduce(
     (sum, { key, value }) => sum + key.length + (value?.length ?? 0) + KEY_OVERHEAD_BYTES,
     0,
@@ -100,7 +103,7 @@ export function tooLargeToCheck(changes: readonly KeyChange[], maxBytes: number)
 
 async function check(
   invocation: Invocation,
-  changes: readonly KeyChange[],
+  changes: readonly PlannedKeyChange[],
   hosts: readonly HostWithResources[],
 ): Promise<CheckOutcome> {
   const client = await invocation.client();

@@ -1,4 +1,4 @@
-import { type FlagSet, type FlagValues, flag, type Origin } from '../../../lib/flags/index.js';
+import { type FlagOrigin, type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.js';
 import type { Strictness } from '../../../success/index.js';
 import { HOST_FLAGS, validateHostFlags } from '../hosts/flags.js';
 import { badArguments } from '../invocation/command.js';
@@ -24,7 +24,7 @@ export const WAIT_FLAGS = {
 export type WaitFlags = FlagValues<typeof WAIT_FLAGS> &
   Strictness & { readonly list?: ReadonlyMap<string, string> };
 
-export type WaitOrigins = Readonly<Record<'drain' | 'timeout', Origin>>;
+export type WaitOrigins = Readonly<Record<'drain' | 'timeout', FlagOrigin>>;
 
 export function validateWaitFlags(flags: WaitFlags, origins: WaitOrigins): void {
   const { hosts, drain, strict, check, timeout: timeoutMs } = flags;

@@ -24,7 +24,7 @@ import { formatTimestamp } from '../../output/time.js';
 import { onlyArgument } from '../invocation/arguments.js';
 import { commandAuthor } from '../invocation/author.js';
 import { badArguments, command, type Invocation } from '../invocation/command.js';
-import { type Connection, stepLines, storeConnection, suggest } from '../invocation/suggestions.js';
+import { type ConnectionContext, stepLines, storeConnection, suggest } from '../invocation/suggestions.js';
 
 const MAX_WARNINGS = 10;
 const MAX_CONFLICTS = 20;
@@ -76,7 +76,7 @@ async function warnOfIgnored({ deps }: Pick<Invocation, 'deps'>, { ignored }: Ro
   for (const message of messages) await deps.stderr(`warning: ${message}\n`);
 }
 
-function formatText(rollouts: readonly Rollout[], connection: Connection): string {
+function formatText(rollouts: readonly Rollout[], connection: ConnectionContext): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/reference/conf.d.md\n';
   const lines = rollouts.flatMap((rollout) => [
     ...labeled(`${rollout.name}  rev ${rollout.record.revision}`, describeActivity(rollout)),
@@ -108,7 +108,7 @@ function stepsOfHalt({ name, record }: Rollout): readonly Step[] {
   );
 }
 
-function describeHalt({ name, record }: Rollout, connection: Connection): string {
+function describeHalt({ name, record }: Rollout, connection: ConnectionContext): string {
   const halt = haltOf(record);
   if (halt !== undefined) return halt.host === '' ? halt.reason : `${halt.host}: ${halt.reason}`;
   return record.rejected.length === 0

@@ -16,7 +16,7 @@ import type { KeyNode, KeysResponse } from './keys-api.js';
 import { listMembers } from './members-api.js';
 
 /** One run of one command. */
-export class Invocation {
+export class V2Invocation {
   readonly args: readonly string[];
   readonly globals: Globals;
   readonly deps: CliDeps;
@@ -92,10 +92,10 @@ export class Invocation {
   }
 }
 
-export type Command = CommandFor<Invocation>;
-export const command = commandsFor<Invocation>();
+export type V2Command = CommandFor<V2Invocation>;
+export const command = commandsFor<V2Invocation>();
 
-export function keyArgument({ args: [key] }: Invocation): string {
+export function keyArgument({ args: [key] }: V2Invocation): string {
   if (key === undefined) throw badArguments('key required');
   return key;
 }

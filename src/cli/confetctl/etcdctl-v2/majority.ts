@@ -1,10 +1,10 @@
 import { parseFlags, resolveSettings } from '../../../lib/flags/index.js';
 import { GLOBAL_FLAGS } from '../invocation/globals.js';
 import { findLostMajority, MAJORITY_ADVICE } from '../invocation/majority.js';
-import type { Invocation } from './command.js';
+import type { V2Invocation } from './command.js';
 
 /** Says on standard error if the cluster has no majority. The command's own error keeps etcdctl's form and exit code. */
-export async function reportLostMajority({ globals, deps }: Invocation): Promise<void> {
+export async function reportLostMajority({ globals, deps }: V2Invocation): Promise<void> {
   const { endpoints, 'ca-file': cacert, 'cert-file': cert, 'key-file': key } = globals;
   const defaults = resolveSettings(GLOBAL_FLAGS, parseFlags(GLOBAL_FLAGS, []), {
     env: {},

@@ -10,33 +10,33 @@ const Text = v.fallback(v.string(), '');
 const Urls = v.fallback(v.array(v.pipe(v.unknown(), v.transform(String))), []);
 
 /** As in Go, a missing field is empty. A member has no name until it has started. */
-const Member = v.pipe(
+const V2Member = v.pipe(
   v.unknown(),
   v.transform(fieldsOf),
   v.object({ id: Text, name: Text, peerURLs: Urls, clientURLs: Urls }),
 );
-export type Member = v.InferOutput<typeof Member>;
+export type V2Member = v.InferOutput<typeof V2Member>;
 
-const MemberList = v.object({ members: v.fallback(v.array(Member), []) });
+const MemberList = v.object({ members: v.fallback(v.array(V2Member), []) });
 
-export async function listMembers(client: V2Client): Promise<readonly Member[]> {
+export async function listMembers(client: V2Client): Promise<readonly V2Member[]> {
   const response = await client.send({ method: 'GET', path: '/v2/members' });
   return v.parse(MemberList, expectStatus(response, 200)).members;
 }
 
-export async function getLeader(client: V2Client): Promise<Member> {
+export async function getLeader(client: V2Client): Promise<V2Member> {
   const response = await client.send({ method: 'GET', path: '/v2/members/leader' });
-  return v.parse(Member, expectStatus(response, 200));
+  return v.parse(V2Member, expectStatus(response, 200));
 }
 
-export async function addMember(client: V2Client, peerURLs: readonly string[]): Promise<Member> {
+export async function addMember(client: V2Client, peerURLs: readonly string[]): Promise<V2Member> {
   const response = await client.send({
     method: 'POST',
     path: '/v2/members',
     json: { peerURLs },
     atMostOnce: true,
   });
-  return v.parse(Member, expectStatus(response, 201));
+  return v.parse(V2Member, expectStatus(response, 201));
 }
 
 export async function updateMember(client: V2Client, id: string, peerURLs: readonly string[]): Promise<void> {

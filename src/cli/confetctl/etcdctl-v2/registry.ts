@@ -1,5 +1,5 @@
 import { type CommandEntry, type CommandSet, lazyCommand } from '../../command-set.js';
-import type { Invocation } from './command.js';
+import type { V2Invocation } from './command.js';
 import { badArguments } from './errors.js';
 import { GLOBAL_FLAGS } from './globals.js';
 
@@ -11,7 +11,7 @@ const write = () => import('./commands/write.js');
 const watch = () => import('./commands/watch.js');
 
 /** The commands of etcd's API 2. Their modules are loaded when they run. */
-const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
+const COMMANDS: Readonly<Record<string, CommandEntry<V2Invocation>>> = {
   auth: onlyInApi3('auth'),
   backup: unsupported(
     'not supported; use `snapshot save`',
@@ -44,15 +44,15 @@ const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
 };
 
 /** Creates the entry for a command of etcdctl that only fails, with a message that names the alternative. */
-function unsupported(summary: string, message: string): CommandEntry<Invocation> {
+function unsupported(summary: string, message: string): CommandEntry<V2Invocation> {
   return { summary, load: () => Promise.reject(badArguments(message)) };
 }
 
-function onlyInApi3(group: string): CommandEntry<Invocation> {
+function onlyInApi3(group: string): CommandEntry<V2Invocation> {
   return unsupported(
     `not supported; use \`${group}\` of API 3`,
     `users and roles are managed through the v3 API: see \`CONFETCTL_API=3 confetctl ${group} --help\``,
   );
 }
 
-export const API_2: CommandSet<CommandEntry<Invocation>> = { flags: GLOBAL_FLAGS, commands: COMMANDS };
+export const API_2: CommandSet<CommandEntry<V2Invocation>> = { flags: GLOBAL_FLAGS, commands: COMMANDS };

@@ -10,7 +10,7 @@ import { ExitError, failure } from '../../exit-error.js';
 import { srvConflicts } from '../../srv-discovery.js';
 import { versionText } from '../../version.js';
 import type { CliDeps } from '../invocation/deps.js';
-import { Invocation } from './command.js';
+import { V2Invocation } from './command.js';
 import { EXIT, RequestError } from './errors.js';
 import { GLOBAL_FLAGS } from './globals.js';
 import { API_2 } from './registry.js';
@@ -54,7 +54,7 @@ async function run(name: string, argv: readonly string[], deps: CliDeps): Promis
   // No warnings about unknown variables: the environment may be set up for API 3.
   for (const warning of [...given.warnings, ...conflicts, ...srvConflicts(settings)])
     await deps.stderr(`warning: ${warning}\n`);
-  const invocation = new Invocation(given.rest, globals, deps);
+  const invocation = new V2Invocation(given.rest, globals, deps);
   try {
     await command.start(invocation, given);
   } catch (error) {

@@ -11,11 +11,15 @@ import { fieldLine } from '../../output/fields.js';
 import { jsonLine } from '../../output/json-line.js';
 import { goQuote } from '../../output/text.js';
 import type { Invocation } from '../invocation/command.js';
-import { type Connection, daemonConnection } from '../invocation/suggestions.js';
+import { type ConnectionContext, daemonConnection } from '../invocation/suggestions.js';
 import { callRenderer } from './renderer.js';
 
 /** Works with one host, whose status has just been read. */
-type Task<Value> = (client: Client, status: RenderStatusResponse, connection: Connection) => Promise<Value>;
+type Task<Value> = (
+  client: Client,
+  status: RenderStatusResponse,
+  connection: ConnectionContext,
+) => Promise<Value>;
 
 /** `host` is the daemon's name, or '' if the endpoint hasn't told it. */
 export type EndpointResult<Value> = { readonly endpoint: string; readonly host: string } & (

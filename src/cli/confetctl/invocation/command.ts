@@ -8,7 +8,7 @@ import {
 import { commandsFor } from '../../command-set.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import type { Output, Printer } from '../../output/printer.js';
-import { Progress } from '../../progress.js';
+import { ProgressLine } from '../../progress.js';
 import type { CliDeps } from './deps.js';
 import { type Globals, loadTlsOptions, withHostCertificate } from './globals.js';
 import { lineReader } from './lines.js';
@@ -152,9 +152,9 @@ export class Invocation {
   }
 
   /** Creates the status line of a command that waits. Callers must call `done` before they print. */
-  progress(): Progress {
+  progress(): ProgressLine {
     const { clock, env, status } = this.deps;
-    return new Progress({ stream: status ?? NULL_STREAM, clock, env });
+    return new ProgressLine({ stream: status ?? NULL_STREAM, clock, env });
   }
 
   print(output: Output): Promise<void> {

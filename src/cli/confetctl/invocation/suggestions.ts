@@ -9,7 +9,7 @@ import type { Invocation } from './command.js';
 import { GLOBAL_FLAGS, type Globals } from './globals.js';
 
 /** How the user has reached the server whose answer is printed. */
-export interface Connection {
+export interface ConnectionContext {
   /** The flags that another command needs to reach the same server. */
   readonly flags: readonly string[];
   /** False if the server only answers for its files, so that a command for the keys has to go elsewhere. */
@@ -50,7 +50,7 @@ export function connectionFlags(
 }
 
 /** The connection of a command that talks to the store. */
-export function storeConnection({ globals, deps }: Pick<Invocation, 'globals' | 'deps'>): Connection {
+export function storeConnection({ globals, deps }: Pick<Invocation, 'globals' | 'deps'>): ConnectionContext {
   return { flags: connectionFlags(globals, deps.env), servesKeys: true };
 }
 
@@ -58,8 +58,8 @@ export function storeConnection({ globals, deps }: Pick<Invocation, 'globals' | 
 export function daemonConnection(
   { globals, deps, endpointsGiven }: Invocation,
   endpoint: string,
-  { servesKeys }: Pick<Connection, 'servesKeys'>,
-): Connection {
+  { servesKeys }: Pick<ConnectionContext, 'servesKeys'>,
+): ConnectionContext {
   return {
     flags: connectionFlags({ ...globals, endpoints: endpointsGiven ? [endpoint] : [] }, deps.env, ''),
     servesKeys: servesKeys && parseUnixUrl(endpoint) === undefined,
@@ -67,12 +67,12 @@ export function daemonConnection(
 }
 
 /** A command line of confetctl for the same server, such as `confetctl forget lb1 --endpoints=10.0.0.5:2379`. */
-export function suggest({ flags }: Connection, ...words: readonly string[]): string {
+export function suggest({ flags }: ConnectionContext, ...words: readonly string[]): string {
   const all = words.includes('--') ? [...flags, ...words] : [...words, ...flags];
   return ['confetctl', ...all.map(shellQuote)].join(' ');
 }
 
-export function forgetCommand(connection: Connection, hosts: readonly string[]): string {
+export function forgetCommand(connection: ConnectionContext, hosts: readonly string[]): string {
   return suggest(
     connection,
     'forget',
@@ -82,7 +82,7 @@ export function forgetCommand(connection: Connection, hosts: readonly string[]):
 }
 
 /** The command of a step; undefined if it has none. */
-function commandOf(step: Step, { flags, servesKeys }: Connection): string | undefined {
+function commandOf(step: Step, { flags, servesKeys }: ConnectionContext): string | undefined {
   if (servesKeys || isForOwnHost(step)) return commandLine(step, flags);
   // The daemon knows where its store is. The user's own credentials take precedence over its proposals.
   const all = [...(step.storeFlags ?? []), ...flags.filter((flag) => !flag.startsWith('--endpoints='))];
@@ -90,7 +90,7 @@ function commandOf(step: Step, { flags, servesKeys }: Connection): string | unde
 }
 
 /** Each command has a line of its own, which isn't wrapped, so that it can be copied. */
-export function stepLines(steps: readonly Step[], connection: Connection, indent = INDENT): string[] {
+export function stepLines(steps: readonly Step[], connection: ConnectionContext, indent = INDENT): string[] {
   const lines = steps
     .slice(0, MAX_STEPS)
     .flatMap((step) => adviceLines(step.text, commandOf(step, connection), indent));
@@ -100,7 +100,7 @@ export function stepLines(steps: readonly Step[], connection: Connection, indent
 }
 
 /** One cause on any number of hosts: what it affects, what has happened, what to do, and what it holds back. */
-export function causeLines(cause: Cause, connection: Connection): string[] {
+export function causeLines(cause: Cause, connection: ConnectionContext): string[] {
   const [{ reason }] = cause.occurrences;
   return [
     headingOf(cause),

@@ -6,7 +6,7 @@ import { failure } from '../../exit-error.js';
 import type { RangeSelector } from '../invocation/arguments.js';
 import { type RangeContents, readRanges, splitIntoTransactions, type TransactionLimits } from './bulk.js';
 
-export interface KeyChange {
+export interface PlannedKeyChange {
   readonly key: Buffer;
   /** The key as it was read; undefined if it doesn't exist. */
   readonly before: KeyValue | undefined;
@@ -17,7 +17,7 @@ export interface KeyChange {
 /** What must be written so that the store has the desired keys, and the state of the store that this is based on. */
 export interface Plan {
   /** Deletions come last, so that a write in batches that stops halfway has deleted as little as possible. */
-  readonly changes: readonly KeyChange[];
+  readonly changes: readonly PlannedKeyChange[];
   /** The keys that already have the desired value. */
   readonly unchanged: readonly KeyValue[];
   /** The ranges in which all other keys are deleted, and the revision at which they were read. */
@@ -59,7 +59,7 @@ export async function planChanges(
           limits,
         );
   const current = new Map(pairs.map((pair) => [byteText(pair.key), pair]));
-  const changes: KeyChange[] = [];
+  const changes: PlannedKeyChange[] = [];
   const unchanged: KeyValue[] = [];
   for (const [key, text] of desired) {
     const [before, value] = [current.get(key), bytesOf(text)];
@@ -95,11 +95,11 @@ export async function readInBatches(
 }
 
 /** A leased key belongs to the program that keeps it alive. A put would detach it, and it would never expire. */
-export function isForeign({ before }: KeyChange, { owns }: KeyOwner): boolean {
+export function isForeign({ before }: PlannedKeyChange, { owns }: KeyOwner): boolean {
   return before !== undefined && !owns(before.lease);
 }
 
-export function rejectLeased(changes: readonly KeyChange[], advice: string): void {
+export function rejectLeased(changes: readonly PlannedKeyChange[], advice: string): void {
   const leased = changes.filter((change) => isForeign(change, UNLEASED));
   if (leased.length === 0) return;
   const names = leased.map(({ key }) => goQuote(byteText(key)));

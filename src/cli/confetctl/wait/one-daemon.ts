@@ -17,7 +17,12 @@ import { shortenPath } from '../files/paths.js';
 import { occurrenceOf } from '../files/problems.js';
 import { awaitRender, callRenderer, fileLines } from '../files/renderer.js';
 import type { Invocation } from '../invocation/command.js';
-import { type Connection, daemonConnection, storeConnection, suggest } from '../invocation/suggestions.js';
+import {
+  type ConnectionContext,
+  daemonConnection,
+  storeConnection,
+  suggest,
+} from '../invocation/suggestions.js';
 import { type RequestedChange, waitRequestOf } from './change.js';
 import { CLAUSES } from './judge.js';
 import { type Answer, describeAnswer, type WaitResult } from './report.js';
@@ -109,7 +114,7 @@ function answerOf(response: RenderWaitResponse, isUnread = false): Answer {
 
 /** `late` says what is missing if the time is up. `unchanged` is the line for a success that has changed nothing. */
 function describe(
-  { name, daemon }: { readonly name: string; readonly daemon: Connection },
+  { name, daemon }: { readonly name: string; readonly daemon: ConnectionContext },
   answer: Answer,
   late: string,
   unchanged: string,

@@ -20,7 +20,7 @@ import { shortenPathsIn } from '../files/paths.js';
 import type { Invocation } from '../invocation/command.js';
 import type { Report } from '../invocation/report.js';
 import {
-  type Connection,
+  type ConnectionContext,
   causeLines,
   stepLines,
   storeConnection,
@@ -67,7 +67,7 @@ export interface WaitResult {
   /** A line for each host, or for each file and hook of a daemon that was asked directly. */
   readonly text: string;
   /** Set if one daemon was asked directly. Messages and commands then name no host. */
-  readonly daemon?: Connection;
+  readonly daemon?: ConnectionContext;
   readonly uncounted?: Replies<'wait'>['uncounted'];
   /** Undefined in a wait for all files. */
   readonly change?: RequestedChange | undefined;
@@ -131,7 +131,7 @@ export async function printWait(
 }
 
 /** Each cause once, with its hosts and its next steps. A problem that the change doesn't concern gets one line. */
-function linesByCause(hosts: readonly HostResult[], connection: Connection): string[] {
+function linesByCause(hosts: readonly HostResult[], connection: ConnectionContext): string[] {
   const causes = groupByCause(
     hosts.flatMap(({ name, answer }) =>
       [...(answer?.problems ?? []), ...(answer?.warnings ?? [])].map((one) => ({ ...one, host: name })),
@@ -159,7 +159,10 @@ function linesByCause(hosts: readonly HostResult[], connection: Connection): str
 }
 
 /** One host's problems, and then its warnings. Files with the same problem share its next steps. */
-function linesByFile({ problems = [], warnings = [], more = 0 }: Answer, connection: Connection): string[] {
+function linesByFile(
+  { problems = [], warnings = [], more = 0 }: Answer,
+  connection: ConnectionContext,
+): string[] {
   return [
     ...groupByCause(problems.map((one) => ({ ...one, host: '' }))).flatMap((cause) => [
       messageLine(cause.occurrences),

@@ -38,7 +38,7 @@ export interface Situation {
  *
  * Both are redacted before they get here (see `Sensitivity`), so a reason may be logged, saved and sent as it is.
  */
-export interface Entry<Fields> {
+export interface ReasonEntry<Fields> {
   /** A fixed phrase. A caller who may not see the message gets this instead. */
   readonly summary: string;
   /** What the message may quote, which decides who sees it: see `Reason.Quotes` in render.proto. By default, anything. */
@@ -54,13 +54,13 @@ export interface Entry<Fields> {
 }
 
 /** Declares the fields of an entry. */
-export function entry<Fields = unknown>(definition: Entry<Fields>): Entry<Fields> {
+export function entry<Fields = unknown>(definition: ReasonEntry<Fields>): ReasonEntry<Fields> {
   return definition;
 }
 
 /** The union of a table's codes, each with its fields, such as `{ code: 'HookLoop'; keys: string[] }`. */
 export type Variants<Table> = {
-  [Code in keyof Table]: Table[Code] extends Entry<infer Fields>
+  [Code in keyof Table]: Table[Code] extends ReasonEntry<infer Fields>
     ? { readonly code: Code } & Readonly<Fields>
     : never;
 }[keyof Table];

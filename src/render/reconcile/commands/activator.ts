@@ -16,7 +16,7 @@ import {
   type ServiceSpec,
   type Services,
 } from '../../service/index.js';
-import { type Listener, whileRunning } from '../listener.js';
+import { type ReconcileListener, whileRunning } from '../listener.js';
 import { lastLines, redactOutput } from './output.js';
 import { findWarnings } from './warnings.js';
 
@@ -77,7 +77,7 @@ export interface ActivatorDeps {
   readonly run: RunCommand;
   readonly clock: Clock;
   readonly sensitivity: Sensitivity;
-  readonly listener: Pick<Listener, 'activity' | 'onCommandEnded' | 'onReloaded'>;
+  readonly listener: Pick<ReconcileListener, 'activity' | 'onCommandEnded' | 'onReloaded'>;
   /** Aborted when confetd begins to stop, and when running reloads have to end too. */
   readonly stopping: AbortSignal;
   readonly stopped: AbortSignal;

@@ -29,7 +29,7 @@ import {
   runForFiles,
   type Services,
 } from '../../service/index.js';
-import { type Listener, whileRunning } from '../listener.js';
+import { type ReconcileListener, whileRunning } from '../listener.js';
 import { type FileInPlace, PER_FILE, type PlannedCheck, planCheck, planVerification } from './check-plan.js';
 import { aboutDestination, diagnostics, type Examined, firstPosition } from './diagnostics.js';
 import { lastLines, redactOutput, skippedProgram } from './output.js';
@@ -42,7 +42,7 @@ export interface CheckerDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly sensitivity: Sensitivity;
-  readonly listener: Pick<Listener, 'emit' | 'activity' | 'onCommandEnded'>;
+  readonly listener: Pick<ReconcileListener, 'emit' | 'activity' | 'onCommandEnded'>;
   /** Cancels the commands. */
   readonly stopping: AbortSignal;
 }

@@ -6,9 +6,9 @@ import { type SocketHolders, unlessDenied } from '../process/holders.js';
 import { SHARE_PROCESSES, signOfHiddenProcess } from '../process/other-container.js';
 import type { ServiceSpec } from '../types.js';
 import { AcceptedRequests } from './accepted.js';
+import { BalancerHistory } from './balancer-history.js';
 import { hasHostName, identify } from './identify.js';
 import { processesOfInstance } from './instance.js';
-import { RecentChanges } from './recent-changes.js';
 import { SocketCounter } from './socket-counter.js';
 import { Resolver, Targets } from './targets.js';
 import type {
@@ -35,7 +35,7 @@ export interface DrainedService {
 
 /** Finds out whether one load balancer is done with some servers: see docs/decisions/0033-draining.md. */
 export class DrainObserver {
-  readonly changes = new RecentChanges();
+  readonly changes = new BalancerHistory();
   /** The owner of this observer tells it of each change. */
   readonly accepted: AcceptedRequests;
   readonly #os: OperatingSystem;

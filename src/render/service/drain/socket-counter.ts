@@ -1,5 +1,5 @@
 import { formatServerAddress, type ServerAddress } from '../../../lib/index.js';
-import type { Connection, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import type { OperatingSystem, ProcessInfo, TcpConnection } from '../os/operating-system.js';
 import { unlessDenied } from '../process/holders.js';
 import { processKey } from '../process/tree.js';
 import type { WorkerReports } from './types.js';
@@ -10,7 +10,7 @@ const MAX_KNOWN = 200_000;
 const MAX_DRAINS = 256;
 
 /** Connections, by a process that holds them, or that may hold them if its descriptors can't be seen. */
-type Held = ReadonlyMap<ProcessInfo, readonly Connection[]>;
+type Held = ReadonlyMap<ProcessInfo, readonly TcpConnection[]>;
 
 /** Counts the connections that processes hold to some servers. */
 export class SocketCounter {
@@ -49,7 +49,7 @@ export class SocketCounter {
   }
 
   async #stillHeld(earlier: Held): Promise<Held> {
-    const left = new Map<ProcessInfo, readonly Connection[]>();
+    const left = new Map<ProcessInfo, readonly TcpConnection[]>();
     for (const [holder, connections] of earlier) {
       const own = await this.#os.sockets.heldBy(holder.pid);
       const open = connections.filter(({ inode }) => own.has(inode));
@@ -64,7 +64,7 @@ export class SocketCounter {
       holders.map(({ pid }) => pid),
       peers,
     );
-    const held = new Map<ProcessInfo, readonly Connection[]>();
+    const held = new Map<ProcessInfo, readonly TcpConnection[]>();
     for (const holder of all.length === 0 ? [] : holders) {
       const own = await this.#heldBy(holder, all);
       if (own.length > 0) held.set(holder, own);
@@ -72,7 +72,10 @@ export class SocketCounter {
     return held;
   }
 
-  async #heldBy(holder: ProcessInfo, connections: readonly Connection[]): Promise<readonly Connection[]> {
+  async #heldBy(
+    holder: ProcessInfo,
+    connections: readonly TcpConnection[],
+  ): Promise<readonly TcpConnection[]> {
     const { processes, sockets, accounts } = this.#os;
     const known = this.#known.get(processKey(holder)) ?? new Map<number, boolean>();
     if (known.size > MAX_KNOWN) known.clear();

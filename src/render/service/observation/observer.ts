@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import type { StartInspector } from '../check/inspector.js';
 import type { Driver } from '../drivers/driver.js';
-import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import {
   findMainProcess,
   type NotRunning,
@@ -192,7 +192,7 @@ export class ServiceObserver {
       );
     };
     // In a driver's addresses, no host stands for all of IPv4.
-    const serves = (listener: Listener): boolean =>
+    const serves = (listener: ListeningSocket): boolean =>
       addresses.some(
         (one) => conflicts(one, listener) && (listener.isIpv6Only !== true || isIPv6(one.host ?? '')),
       );

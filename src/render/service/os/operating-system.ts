@@ -132,7 +132,7 @@ export interface Processes {
 }
 
 /** A socket that accepts connections or datagrams. */
-export interface Listener {
+export interface ListeningSocket {
   readonly protocol: 'tcp' | 'udp';
   /** Such as `127.0.0.1` or `::`. */
   readonly address: string;
@@ -144,7 +144,7 @@ export interface Listener {
 }
 
 /** A TCP connection that a process holds. */
-export interface Connection {
+export interface TcpConnection {
   /** As `formatServerAddress` writes it. */
   readonly peer: string;
   readonly localPort: number;
@@ -165,7 +165,7 @@ export interface Traffic {
 
 export interface Sockets {
   /** The connections to these IP addresses in the network namespaces of some processes, whoever holds them. */
-  connections(pids: readonly number[], peers: readonly ServerAddress[]): Promise<readonly Connection[]>;
+  connections(pids: readonly number[], peers: readonly ServerAddress[]): Promise<readonly TcpConnection[]>;
   /**
    * Those of the inodes that are TCP connections in the network namespaces of some processes, except accepted ones that
    * have been shut down. Times are those of `clock.monotonicMs`.
@@ -182,11 +182,11 @@ export interface Sockets {
   /** The IP addresses of a host name; empty if they can't be found. */
   resolve(name: string): Promise<readonly string[]>;
   /** The listeners in the network namespace of a process, by default confetd's. Asking for one protocol is faster. */
-  listeners(pid?: number, only?: 'tcp'): Promise<readonly Listener[]>;
+  listeners(pid?: number, only?: 'tcp'): Promise<readonly ListeningSocket[]>;
   /** Whether no socket can be bound to an IP address. False if that can't be tried in the network of the process. */
   lacksAddress(address: string, pid?: number): Promise<boolean>;
   /** Whether a listener on `::` leaves its port free for IPv4. False if that can't be tried in the network of the process. */
-  isIpv6Only(listener: Listener, pid?: number): Promise<boolean>;
+  isIpv6Only(listener: ListeningSocket, pid?: number): Promise<boolean>;
   /** Inodes of the sockets that a process has open. Rejects with EACCES if that is another user's process. */
   openedBy(pid: number): Promise<ReadonlySet<number>>;
   /**

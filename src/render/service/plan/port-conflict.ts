@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net';
 import type { Analysis } from '../drivers/driver.js';
-import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { ProcessLookup } from '../process/find.js';
 import { runsProgram } from '../process/search.js';
 import { socketsOfTree } from '../process/tree.js';
@@ -29,7 +29,7 @@ export async function findPortConflicts(
     listeners.filter(({ inode }) => own.has(inode)),
   );
   const foreign = listeners.filter(({ inode }) => !own.has(inode));
-  const owners = new Map<Listener, ProcessInfo | undefined>();
+  const owners = new Map<ListeningSocket, ProcessInfo | undefined>();
   for (const address of added) {
     if (found.has(address.dest)) continue;
     const listener = foreign.find(
@@ -55,8 +55,8 @@ export async function findPortConflicts(
 /** Where a file doesn't state the protocol of an address, that is inferred from the service's existing listeners. */
 function protocolsInUse(
   before: readonly Address[],
-  own: readonly Listener[],
-): ReadonlySet<Listener['protocol']> {
+  own: readonly ListeningSocket[],
+): ReadonlySet<ListeningSocket['protocol']> {
   const ports = new Set(before.map(({ port }) => port));
   const protocols = own.filter(({ port }) => ports.has(port)).map(({ protocol }) => protocol);
   return new Set(protocols.length > 0 ? protocols : ['tcp']);
@@ -70,7 +70,7 @@ function mayBeOwnListener(spec: ServiceSpec, owner: ProcessInfo | undefined, has
   return hasUnit ? owner?.pid === 1 : owner === undefined || runsProgram(spec, owner);
 }
 
-async function findOwner({ inode }: Listener, os: OperatingSystem): Promise<ProcessInfo | undefined> {
+async function findOwner({ inode }: ListeningSocket, os: OperatingSystem): Promise<ProcessInfo | undefined> {
   for (const candidate of await os.processes.all()) {
     const sockets = await os.sockets.openedBy(candidate.pid).catch(() => new Set<number>());
     if (sockets.has(inode)) return candidate;

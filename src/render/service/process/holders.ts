@@ -7,7 +7,7 @@
  */
 import { isIPv6 } from 'node:net';
 import { groupBy, systemCode } from '../../../lib/index.js';
-import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 import { isWorker, runsProgram } from './search.js';
 import { ifAlive, type ProcessId, processKey, workersOf } from './tree.js';
@@ -96,12 +96,12 @@ export class SocketHolders {
   /** Finds who holds the listeners of confetd's own network that `matches` selects. Those of systemd are left out. */
   async findHolders(
     spec: ServiceSpec,
-    matches: (listener: Listener) => boolean,
+    matches: (listener: ListeningSocket) => boolean,
   ): Promise<readonly HeldListener[]> {
     return this.#search(spec, (await this.#listeners(undefined)).filter(matches), undefined);
   }
 
-  async #listeners(pid: number | undefined): Promise<readonly Listener[]> {
+  async #listeners(pid: number | undefined): Promise<readonly ListeningSocket[]> {
     return (await this.#os.sockets.listeners(pid, 'tcp')).filter(({ protocol }) => protocol === 'tcp');
   }
 
@@ -109,7 +109,10 @@ export class SocketHolders {
    * Finds the workers that a killed old master has left on the sockets of `main`. They are in its process group, which it has
    * inherited in the upgrade. A master that has started by itself as a daemon leads its group, and needs no search.
    */
-  async #findOrphans(main: ProcessInfo, listeners: readonly Listener[]): Promise<readonly ProcessInfo[]> {
+  async #findOrphans(
+    main: ProcessInfo,
+    listeners: readonly ListeningSocket[],
+  ): Promise<readonly ProcessInfo[]> {
     const { processes, sockets } = this.#os;
     const key = `${processKey(main)} ${main.parent}`;
     if (main.group === main.pid) return [];
@@ -134,7 +137,7 @@ export class SocketHolders {
   async #stillAccepting(
     spec: ServiceSpec,
     workers: readonly ProcessId[],
-    listeners: readonly Listener[],
+    listeners: readonly ListeningSocket[],
   ): Promise<readonly ProcessInfo[]> {
     const { processes, sockets } = this.#os;
     const accepts = async ({ pid }: ProcessInfo): Promise<boolean> => {
@@ -160,7 +163,7 @@ export class SocketHolders {
     spec: ServiceSpec,
     main: ProcessInfo,
     replaced: readonly ProcessId[],
-    listeners: readonly Listener[],
+    listeners: readonly ListeningSocket[],
   ): Promise<ReadonlySet<number>> {
     const { processes, sockets } = this.#os;
     const all = listeners.map(({ inode }) => inode);
@@ -181,7 +184,7 @@ export class SocketHolders {
   /** Finds the holders of listeners in the network of a process. Leaves out those of systemd, and those closed meanwhile. */
   async #search(
     spec: ServiceSpec,
-    listeners: readonly Listener[],
+    listeners: readonly ListeningSocket[],
     pid: number | undefined,
   ): Promise<readonly HeldListener[]> {
     if (listeners.length === 0) return [];
@@ -236,7 +239,7 @@ export async function describeHolder(
 }
 
 /** Whether a listener gets connections that `ours` would get without it. The kernel prefers a specific address, and IPv4 to `::`. */
-function takesFrom({ address }: Listener, ours: Listener): boolean {
+function takesFrom({ address }: ListeningSocket, ours: ListeningSocket): boolean {
   if (ours.address === '::') return isIPv6(address) || ours.isIpv6Only === false;
   return address === ours.address || (ours.address === '0.0.0.0' && !isIPv6(address));
 }

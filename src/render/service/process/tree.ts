@@ -1,4 +1,4 @@
-import type { Listener, OperatingSystem, Processes, ProcessInfo } from '../os/operating-system.js';
+import type { ListeningSocket, OperatingSystem, Processes, ProcessInfo } from '../os/operating-system.js';
 
 /** Identifies a process even after its PID is reused. */
 export type ProcessId = Pick<ProcessInfo, 'pid' | 'started'>;
@@ -24,7 +24,10 @@ export async function socketsOfTree(main: ProcessInfo, os: OperatingSystem): Pro
 }
 
 /** Returns the listening sockets of a process and its descendants. */
-export async function listenersOfTree(main: ProcessInfo, os: OperatingSystem): Promise<readonly Listener[]> {
+export async function listenersOfTree(
+  main: ProcessInfo,
+  os: OperatingSystem,
+): Promise<readonly ListeningSocket[]> {
   const own = await socketsOfTree(main, os);
   return (await os.sockets.listeners(main.pid)).filter(({ inode }) => own.has(inode));
 }

@@ -1,4 +1,4 @@
-import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { listenersOfTree } from '../process/tree.js';
 import type { ProofStrategy } from './strategy.js';
 
@@ -7,7 +7,7 @@ import type { ProofStrategy } from './strategy.js';
  * counts: a UDP server socket can't be distinguished from one that is waiting for a DNS response.
  */
 export function socketsStrategy(os: OperatingSystem): ProofStrategy {
-  const tcpListeners = async (main: ProcessInfo): Promise<readonly Listener[]> =>
+  const tcpListeners = async (main: ProcessInfo): Promise<readonly ListeningSocket[]> =>
     (await listenersOfTree(main, os)).filter(({ protocol }) => protocol === 'tcp');
   return {
     async captureBaseline(before) {

@@ -1,6 +1,6 @@
 import { plural } from '../../../lib/text/index.js';
 import { isShortage } from '../os/errors.js';
-import type { Listener, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { unlessDenied } from '../process/holders.js';
 import { processKey } from '../process/tree.js';
 import { describeObservationError } from './prove.js';
@@ -26,7 +26,7 @@ export function workersStrategy(title: string, os: OperatingSystem): ProofStrate
         before === undefined ? [] : (await os.processes.children(before.pid)).map(processKey),
       );
       // Cached, because the kernel scans its table of all connections for it.
-      let listeners: readonly Listener[] | undefined;
+      let listeners: readonly ListeningSocket[] | undefined;
       const isListening = async ({ pid }: ProcessInfo, main: ProcessInfo): Promise<boolean> => {
         const own = await os.sockets.openedBy(pid);
         listeners ??= await os.sockets.listeners(main.pid);

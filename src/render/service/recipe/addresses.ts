@@ -1,6 +1,6 @@
 import { isIP, isIPv6 } from 'node:net';
 import { withoutBrackets } from '../../../lib/index.js';
-import type { Listener } from '../os/operating-system.js';
+import type { ListeningSocket } from '../os/operating-system.js';
 import type { FileChange, ServiceSpec, SettingOrigin } from '../types.js';
 import { findMatches, findMatchesInEach } from './regex-search.js';
 import { loadingOf } from './roles.js';
@@ -11,7 +11,7 @@ export interface Address {
   readonly host: string | undefined;
   readonly port: number;
   /** Undefined if the file doesn't say. */
-  readonly protocol?: Listener['protocol'];
+  readonly protocol?: ListeningSocket['protocol'];
 }
 
 export interface FileAddress extends Address, SettingOrigin {}
@@ -99,7 +99,7 @@ function parseAddresses(lists: readonly string[]): readonly Address[] {
 }
 
 /** Whether binding the address would fail because of an existing listener. */
-export function conflicts({ host, port }: Address, listener: Listener): boolean {
+export function conflicts({ host, port }: Address, listener: ListeningSocket): boolean {
   if (port !== listener.port) return false;
   const { address } = listener;
   if (host === undefined) return !isIPv6(address) || address === '::';

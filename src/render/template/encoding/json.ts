@@ -16,7 +16,7 @@ import {
   Float64,
   isAbsent,
   isList,
-  KeyValue,
+  KvPair,
   newMap,
   SrvRecord,
   Time,
@@ -133,7 +133,7 @@ function write(value: Value, indent: string, newline: string, count: (text: stri
     const items = value.map((item) => count(write(item, indent, inner, count)));
     return formatContainer('[', ']', items, indent, newline);
   }
-  const isStruct = value instanceof KeyValue || value instanceof SrvRecord;
+  const isStruct = value instanceof KvPair || value instanceof SrvRecord;
   const entries = (isStruct ? structFields(value) : sortedEntries(value)).map(
     ([key, item]) =>
       `${goJsonString(key)}:${indent === '' ? '' : ' '}${count(write(item, indent, inner, count))}`,

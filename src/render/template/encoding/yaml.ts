@@ -7,7 +7,7 @@ import {
   Float64,
   isList,
   isMap,
-  KeyValue,
+  KvPair,
   newMap,
   normalizeInt,
   SrvRecord,
@@ -112,7 +112,7 @@ export function marshalYaml(context: FunctionContext, value: Value): string {
     if (item instanceof Float64 || item instanceof Uint) return item.value;
     if (item instanceof Time) return new Date(item.unixMs).toISOString();
     if (isList(item)) return item.map(toPlain);
-    if (item instanceof KeyValue || item instanceof SrvRecord) {
+    if (item instanceof KvPair || item instanceof SrvRecord) {
       return new Map(structFields(item).map(([name, field]) => [name.toLowerCase(), toPlain(field)]));
     }
     if (typeof item === 'object' && item !== null) {

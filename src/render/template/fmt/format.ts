@@ -6,7 +6,7 @@ import {
   Float64,
   isAbsent,
   isList,
-  KeyValue,
+  KvPair,
   listType,
   SrvRecord,
   Time,
@@ -72,7 +72,7 @@ function format(spec: FormatSpec, value: Value, state: FormatState, depth: numbe
     const items = value.map(formatElement);
     return spec.goSyntax ? `${typePrefix}{${items.join(', ')}}` : `[${items.join(' ')}]`;
   }
-  if (value instanceof KeyValue || value instanceof SrvRecord) {
+  if (value instanceof KvPair || value instanceof SrvRecord) {
     const named = spec.fieldNames || spec.goSyntax;
     const fields = structFields(value).map(([name, item]) =>
       named ? `${name}:${formatElement(item)}` : formatElement(item),
@@ -103,8 +103,8 @@ function formatBasic(spec: FormatSpec, value: Value): string | undefined | null 
 }
 
 /** Returns the fields of a struct in Go's order. */
-export function structFields(value: KeyValue | SrvRecord): (readonly [string, Value])[] {
-  if (value instanceof KeyValue) {
+export function structFields(value: KvPair | SrvRecord): (readonly [string, Value])[] {
+  if (value instanceof KvPair) {
     return [
       ['Key', value.key],
       ['Value', value.value],
@@ -181,7 +181,7 @@ export function typeName(value: Value): string {
   if (value instanceof Uint) return `uint${value.bits}`;
   if (value instanceof Complex128) return 'complex128';
   if (value instanceof Time) return 'time.Time';
-  if (value instanceof KeyValue) return 'memkv.KVPair';
+  if (value instanceof KvPair) return 'memkv.KVPair';
   if (value instanceof SrvRecord) return '*net.SRV';
   return isList(value) ? listType(value) : 'map[string]interface {}';
 }

@@ -7,7 +7,7 @@ import {
   isAbsent,
   isList,
   isMap,
-  KeyValue,
+  KvPair,
   newMap,
   type Value,
   type ValueMap,
@@ -130,7 +130,7 @@ export const collectionFunctions = [
    * @example first (sortKVByLength (gets "/app/*"))
    */
   define('sortKVByLength', ['list'], 'pairs', (context, list) =>
-    sortByLength(context, list, (item) => (item instanceof KeyValue ? item.key : undefined), 'pairs'),
+    sortByLength(context, list, (item) => (item instanceof KvPair ? item.key : undefined), 'pairs'),
   ),
 ];
 

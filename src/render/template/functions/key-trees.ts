@@ -3,7 +3,7 @@ import { itemsOfList } from '../../backends/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { phrase } from '../phrase.js';
 import type { KeyView } from '../types.js';
-import { describeValue, isMap, KeyValue, newMap, type Value, type ValueMap } from '../values.js';
+import { describeValue, isMap, KvPair, newMap, type Value, type ValueMap } from '../values.js';
 
 /**
  * consul-template's functions that read the store. As there, a path may omit its leading slash.
@@ -62,43 +62,43 @@ function toDirectory(path: string): string {
 }
 
 /** Returns the keys directly in a directory, under their base names. */
-function listChildren(keys: KeyView, directory: string): KeyValue[] {
+function listChildren(keys: KeyView, directory: string): KvPair[] {
   const from = directory.length + 1;
   return keys
     .glob(`${directory.replace(/[\\*?[]/g, '\\$&')}/*`)
     .filter(({ key }) => key.length > from)
-    .map(({ key, value }) => new KeyValue(key.slice(from), value));
+    .map(({ key, value }) => new KvPair(key.slice(from), value));
 }
 
 /** Returns all keys below a directory by their relative paths, sorted. */
-function listDescendants(context: FunctionContext, root: string): KeyValue[] {
+function listDescendants(context: FunctionContext, root: string): KvPair[] {
   const { keys } = context;
-  const pairs: KeyValue[] = [];
+  const pairs: KvPair[] = [];
   const directories = [root];
   for (let directory = directories.pop(); directory !== undefined; directory = directories.pop()) {
     context.tick();
     const from = directory.length === root.length ? '' : `${directory.slice(root.length + 1)}/`;
-    for (const { key, value } of listChildren(keys, directory)) pairs.push(new KeyValue(from + key, value));
+    for (const { key, value } of listChildren(keys, directory)) pairs.push(new KvPair(from + key, value));
     for (const name of keys.lsdir(directory === '' ? '/' : directory))
       directories.push(`${directory}/${name}`);
   }
   return pairs.sort((a, b) => compareBytes(a.key, b.key));
 }
 
-function requireNonEmpty(pairs: readonly KeyValue[], path: string): readonly KeyValue[] {
+function requireNonEmpty(pairs: readonly KvPair[], path: string): readonly KvPair[] {
   if (pairs.length === 0) throw new FunctionError(phrase`there is nothing under ${JSON.stringify(path)}`);
   return pairs;
 }
 
-function asPair(item: Value): KeyValue {
-  if (item instanceof KeyValue) return item;
+function asPair(item: Value): KvPair {
+  if (item instanceof KvPair) return item;
   throw new FunctionError(phrase`a list of pairs was expected, but it contains ${describeValue(item)}`);
 }
 
 type MutableMap = Record<string, Value>;
 
 /** Builds nested maps from paths: `a/b` becomes the entry b of the map a. */
-function explode({ language }: FunctionContext, pairs: readonly KeyValue[]): ValueMap {
+function explode({ language }: FunctionContext, pairs: readonly KvPair[]): ValueMap {
   const root = newMap([]) as MutableMap;
   for (const { key, value } of pairs) {
     const names = key.split('/');
@@ -129,7 +129,7 @@ function withLists(value: Value): Value {
 }
 
 /** Groups pairs by the first segment of their paths, and then by the rest. Paths with one segment are omitted. */
-function groupByKey(pairs: readonly KeyValue[]): ValueMap {
+function groupByKey(pairs: readonly KvPair[]): ValueMap {
   const groups = newMap([]) as Record<string, MutableMap>;
   for (const { key, value } of pairs) {
     const slash = key.indexOf('/');
@@ -137,7 +137,7 @@ function groupByKey(pairs: readonly KeyValue[]): ValueMap {
     if (slash < 0 || rest === '') continue;
     const name = key.slice(0, slash);
     groups[name] ??= newMap([]) as MutableMap;
-    (groups[name] as MutableMap)[rest] = new KeyValue(rest, value);
+    (groups[name] as MutableMap)[rest] = new KvPair(rest, value);
   }
   return newMap(Object.entries(groups).sort(([a], [b]) => compareBytes(a, b)));
 }

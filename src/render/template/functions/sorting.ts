@@ -7,7 +7,7 @@ import {
   Float64,
   isList,
   isMap,
-  KeyValue,
+  KvPair,
   listType,
   SrvRecord,
   typedList,
@@ -53,7 +53,7 @@ export const sortingFunctions = [
 
 /** The fields of pairs and records are lower-case in Handlebars and capitalized in Go. */
 function fieldOf(value: Value, name: string): Value {
-  if (value instanceof KeyValue || value instanceof SrvRecord)
+  if (value instanceof KvPair || value instanceof SrvRecord)
     return Object.entries(value).find(([field]) => field === name.toLowerCase())?.[1];
   return isMap(value) && Object.hasOwn(value, name) ? value[name] : undefined;
 }

@@ -4,7 +4,7 @@ import type { Pair } from '../../backends/index.js';
 import { variableAdvice, variableToSet } from '../error-keys.js';
 import { argument, define, type FunctionContext, FunctionError, hint } from '../function.js';
 import { phrase, plain } from '../phrase.js';
-import { KeyValue } from '../values.js';
+import { KvPair } from '../values.js';
 import { outsideKeys } from './key-arguments.js';
 
 /**
@@ -25,9 +25,9 @@ export const storeFunctions = [
   define('get', ['string'], 'pair', (context, key) => {
     const { keys } = context;
     const pair = keys.get(key);
-    if (pair !== undefined) return new KeyValue(pair.key, pair.value);
+    if (pair !== undefined) return new KvPair(pair.key, pair.value);
     if (keys.missingKey !== 'zero') throw missingKeyError(context, key);
-    return new KeyValue(key, '');
+    return new KvPair(key, '');
   }),
   /**
    * `gets PATTERN`: The pairs whose keys match the pattern. They are sorted by key as text, so `10` precedes `2`; for
@@ -35,7 +35,7 @@ export const storeFunctions = [
    * @example gets "/services/api/*"
    */
   define('gets', ['string'], 'pairs', (context, pattern) => {
-    return globPairs(context, pattern).map((pair) => new KeyValue(pair.key, pair.value));
+    return globPairs(context, pattern).map((pair) => new KvPair(pair.key, pair.value));
   }),
   /**
    * `getv KEY DEFAULT`: The key's value. Without a default, a missing key is an error.

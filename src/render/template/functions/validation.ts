@@ -2,7 +2,7 @@ import { describeKey } from '../error-keys.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { plain } from '../phrase.js';
 import { NAME, parseDataType, parseValueType } from '../value-types.js';
-import { isList, KeyValue, type Value } from '../values.js';
+import { isList, KvPair, type Value } from '../values.js';
 import { globPairs, missingKeyError } from './store.js';
 
 /**
@@ -20,12 +20,12 @@ export const validationFunctions = [
     const check = parseValueType(type);
     const literals = pattern.split('/').map((part) => (/[*?[\\]/.test(part) ? undefined : part));
     const checkPair = (value: string, key: string) => validateKey(key, literals) ?? check(value);
-    const pairs: KeyValue[] = [];
+    const pairs: KvPair[] = [];
     const all = globPairs(context, pattern);
     for (const { key, value } of all) {
       context.tick();
       const error = checkPair(value, key);
-      if (error === undefined) pairs.push(new KeyValue(key, value.trim()));
+      if (error === undefined) pairs.push(new KvPair(key, value.trim()));
       else context.skipped.add(key, error);
     }
     context.skipped.addList(pattern, all.length, pairs.length);

@@ -7,7 +7,7 @@ import {
   Float64,
   isList,
   isMap,
-  KeyValue,
+  KvPair,
   newMap,
   normalizeInt,
   SrvRecord,
@@ -24,7 +24,7 @@ export function toPlain(value: Value): unknown {
   if (value instanceof Float64 || value instanceof Uint) return value.value;
   if (value instanceof Time) return new Date(value.unixMs);
   // Pairs and records keep their class, so that `.Key` works in Go after a helper has filtered them.
-  if (value instanceof KeyValue) return new KeyValue(value.key, value.value);
+  if (value instanceof KvPair) return new KvPair(value.key, value.value);
   if (value instanceof SrvRecord)
     return new SrvRecord(value.target, value.port, value.priority, value.weight);
   if (isList(value)) return value.map(toPlain);
@@ -42,7 +42,7 @@ export function fromPlain(context: Pick<FunctionContext, 'tick'>, data: unknown,
     if (!Number.isFinite(data)) throw new FunctionError(phrase`it has returned ${data}: check its arguments`);
     return Number.isSafeInteger(data) ? data + 0 : new Float64(data);
   }
-  if (data instanceof KeyValue || data instanceof SrvRecord) return data;
+  if (data instanceof KvPair || data instanceof SrvRecord) return data;
   if (types.isDate(data) && !Number.isNaN(data.getTime())) return new Time(data.getTime());
   if (types.isPromise(data)) {
     // An unhandled rejection would end the thread.

@@ -17,7 +17,7 @@ import type { GrpcService, StreamContext } from '../call.js';
 import { serverStream } from '../server-stream.js';
 import { keepAliveHandler } from './lease-keep-alive.js';
 import { encodeLongRange } from './range-encoding.js';
-import { WATCH_DEFINITION, type WatchOptions, watchHandler } from './watch/stream.js';
+import { WATCH_DEFINITION, type WatchStreamOptions, watchHandler } from './watch/stream.js';
 
 /**
  * A client that receives nothing of a snapshot for this long is disconnected, because only a few snapshots may be open
@@ -47,7 +47,7 @@ export function grpcServices(
     Render,
   }: MethodTable,
   context: StreamContext,
-  options: WatchOptions,
+  options: WatchStreamOptions,
 ): GrpcServices {
   return {
     KV: {

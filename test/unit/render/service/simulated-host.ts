@@ -3,12 +3,12 @@ import { formatServerAddress } from '../../../../src/lib/address.js';
 import type { HttpResponse } from '../../../../src/lib/io/http.js';
 import type { CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
 import type {
-  Connection,
   LaunchedCommand,
-  Listener,
+  ListeningSocket,
   OperatingSystem,
   ProcessInfo,
   ProcessStart,
+  TcpConnection,
   Traffic,
   User,
 } from '../../../../src/render/service/os/operating-system.js';
@@ -42,8 +42,8 @@ type LaunchStatus = Awaited<ReturnType<LaunchedCommand['poll']>>;
 export class SimulatedHost implements OperatingSystem {
   readonly clock: VirtualClock;
   readonly running = new Map<number, SimulatedProcess>();
-  readonly listeners: Listener[] = [];
-  readonly connections: Connection[] = [];
+  readonly listeners: ListeningSocket[] = [];
+  readonly connections: TcpConnection[] = [];
   /** By inode. */
   readonly traffic = new Map<number, Traffic>();
   /** Nothing listens on these ports, even if a process should. */
@@ -69,7 +69,7 @@ export class SimulatedHost implements OperatingSystem {
   hasProc = true;
   isContained = false;
   /** The sockets of processes in another PID namespace. */
-  readonly hiddenListeners: Listener[] = [];
+  readonly hiddenListeners: ListeningSocket[] = [];
   #nextPid = 100;
 
   constructor(clock = new VirtualClock()) {
@@ -104,7 +104,7 @@ export class SimulatedHost implements OperatingSystem {
     for (const info of [...this.running.values()]) if (info.parent === pid) this.kill(info.pid);
   }
 
-  listen(owner: SimulatedProcess, port: number, more: Partial<Listener> = {}): void {
+  listen(owner: SimulatedProcess, port: number, more: Partial<ListeningSocket> = {}): void {
     const inode = this.#nextPid++;
     this.listeners.push({ protocol: 'tcp', address: '0.0.0.0', port, inode, ...more });
     owner.sockets.add(inode);

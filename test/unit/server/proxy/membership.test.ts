@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { HttpResponse, SendHttp } from '../../../../src/lib/io/http.js';
 import { Endpoints } from '../../../../src/server/proxy/endpoints.js';
-import { Membership } from '../../../../src/server/proxy/membership.js';
+import { MembershipTracker } from '../../../../src/server/proxy/membership.js';
 import type { SavedCluster } from '../../../../src/server/proxy/saved-peers.js';
 import { Prng } from '../../../../src/store/raft/prng.js';
 import { ManualClock } from '../../../support/clocks.js';
@@ -22,7 +22,7 @@ class MembershipHarness {
   /** The response of each peer URL. Connections to other URLs fail. */
   readonly responses: Record<string, StubResponse> = {};
   self = '';
-  readonly membership: Membership;
+  readonly membership: MembershipTracker;
 
   constructor(peerUrls: readonly string[], initial = peerUrls, clusterId?: string) {
     const send: SendHttp = async ({ url }) => {
@@ -31,7 +31,7 @@ class MembershipHarness {
       if (response instanceof Error) throw response;
       return response === 'timeout' ? undefined : response;
     };
-    this.membership = new Membership({ peerUrls, initial, clusterId }, this.endpoints, 30_000, {
+    this.membership = new MembershipTracker({ peerUrls, initial, clusterId }, this.endpoints, 30_000, {
       clock: this.clock,
       log: this.log,
       send,

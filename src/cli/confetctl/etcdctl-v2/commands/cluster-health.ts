@@ -6,7 +6,7 @@ import { ExitError } from '../../../exit-error.js';
 import type { V2Client } from '../client.js';
 import { command } from '../command.js';
 import { EXIT } from '../errors.js';
-import { listMembers, type Member } from '../members-api.js';
+import { listMembers, type V2Member } from '../members-api.js';
 
 export const clusterHealth = command({
   synopsis: '[flags]',
@@ -43,7 +43,7 @@ export const clusterHealth = command({
 /** Tries a member's client URLs in order until one responds, and prints the result. */
 async function checkMember(
   client: V2Client,
-  { id, clientURLs }: Member,
+  { id, clientURLs }: V2Member,
   print: (text: string) => Promise<void>,
 ): Promise<boolean> {
   if (clientURLs.length === 0) {

@@ -2,7 +2,7 @@ import { failure } from '../../../exit-error.js';
 import { goQuote } from '../../../output/text.js';
 import { parsePeerUrls } from '../../../peer-urls.js';
 import { command } from '../command.js';
-import { addMember, getLeader, listMembers, type Member, updateMember } from '../members-api.js';
+import { addMember, getLeader, listMembers, updateMember, type V2Member } from '../members-api.js';
 
 export const memberList = command({
   async run(invocation) {
@@ -14,7 +14,7 @@ export const memberList = command({
   },
 });
 
-function formatMember({ id, name, peerURLs, clientURLs }: Member, leader: Member): string {
+function formatMember({ id, name, peerURLs, clientURLs }: V2Member, leader: V2Member): string {
   // A member has no name until it has started.
   if (name === '') return `${id}[unstarted]: peerURLs=${peerURLs.join(',')}`;
   return `${id}: name=${name} peerURLs=${peerURLs.join(',')} clientURLs=${clientURLs.join(',')} isLeader=${id === leader.id}`;

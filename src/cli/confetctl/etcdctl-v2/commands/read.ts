@@ -1,6 +1,6 @@
 import { flag } from '../../../../lib/flags/index.js';
 import { failure } from '../../../exit-error.js';
-import { command, type Invocation, keyArgument } from '../command.js';
+import { command, keyArgument, type V2Invocation } from '../command.js';
 import { type KeyNode, type KeysResponse, keysRequest } from '../keys-api.js';
 
 export const get = command({
@@ -36,7 +36,7 @@ export const ls = command({
 });
 
 async function read(
-  invocation: Invocation,
+  invocation: V2Invocation,
   key: string,
   { recursive, sort, quorum }: { recursive: boolean; sort: boolean; quorum: boolean },
 ): Promise<KeysResponse> {

@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers';
 import { flag } from '../../../../lib/flags/index.js';
 import type { RequestParameters } from '../client.js';
-import { type Command, command, type Invocation, keyArgument } from '../command.js';
+import { command, keyArgument, type V2Command, type V2Invocation } from '../command.js';
 import { badArguments } from '../errors.js';
 import { type KeysRequest, keysRequest } from '../keys-api.js';
 
@@ -47,7 +47,7 @@ export const update = command({
 });
 
 /** Stores the value that the second argument or standard input holds, and prints the response. */
-async function store(invocation: Invocation, ttl: number, request: Partial<KeysRequest>): Promise<void> {
+async function store(invocation: V2Invocation, ttl: number, request: Partial<KeysRequest>): Promise<void> {
   const key = keyArgument(invocation);
   const [, argument] = invocation.args;
   const value = argument ?? (await buffer(invocation.deps.stdin));
@@ -61,7 +61,7 @@ export const mkdir = directoryCommand('false', 'Fails if there is a key or a dir
 export const setdir = directoryCommand(undefined, 'Fails if the directory exists.');
 export const updatedir = directoryCommand('true', 'Without --ttl, it no longer expires.');
 
-function directoryCommand(prevExist: string | undefined, description: string): Command {
+function directoryCommand(prevExist: string | undefined, description: string): V2Command {
   return command({
     synopsis: '[flags] <directory>',
     description,
@@ -103,7 +103,7 @@ export const rmdir = command({
   run: (invocation) => remove(invocation, { dir: 'true' }),
 });
 
-async function remove(invocation: Invocation, query: RequestParameters): Promise<void> {
+async function remove(invocation: V2Invocation, query: RequestParameters): Promise<void> {
   const key = keyArgument(invocation);
   const client = await invocation.client();
   const response = await keysRequest(client, { method: 'DELETE', key, query, atMostOnce: true });

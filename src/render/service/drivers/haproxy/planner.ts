@@ -5,17 +5,17 @@ import type { FileChange } from '../../types.js';
 import type { RuntimeUpdate } from '../driver.js';
 import { allowlistOf } from './configuration/allowlist.js';
 import { type BackendChange, changedBackends, serverChanges } from './configuration/changes.js';
-import type { Configuration, ConfigurationFile } from './configuration/configuration.js';
+import type { ConfigurationFile, HaproxyConfiguration } from './configuration/configuration.js';
 import { findDirectives } from './configuration/document.js';
 import { updatesPatterns } from './configuration/version.js';
 import { HostNames } from './runtime/certificates.js';
-import type { Connection, Connector } from './runtime/connection.js';
+import type { Connector, RuntimeConnection } from './runtime/connection.js';
 import { type DataPlan, planDataFiles, type ReplacedFile, updateDataFiles } from './runtime/data-files.js';
 import type { DrainingServers } from './runtime/draining-servers.js';
 import { ServerUpdate } from './runtime/update.js';
 
 interface UpdatePlan {
-  readonly connection: Connection;
+  readonly connection: RuntimeConnection;
   /** In the order of the changes. */
   readonly steps: readonly Step[];
   /** Those of `DataPlan`, and the same for the configuration files. */
@@ -52,7 +52,7 @@ export class UpdatePlanner {
   /** Rejects, with the cause, if the change takes a reload. */
   async plan(
     files: readonly FileChange[],
-    configuration: Configuration,
+    configuration: HaproxyConfiguration,
     main: ProcessInfo,
     signal: AbortSignal,
   ): Promise<RuntimeUpdate> {
@@ -75,7 +75,7 @@ export class UpdatePlanner {
 
   async #plan(
     files: readonly ChangedFile[],
-    configuration: Configuration,
+    configuration: HaproxyConfiguration,
     main: ProcessInfo,
     signal: AbortSignal,
   ): Promise<UpdatePlan> {

@@ -6,10 +6,10 @@ import type { FileVersions, Readiness, ReadinessQuery } from '../../readiness.js
 import type { FileChange } from '../../types.js';
 import { analyzeBackends, withVersions } from './configuration/backends.js';
 import {
-  type Configuration,
   ConfigurationReader,
   findUnreadFile,
-  type Invocation,
+  type HaproxyConfiguration,
+  type HaproxyInvocation,
 } from './configuration/configuration.js';
 import { findDirectives } from './configuration/document.js';
 import { type ConfiguredServer, configuredServers } from './configuration/server-checks.js';
@@ -60,7 +60,7 @@ export class ServerReadiness {
 
   async observe(
     query: Omit<ReadinessQuery, 'spec'>,
-    invocation: Invocation,
+    invocation: HaproxyInvocation,
     signal: AbortSignal,
   ): Promise<Readiness> {
     const { main, since, revision, keys } = query;
@@ -114,7 +114,7 @@ export class ServerReadiness {
   }
 
   /** Resolves with undefined if there is no socket that confetd may use. */
-  #connect(main: ProcessInfo, configuration: Configuration, signal: AbortSignal) {
+  #connect(main: ProcessInfo, configuration: HaproxyConfiguration, signal: AbortSignal) {
     return this.#connector.connectToWorker(main, configuration, signal, 'any').catch((error: unknown) => {
       if (!lacksSocket(error)) throw error;
       return undefined;
@@ -124,7 +124,7 @@ export class ServerReadiness {
   /** Whether the running process may check servers besides the `known` ones. */
   async #mayCheckOthers(
     main: ProcessInfo,
-    configuration: Configuration,
+    configuration: HaproxyConfiguration,
     known: readonly ConfiguredServer[],
     signal: AbortSignal,
   ): Promise<boolean> {
@@ -142,7 +142,7 @@ export class ServerReadiness {
   /** Chooses the servers of a wait: those that have entered service, and those of the keys that already had their values. */
   async #begin(
     { keys, versions, origin, changedAtMs }: Omit<ReadinessQuery, 'spec'>,
-    invocation: Invocation,
+    invocation: HaproxyInvocation,
     checked: readonly ConfiguredServer[],
   ): Promise<Wait> {
     const written = new Set(keys.flatMap(({ addresses }) => addresses));
@@ -178,7 +178,7 @@ export class ServerReadiness {
    * The servers that are new, enabled, given weight or no longer a backup, and those whose backend has come into use. Since
    * templates may number their servers, a new name counts only for the `written` addresses, which the change's values have.
    */
-  async #findEntered(versions: FileVersions, written: ReadonlySet<string>, invocation: Invocation) {
+  async #findEntered(versions: FileVersions, written: ReadonlySet<string>, invocation: HaproxyInvocation) {
     const before = await this.#readVersion(versions.before, invocation);
     const after = await this.#readVersion(versions.after, invocation);
     const previous = new Map(before.servers.filter((one) => one.isInService).map((one) => [one.id, one]));
@@ -202,7 +202,7 @@ export class ServerReadiness {
       }));
   }
 
-  async #readVersion(files: readonly FileChange[], invocation: Invocation) {
+  async #readVersion(files: readonly FileChange[], invocation: HaproxyInvocation) {
     const contents = files.map((file) => ({ ...file, before: undefined, after: file.before }));
     const configuration = await this.#reader.read(invocation, contents);
     const { files: disk, clock } = this.#os;
@@ -213,7 +213,7 @@ export class ServerReadiness {
     return { servers: await this.#serversOf(configuration), backends };
   }
 
-  async #serversOf({ after }: Configuration): Promise<readonly ConfiguredServer[]> {
+  async #serversOf({ after }: HaproxyConfiguration): Promise<readonly ConfiguredServer[]> {
     return runInSlices(configuredServers(after), () => this.#os.clock.yield());
   }
 

@@ -3,8 +3,8 @@ import { mapConcurrently, messageOf, systemCode } from '../../../../lib/index.js
 import type { OsFiles } from '../../os/operating-system.js';
 import type { ShadowedFiles, Shadowing } from '../../types.js';
 import {
-  type Configuration,
   findUnreadFile,
+  type HaproxyConfiguration,
   joinPath,
   STAT_CONCURRENCY,
 } from './configuration/configuration.js';
@@ -24,7 +24,7 @@ interface ShadowingDeps {
 
 /** Goes by the files on disk. Leaves out a name that only another's wildcard covers. */
 export async function findShadowed(
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   dests: readonly string[],
   { files, hostNames, describe, signal }: ShadowingDeps,
 ): Promise<ShadowedFiles> {

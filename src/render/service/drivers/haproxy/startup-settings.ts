@@ -6,7 +6,7 @@ import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js'
 import { readProcFile } from '../../process/proc-file.js';
 import type { FileChange } from '../../types.js';
 import type { Analysis, StartupSettings } from '../driver.js';
-import { type Configuration, joinPath } from './configuration/configuration.js';
+import { type HaproxyConfiguration, joinPath } from './configuration/configuration.js';
 import { findDirectives, type Source } from './configuration/document.js';
 import { expand, findListeners, type UnixListener, variablesOf } from './configuration/listeners.js';
 import { tokenize, type Variables } from './configuration/tokenizer.js';
@@ -47,7 +47,7 @@ interface SocketSetting {
 
 /** HAProxy sets the mode, owner and group of a Unix socket only when it creates it. An entry is `SETTING=VALUE`. */
 export async function keptPermissions(
-  { before, after, invocation }: Configuration,
+  { before, after, invocation }: HaproxyConfiguration,
   variables: Variables,
   master: ProcessInfo,
   os: OperatingSystem,
@@ -158,7 +158,7 @@ export function findAssigned(sources: readonly Source[], current: Variables): re
 
 /** The variables that earlier changes of the files have left, also those that an earlier confetd has found. */
 export function findReported(
-  { before, after }: Configuration,
+  { before, after }: HaproxyConfiguration,
   changes: readonly FileChange[],
 ): readonly string[] {
   const entries = new Set(changes.flatMap(({ notInEffect }) => notInEffect?.settings.split(' ') ?? []));
@@ -180,7 +180,7 @@ const asWords =
  * `NAME`.
  */
 export function keptVariables(
-  { before, after }: Configuration,
+  { before, after }: HaproxyConfiguration,
   assigned: ReadonlySet<string>,
   { inherited, initial }: Readonly<Record<'inherited' | 'initial', Variables>>,
 ): FindKept {

@@ -2,7 +2,7 @@ import { messageOf } from '../../../../lib/index.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
 import type { ProofStrategy } from '../../proof/strategy.js';
 import type { ServiceChange } from '../../types.js';
-import type { Configuration } from './configuration/configuration.js';
+import type { HaproxyConfiguration } from './configuration/configuration.js';
 import type { Variables } from './configuration/tokenizer.js';
 import { answersReload } from './configuration/version.js';
 import type { Connector } from './runtime/connection.js';
@@ -22,7 +22,10 @@ interface StrategyDeps {
   readonly connector: Connector;
   readonly draining: DrainingServers;
   /** Reads the files on disk, with `changes` in their place. */
-  readonly readConfiguration: (main: ProcessInfo, changes?: ServiceChange['files']) => Promise<Configuration>;
+  readonly readConfiguration: (
+    main: ProcessInfo,
+    changes?: ServiceChange['files'],
+  ) => Promise<HaproxyConfiguration>;
   readonly readEnvironment: (main: ProcessInfo) => Promise<Variables>;
 }
 

@@ -11,10 +11,10 @@ const UNOPENED_LOG = /^(?:off$|stderr$|syslog:|memory:)|\$/;
 const STOCK_FILE = /\/(?:mime\.types|fastcgi\.conf|(?:fastcgi|scgi|uwsgi|proxy)_params)$/;
 
 /** A directive in its place in the whole configuration. */
-export interface Statement {
+export interface NginxStatement {
   readonly name: string;
   readonly args: readonly string[];
-  readonly block?: readonly Statement[] | undefined;
+  readonly block?: readonly NginxStatement[] | undefined;
   /** The changed file that contains it, or else the nearest one that includes its file. Undefined if there is none. */
   readonly dest?: string | undefined;
   /** Set if `dest` only includes its file. */
@@ -22,11 +22,11 @@ export interface Statement {
 }
 
 /** A main file, with each `include` replaced by the directives of its files. */
-export interface Configuration {
+export interface NginxConfiguration {
   /** That of the main file. Relative paths of included files, certificates and keys refer to it. */
   readonly directory: string;
   /** The entries of a block such as `map` look like directives, so look only where a directive is valid. */
-  readonly statements: readonly Statement[];
+  readonly statements: readonly NginxStatement[];
   /** The paths that were read, in order. */
   readonly paths: ReadonlySet<string>;
   /** The changed files among them, and whether each was read outside of all blocks, as the main file is. */
@@ -42,7 +42,7 @@ export interface Configuration {
   /** Like `leftOut`, for a file that an `include` names and that doesn't exist. A running nginx has read it. */
   readonly missing: string | undefined;
   /** The file of each `server` and `location` block. */
-  readonly origins: ReadonlyMap<Statement, string>;
+  readonly origins: ReadonlyMap<NginxStatement, string>;
   /** Whether none of the changed files is left out. */
   readonly hasAllChanges: boolean;
 }
@@ -55,31 +55,31 @@ export function readConfiguration(
   main: string,
   snapshot: Snapshot,
   overlay: Overlay,
-): Promise<Configuration> {
+): Promise<NginxConfiguration> {
   return new Reader(main, snapshot, overlay, true).read();
 }
 
 /** Like {@link readConfiguration}, but leaves all blocks empty, and so reads few files. */
-export function readTopLevel(main: string, snapshot: Snapshot): Promise<Configuration> {
+export function readTopLevel(main: string, snapshot: Snapshot): Promise<NginxConfiguration> {
   return new Reader(main, snapshot, new Map(), false).read();
 }
 
 /** The `http`, `stream` and `mail` blocks. */
-export function modulesOf({ statements }: Configuration): readonly Statement[] {
+export function modulesOf({ statements }: NginxConfiguration): readonly NginxStatement[] {
   return statements.filter(({ name }) => name === 'http' || name === 'stream' || name === 'mail');
 }
 
 /** The directives with this name directly in a block. */
-export function childrenOf({ block = [] }: Statement, name: string): readonly Statement[] {
+export function childrenOf({ block = [] }: NginxStatement, name: string): readonly NginxStatement[] {
   return block.filter((child) => child.name === name);
 }
 
-interface Position extends Pick<Statement, 'dest' | 'isIndirect'> {
+interface Position extends Pick<NginxStatement, 'dest' | 'isIndirect'> {
   readonly path: string;
   readonly isTopLevel: boolean;
   readonly depth: number;
   /** Receives the statements. */
-  readonly block: Statement[];
+  readonly block: NginxStatement[];
 }
 
 class Reader {
@@ -93,7 +93,7 @@ class Reader {
   readonly #logs = new Set<string>();
   /** The files that are being read. One that includes itself is invalid. */
   readonly #open = new Set<string>();
-  readonly #origins = new Map<Statement, string>();
+  readonly #origins = new Map<NginxStatement, string>();
   #leftOut: string | undefined;
   #missing: string | undefined;
   #hasAllChanges = true;
@@ -105,8 +105,8 @@ class Reader {
     this.#entersBlocks = entersBlocks;
   }
 
-  async read(): Promise<Configuration> {
-    const statements: Statement[] = [];
+  async read(): Promise<NginxConfiguration> {
+    const statements: NginxStatement[] = [];
     await this.#addFile({ path: this.#main, dest: undefined, isTopLevel: true, depth: 0, block: statements });
     if (this.#paths.size === 0) this.#leaveOut(this.#main, "it doesn't exist");
     return {
@@ -166,7 +166,7 @@ class Reader {
         continue;
       }
       this.#recordFile(directive);
-      const block: Statement[] | undefined = inner && [];
+      const block: NginxStatement[] | undefined = inner && [];
       if (inner !== undefined && block !== undefined && this.#entersBlocks)
         await this.#addAll(inner, { path, dest, isIndirect, isTopLevel: false, depth, block });
       // Most statements equal their cached directives. Sharing those spares the garbage collector a copy of every site.
@@ -205,6 +205,6 @@ class Reader {
   }
 }
 
-function hasSameItems(a: readonly Statement[] = [], b: readonly Statement[] = []): boolean {
+function hasSameItems(a: readonly NginxStatement[] = [], b: readonly NginxStatement[] = []): boolean {
   return a.length === b.length && a.every((item, index) => item === b[index]);
 }

@@ -1,7 +1,7 @@
 // The URLs to which `proxy_pass` and similar directives can send requests, with their variables replaced.
 import type { Sliced } from '../../../../lib/index.js';
 import { Unobservable } from '../../drain/unobservable.js';
-import type { Configuration, Statement } from './configuration.js';
+import type { NginxConfiguration, NginxStatement } from './configuration.js';
 
 /** Stands for the rest of a URL from a variable whose value isn't in the files, as when the request chooses it. */
 export const ANY = '\0';
@@ -56,7 +56,7 @@ interface Part {
 }
 
 /** @throws {Unobservable} if the variables have too many combinations. */
-export function* findDestinations(configuration: Configuration): Sliced<readonly Destination[]> {
+export function* findDestinations(configuration: NginxConfiguration): Sliced<readonly Destination[]> {
   const index = new Index(configuration);
   yield* index.addOutsideServers(configuration.statements);
   const expander = new Expander(index);
@@ -70,13 +70,13 @@ class Index {
   readonly shared = new Map([['scheme', new Set(['http', 'https'])]]);
   /** The variables that some `set` assigns. */
   readonly assigned = new Set<string>();
-  readonly #origins: Configuration['origins'];
+  readonly #origins: NginxConfiguration['origins'];
 
-  constructor({ origins }: Configuration) {
+  constructor({ origins }: NginxConfiguration) {
     this.#origins = origins;
   }
 
-  *addOutsideServers(statements: readonly Statement[]): Sliced<void> {
+  *addOutsideServers(statements: readonly NginxStatement[]): Sliced<void> {
     for (const [count, statement] of statements.entries()) {
       const { name, args, block = [] } = statement;
       if (count % STEPS_PER_SLICE === 0) yield;
@@ -86,7 +86,7 @@ class Index {
     }
   }
 
-  *#addMap(name: string, entries: readonly Statement[]): Sliced<void> {
+  *#addMap(name: string, entries: readonly NginxStatement[]): Sliced<void> {
     const values = this.shared.get(name) ?? new Set();
     this.shared.set(name, values);
     for (const [count, entry] of entries.entries()) {
@@ -95,7 +95,7 @@ class Index {
     }
   }
 
-  *#addServer(statement: Statement): Sliced<void> {
+  *#addServer(statement: NginxStatement): Sliced<void> {
     const server: ServerVariables = new Map();
     const last = this.#addBlock(statement, undefined, server);
     // After a `rewrite`, and in a named location, a request still has the values from the location that it has left.
@@ -108,11 +108,11 @@ class Index {
   }
 
   /** Adds a `server` or a `location`, without the locations in it. Returns its last assignment. */
-  #addBlock(statement: Statement, first: Assignment | undefined, server: ServerVariables) {
-    const passes: Statement[] = [];
+  #addBlock(statement: NginxStatement, first: Assignment | undefined, server: ServerVariables) {
+    const passes: NginxStatement[] = [];
     let last = first;
     let mayHaveStopped = false;
-    const visit = (child: Statement, isConditional: boolean): void => {
+    const visit = (child: NginxStatement, isConditional: boolean): void => {
       const { name, args, block } = child;
       if (block !== undefined) {
         if (name !== 'location') for (const inner of block) visit(inner, true);
@@ -209,7 +209,7 @@ function variableName(variable = ''): string {
   return variable.slice(1).toLowerCase();
 }
 
-function* descendantsOf({ block = [] }: Statement): Generator<Statement> {
+function* descendantsOf({ block = [] }: NginxStatement): Generator<NginxStatement> {
   for (const child of block) {
     yield child;
     if (child.block !== undefined) yield* descendantsOf(child);

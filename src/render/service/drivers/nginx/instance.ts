@@ -21,7 +21,7 @@ const MAX_COMMAND_LINE = 16 * 1024;
 const NO_FILE = /^(?:stderr$|syslog:|memory:|\/dev\/|\/proc\/)/;
 
 /** How nginx was started, or would be. */
-export interface Invocation {
+export interface NginxInvocation {
   /** The main file, as confetd finds it. */
   readonly config: string;
   /** Whether nginx is known to read that file, and to find the same files as confetd at the paths in it. */
@@ -103,7 +103,7 @@ export class Instance {
   }
 
   /** Reads the options from the title of the master process, or else from the command that would start it. */
-  async invocation(spec: ServiceSpec, master: ProcessInfo | undefined): Promise<Invocation> {
+  async invocation(spec: ServiceSpec, master: ProcessInfo | undefined): Promise<NginxInvocation> {
     const { processes } = this.#os;
     const { config = '' } = spec;
     const build = await this.#build(spec);
@@ -297,7 +297,7 @@ function isGiven({ givenSettings = [] }: ServiceSpec, setting: string): boolean 
 /** `directives` are those outside of all blocks. Undefined if the path depends on an unknown build. */
 export function pidFileOf(
   directives: readonly Directive[],
-  { prefix, defaultPidFile }: Invocation,
+  { prefix, defaultPidFile }: NginxInvocation,
 ): string | undefined {
   return fromPrefix(prefix, directives.find(({ name }) => name === 'pid')?.args[0] ?? defaultPidFile);
 }
@@ -305,7 +305,7 @@ export function pidFileOf(
 /** Undefined if nginx logs to no file. */
 function logOf(
   directives: readonly Directive[],
-  { prefix, defaultLog }: Invocation,
+  { prefix, defaultLog }: NginxInvocation,
   { logFile }: ServiceSpec,
 ): string | undefined {
   const stated = directives.filter(({ name }) => name === 'error_log').map(({ args }) => args[0] ?? '');

@@ -1,7 +1,7 @@
 // Which key nginx uses with which certificate.
 import { normalize } from 'node:path';
 import type { KeyPair } from '../../types.js';
-import { type Configuration, childrenOf, modulesOf, type Statement } from './configuration.js';
+import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.js';
 import { resolveFrom, type Snapshot } from './files.js';
 
 const VARIABLE = /\$(?:\{(\w+)\}|(\w+))/;
@@ -16,7 +16,7 @@ type Paths = Pick<KeyPair, 'certificate' | 'key'>;
  * the workers read both files for each handshake, and `findWorkers` returns their account.
  */
 export async function findKeyPairs(
-  configuration: Configuration,
+  configuration: NginxConfiguration,
   dests: readonly string[],
   snapshot: Snapshot,
   findWorkers: () => Promise<KeyPair['reader']>,
@@ -57,7 +57,9 @@ export async function findKeyPairs(
 }
 
 /** A server inherits the certificates and the keys separately, and pairs them in order. */
-function findStatedPairs(configuration: Configuration): readonly { paths: Paths; hasVariables: boolean }[] {
+function findStatedPairs(
+  configuration: NginxConfiguration,
+): readonly { paths: Paths; hasVariables: boolean }[] {
   const toPath = (value: string): string | undefined =>
     value === '' || NO_PATH.test(value) ? undefined : resolveFrom(configuration.directory, value);
   const found = new Map<string, { paths: Paths; hasVariables: boolean }>();
@@ -65,7 +67,7 @@ function findStatedPairs(configuration: Configuration): readonly { paths: Paths;
     const inheriting = (name: string) => {
       // A server whose own key was left out would seem to inherit another.
       const inherited = configuration.isComplete ? childrenOf(module, name) : [];
-      return (server: Statement): readonly string[] => {
+      return (server: NginxStatement): readonly string[] => {
         const own = childrenOf(server, name);
         return (own.length > 0 ? own : inherited).map(({ args }) => args[0] ?? '');
       };
@@ -89,7 +91,7 @@ function findStatedPairs(configuration: Configuration): readonly { paths: Paths;
 
 /** The files of directives such as `ssl_client_certificate` and `proxy_ssl_certificate_key`. */
 export function* namedPaths(
-  statements: readonly Statement[],
+  statements: readonly NginxStatement[],
   directory: string,
   names = /ssl_\w*certificate/,
 ): Generator<string> {

@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { canonicalIpv6 } from '../../../../lib/index.js';
-import { type Configuration, childrenOf, modulesOf, type Statement } from './configuration.js';
+import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.js';
 
 const HTTP_PORT = 80;
 const MAX_PORT = 65_535;
@@ -25,7 +25,7 @@ export interface Listen {
   readonly options: ReadonlyMap<string, string>;
   /** `http`, `stream` or `mail`. */
   readonly module: string;
-  readonly statement: Statement;
+  readonly statement: NginxStatement;
 }
 
 /**
@@ -33,8 +33,8 @@ export interface Listen {
  * left out if that isn't given.
  */
 export function findListens(
-  configuration: Configuration,
-  isWanted: (statement: Statement) => boolean = () => true,
+  configuration: NginxConfiguration,
+  isWanted: (statement: NginxStatement) => boolean = () => true,
   defaultPort?: number,
 ): readonly Listen[] {
   const listens: Listen[] = [];
@@ -77,7 +77,7 @@ export function isWildcard({ host }: Listen): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
-function listensOf(server: Statement, defaultPort: number | undefined): readonly Statement[] {
+function listensOf(server: NginxStatement, defaultPort: number | undefined): readonly NginxStatement[] {
   const stated = childrenOf(server, 'listen');
   if (stated.length > 0 || defaultPort === undefined) return stated;
   return [{ name: 'listen', args: [String(defaultPort)], block: undefined, dest: server.dest }];

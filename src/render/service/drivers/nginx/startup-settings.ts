@@ -1,10 +1,10 @@
 // What a reload of nginx doesn't change: it keeps the sockets and the shared memory zones that it already has.
 import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { Listener } from '../../os/operating-system.js';
+import type { ListeningSocket } from '../../os/operating-system.js';
 import type { FileChange } from '../../types.js';
 import type { StartupSettings } from '../driver.js';
-import { type Configuration, modulesOf, type Statement } from './configuration.js';
+import { modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.js';
 import { isWildcard, type Listen, socketKey } from './listeners.js';
 
 /** Maximum number of pairs of a new and an old socket that are compared. */
@@ -20,7 +20,7 @@ const SIZE_UNITS: Readonly<Record<string, number>> = { k: 1 << 10, m: 1 << 20, g
 export type Sockets = ReadonlyMap<string, Listen>;
 
 /** A change that a reload rejects and a start accepts, as its two directives. The first shows the setting. */
-export type Incompatibility = readonly [Statement, Statement];
+export type Incompatibility = readonly [NginxStatement, NginxStatement];
 
 /**
  * Finds options of sockets that a reload leaves as they were. `loaded` lists those that an earlier change of `dest` has
@@ -101,7 +101,7 @@ function lastingOptions({ host, protocol, options }: Listen): ReadonlyMap<string
 export async function findOverlappingSockets(
   before: Sockets,
   after: Sockets,
-  listeners: () => Promise<readonly Listener[]>,
+  listeners: () => Promise<readonly ListeningSocket[]>,
 ): Promise<readonly Incompatibility[]> {
   const added = [...after].filter(([key]) => !before.has(key));
   if (added.length * before.size > MAX_COMPARISONS) return [];
@@ -129,7 +129,10 @@ function overlap(a: Listen, b: Listen | undefined): boolean {
 }
 
 /** A zone whose name and size stay is reused, and then has to keep its key, or its directory and levels. */
-export function findChangedZones(before: Configuration, after: Configuration): readonly Incompatibility[] {
+export function findChangedZones(
+  before: NginxConfiguration,
+  after: NginxConfiguration,
+): readonly Incompatibility[] {
   const old = zonesOf(before);
   return [...zonesOf(after)].flatMap(([id, { layout, statement }]) => {
     const known = old.get(id);
@@ -137,8 +140,8 @@ export function findChangedZones(before: Configuration, after: Configuration): r
   });
 }
 
-function zonesOf(configuration: Configuration) {
-  const zones = new Map<string, { readonly layout: string; readonly statement: Statement }>();
+function zonesOf(configuration: NginxConfiguration) {
+  const zones = new Map<string, { readonly layout: string; readonly statement: NginxStatement }>();
   for (const module of modulesOf(configuration))
     for (const statement of module.block ?? []) {
       const { name, args } = statement;
@@ -156,6 +159,6 @@ function zonesOf(configuration: Configuration) {
   return zones;
 }
 
-export function quote({ name, args }: Statement): string {
+export function quote({ name, args }: NginxStatement): string {
   return [name, ...args].join(' ');
 }

@@ -3,9 +3,9 @@ import { basename } from 'node:path';
 import type { FileChange } from '../../types.js';
 import type { FileRole, FileUses } from '../driver.js';
 import { possiblePaths, type Reference, type References } from '../references.js';
-import type { Configuration, Statement } from './configuration.js';
+import type { NginxConfiguration, NginxStatement } from './configuration.js';
 import { resolveFrom, type Snapshot } from './files.js';
-import type { Invocation } from './instance.js';
+import type { NginxInvocation } from './instance.js';
 import { findKeyPairs, namedPaths } from './key-pairs.js';
 import type { Selection } from './syntax.js';
 
@@ -21,7 +21,7 @@ const HALF_OF_PAIR = /(?:CERTIFICATE|PRIVATE KEY)-----/;
 /** `isCertain`: `configuration` is known to begin with the main file that nginx reads. */
 export async function findUses(
   files: readonly FileChange[],
-  configuration: Configuration,
+  configuration: NginxConfiguration,
   snapshot: Snapshot,
   isCertain: boolean,
 ): Promise<Required<Pick<FileUses, 'unused' | 'unverified' | 'uncompiled' | 'readDirectly'>>> {
@@ -56,7 +56,7 @@ export async function findUses(
 /** The certificates and keys for which `configuration` shows neither the other half nor another purpose. */
 async function findUnpaired(
   files: readonly FileChange[],
-  configuration: Configuration,
+  configuration: NginxConfiguration,
   snapshot: Snapshot,
 ): Promise<readonly string[]> {
   const dests = files.flatMap(({ dest, role, after }) =>
@@ -73,7 +73,7 @@ async function findUnpaired(
 /** Leaves out data, unless a part of `configuration` is missing, and the files that `configuration` includes by their own path or through a link. */
 export async function findPossiblyUnused(
   files: readonly FileRole[],
-  { paths, isComplete }: Configuration,
+  { paths, isComplete }: NginxConfiguration,
   snapshot: Snapshot,
 ): Promise<readonly string[]> {
   const others = files
@@ -93,7 +93,7 @@ function isData(role = 'fragment'): boolean {
 
 /** Returns a function that lists the directives which may name a destination. */
 async function findNames(
-  { references, directory }: Configuration,
+  { references, directory }: NginxConfiguration,
   snapshot: Snapshot,
 ): Promise<(dest: string) => readonly string[]> {
   // By destination. A relative path also counts by its last part, because each module has its own directories for those.
@@ -144,8 +144,8 @@ export const NAMING_FILES: Selection = {
 
 /** The paths that nginx may read. */
 export async function findReferences(
-  { statements, directory, paths, leftOut, missing }: Configuration,
-  { prefix = directory, isCertain }: Invocation,
+  { statements, directory, paths, leftOut, missing }: NginxConfiguration,
+  { prefix = directory, isCertain }: NginxInvocation,
   snapshot: Snapshot,
 ): Promise<References> {
   // `html` is the default of `root`.
@@ -157,7 +157,7 @@ export async function findReferences(
   let doubt = isCertain
     ? unread && `confetd can't examine ${unread}`
     : "confetd can't tell which files nginx reads";
-  const visit = async (block: readonly Statement[]): Promise<void> => {
+  const visit = async (block: readonly NginxStatement[]): Promise<void> => {
     for (const statement of block) {
       await snapshot.step();
       const { name } = statement;
@@ -173,7 +173,7 @@ export async function findReferences(
   return { references, doubt };
 }
 
-function fileNamesOf({ name, args }: Statement): readonly string[] {
+function fileNamesOf({ name, args }: NginxStatement): readonly string[] {
   if (name.startsWith('lua_package_'))
     return args.flatMap((list) => list.replaceAll('?', '$module').split(';'));
   if (DIRECTORY.test(name) || FILE.test(name)) return args;

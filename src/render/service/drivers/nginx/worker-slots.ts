@@ -6,8 +6,8 @@
 import type { Processes, ProcessInfo } from '../../os/operating-system.js';
 import { processKey } from '../../process/tree.js';
 import type { WorkerSlots } from '../driver.js';
-import type { Configuration } from './configuration.js';
-import type { Invocation } from './instance.js';
+import type { NginxConfiguration } from './configuration.js';
+import type { NginxInvocation } from './instance.js';
 import { isRetiredTitle } from './processes.js';
 
 /** The size of the master's table of children, NGX_MAX_PROCESSES. */
@@ -20,7 +20,7 @@ const SPARE_DESCRIPTORS = 16;
 const ASSUMED_DESCRIPTORS = 64;
 
 /** The value of `worker_processes`; undefined if that is `auto`, or isn't in the files. */
-export function configuredWorkers({ statements }: Configuration): number | undefined {
+export function configuredWorkers({ statements }: NginxConfiguration): number | undefined {
   return Number(statements.find(({ name }) => name === 'worker_processes')?.args[0]) || undefined;
 }
 
@@ -32,8 +32,8 @@ export interface Demand {
 }
 
 export function demandOf(
-  { statements, logs, isComplete }: Configuration,
-  { globals, isCertain }: Invocation,
+  { statements, logs, isComplete }: NginxConfiguration,
+  { globals, isCertain }: NginxInvocation,
 ): Demand {
   if (!isCertain) return {};
   const stated = [...globals, ...statements].find(({ name }) => name === 'worker_processes')?.args[0];

@@ -3,7 +3,7 @@ import { open, opendir } from 'node:fs/promises';
 import { canonicalHost, formatServerAddress, type ServerAddress, systemCode } from '../../../../lib/index.js';
 import type { Clock } from '../../../../lib/io/index.js';
 import { importTcpSockets, type TcpSelection } from '../../../../lib/linux/index.js';
-import type { Connection, Listener, Traffic } from '../operating-system.js';
+import type { ListeningSocket, TcpConnection, Traffic } from '../operating-system.js';
 import { formatAddress, parseAddress, readLines } from './socket-table.js';
 
 /** Number of descriptors examined in one iteration of the event loop. */
@@ -13,16 +13,16 @@ const FIRST_UNPRIVILEGED_PORT = 1_024;
 /** ESTABLISHED and CLOSE_WAIT, the states in which a process can still send. */
 const OPEN_STATES = [1, 8];
 
-type TableEntry = Connection & Omit<Traffic, 'isInbound'> & { readonly state: number };
+type TableEntry = TcpConnection & Omit<Traffic, 'isInbound'> & { readonly state: number };
 
 /** See `Sockets.connections`. */
 export async function readConnections(
   pids: readonly number[],
   peers: readonly ServerAddress[],
-): Promise<readonly Connection[]> {
+): Promise<readonly TcpConnection[]> {
   const ports = new Set(peers.map(({ port }) => port));
   const wanted = new Set(peers.map(formatServerAddress));
-  const found: Connection[] = [];
+  const found: TcpConnection[] = [];
   await forEachNetwork(pids, async (pid) => {
     const listed = (await askKernel(pid, { ports }))?.map(({ address, port, ...socket }) => ({
       ...socket,
@@ -39,7 +39,7 @@ export async function readConnections(
 export async function readTraffic(
   pids: readonly number[],
   inodes: ReadonlySet<number>,
-  readListeners: (pid: number) => Promise<readonly Listener[]>,
+  readListeners: (pid: number) => Promise<readonly ListeningSocket[]>,
   clock: Pick<Clock, 'monotonicMs' | 'yield'>,
 ): Promise<ReadonlyMap<number, Traffic>> {
   const found = new Map<number, Traffic>();

@@ -9,7 +9,7 @@ import { systemCode, systemError } from '../../../../lib/index.js';
 import { importTcpSockets } from '../../../../lib/linux/index.js';
 import { nodeDns } from '../../../../lib/net/index.js';
 import { isShortage } from '../errors.js';
-import type { Listener, Sockets } from '../operating-system.js';
+import type { ListeningSocket, Sockets } from '../operating-system.js';
 import { readConnections, readHeldSockets, readTraffic } from './connections.js';
 import { socketInodes } from './processes.js';
 import { formatAddress, parseAddress, readLines } from './socket-table.js';
@@ -122,8 +122,8 @@ async function awaitEventAndClose(
 }
 
 /** See `Sockets.listeners`. */
-async function readListeners(pid: number | undefined, only?: 'tcp'): Promise<readonly Listener[]> {
-  const readTables = async (protocol: Listener['protocol']): Promise<readonly Listener[]> => {
+async function readListeners(pid: number | undefined, only?: 'tcp'): Promise<readonly ListeningSocket[]> {
+  const readTables = async (protocol: ListeningSocket['protocol']): Promise<readonly ListeningSocket[]> => {
     const paths = [protocol, `${protocol}6`].map((name) => `/proc/${pid ?? 'self'}/net/${name}`);
     return (await Promise.all(paths.map((path) => readTable(path, protocol)))).flat();
   };
@@ -133,7 +133,7 @@ async function readListeners(pid: number | undefined, only?: 'tcp'): Promise<rea
 }
 
 /** Sees only confetd's own network. /proc takes several milliseconds even on an idle host, to scan a table of connections. */
-async function askKernel(): Promise<readonly Listener[]> {
+async function askKernel(): Promise<readonly ListeningSocket[]> {
   const { listTcpListeners } = await importTcpSockets();
   return (await listTcpListeners()).map(({ address, ...listener }) => ({
     ...listener,
@@ -143,8 +143,11 @@ async function askKernel(): Promise<readonly Listener[]> {
 }
 
 /** Reads in chunks and stops early, because the table also lists every connection of a busy host. */
-async function readTable(path: string, protocol: Listener['protocol']): Promise<readonly Listener[]> {
-  const found: Listener[] = [];
+async function readTable(
+  path: string,
+  protocol: ListeningSocket['protocol'],
+): Promise<readonly ListeningSocket[]> {
+  const found: ListeningSocket[] = [];
   const file = await open(path).catch((error: unknown) => {
     if (isShortage(error)) throw error;
   });
@@ -160,7 +163,7 @@ async function readTable(path: string, protocol: Listener['protocol']): Promise<
 }
 
 /** Parses `number: address:port peer:port state … inode`, in which all addresses are hexadecimal. */
-function parseListener(line: string, protocol: Listener['protocol']): Listener | undefined {
+function parseListener(line: string, protocol: ListeningSocket['protocol']): ListeningSocket | undefined {
   const [, local = '', , state, , , , , , inode] = line.trim().split(/\s+/);
   const [address = '', port = ''] = local.split(':');
   if (state !== LISTENING_STATE[protocol]) return undefined;

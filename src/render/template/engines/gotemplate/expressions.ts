@@ -3,7 +3,7 @@ import type { CompileOptions } from '../../template-engine.js';
 import { isMap, isTruthy, Time, type Value } from '../../values.js';
 import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.js';
 import { argumentsError, evaluateField, orTopLevel, timeMethods } from './fields.js';
-import { type Command, type Evaluate, type Frame, UNSET } from './frame.js';
+import { type CompiledCommand, type Evaluate, type Frame, UNSET } from './frame.js';
 import { findFunction } from './functions.js';
 import { checkingOrder, isTrue } from './mistakes.js';
 import { type CommandNode, formatNode, type Node, type OperandNode, type PipeNode } from './parse/nodes.js';
@@ -71,7 +71,7 @@ export class PipelineCompiler {
     };
   }
 
-  #command(node: CommandNode, hasPiped: boolean): Command {
+  #command(node: CommandNode, hasPiped: boolean): CompiledCommand {
     const [first, ...args] = node.operands;
     switch (first.type) {
       case 'field': {
@@ -126,7 +126,7 @@ export class PipelineCompiler {
     args: readonly OperandNode[],
     hasPiped: boolean,
     evaluate: Evaluate,
-  ): Command {
+  ): CompiledCommand {
     // As in Go, an error in a parenthesized pipeline is reported at the last node evaluated, not at the parentheses.
     const isPipe = node.type === 'pipe';
     if (args.length > 0 || hasPiped) {
@@ -194,7 +194,7 @@ export class PipelineCompiler {
     read: Evaluate,
     args: readonly OperandNode[],
     hasPiped: boolean,
-  ): Command {
+  ): CompiledCommand {
     const chain = this.#chain(node.fields, node, args, hasPiped);
     const slot = this.#scope.findSlot(node.name) ?? 0;
     return (frame, piped) => {

@@ -3,7 +3,7 @@ import { structFields } from '../../fmt/format.js';
 import { formatTimeLayout } from '../../fmt/time.js';
 import { FunctionError } from '../../function.js';
 import { phrase, plain } from '../../phrase.js';
-import { type Int, isMap, KeyValue, newMap, SrvRecord, Time, type Value } from '../../values.js';
+import { type Int, isMap, KvPair, newMap, SrvRecord, Time, type Value } from '../../values.js';
 import { NO_DATA } from './mistakes.js';
 import type { GoRun } from './run.js';
 import { formatValueType, type GoFunction, type GoType, goFunction } from './signature.js';
@@ -15,7 +15,7 @@ import { formatValueType, type GoFunction, type GoType, goFunction } from './sig
 export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: boolean): Value {
   if (receiver === undefined) return undefined;
   if (receiver === null) return run.fail(phrase`nil pointer evaluating interface {}.${plain(name)}`);
-  if (receiver instanceof KeyValue) {
+  if (receiver instanceof KvPair) {
     if (name === 'Key') return receiver.key;
     if (name === 'Value') return receiver.value;
   } else if (receiver instanceof SrvRecord) {
@@ -34,7 +34,7 @@ export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: 
 
 function fieldNames(receiver: Value): Iterable<string> {
   if (receiver instanceof Time) return timeMethods.keys();
-  const isStruct = receiver instanceof KeyValue || receiver instanceof SrvRecord;
+  const isStruct = receiver instanceof KvPair || receiver instanceof SrvRecord;
   return isStruct ? structFields(receiver).map(([name]) => name) : [];
 }
 
@@ -52,8 +52,8 @@ export function orTopLevel(run: GoRun, data: Value, [name = '']: readonly string
 
 /** Returns Go's error for passing arguments to a field; undefined if the receiver has no such field. */
 export function argumentsError(receiver: Value, name: string): string | undefined {
-  if (receiver instanceof KeyValue || receiver instanceof SrvRecord) {
-    if (receiver instanceof KeyValue && name !== 'Key' && name !== 'Value') return undefined;
+  if (receiver instanceof KvPair || receiver instanceof SrvRecord) {
+    if (receiver instanceof KvPair && name !== 'Key' && name !== 'Value') return undefined;
     return `${name} has arguments but cannot be invoked as function`;
   }
   return isMap(receiver) ? `${name} is not a method but has arguments` : undefined;

@@ -32,8 +32,8 @@ export const BREAK = 1;
 export const CONTINUE = 2;
 
 /** A compiled statement. */
-export type Step = (frame: Frame) => ControlFlow;
+export type CompiledStatement = (frame: Frame) => ControlFlow;
 /** A compiled expression. `undefined` means no value; `null` is Go's nil in an `interface {}`. */
 export type Evaluate = (frame: Frame) => Value;
 /** A compiled command of a pipeline; `piped` is the value of the previous command. */
-export type Command = (frame: Frame, piped: Value) => Value;
+export type CompiledCommand = (frame: Frame, piped: Value) => Value;

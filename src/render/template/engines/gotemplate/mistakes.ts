@@ -6,7 +6,7 @@ import { withoutFinalBreak } from '../../line-breaks.js';
 import { isFalseWord } from '../../switches.js';
 import { isTruthy, type Value } from '../../values.js';
 import { untypedConstant } from './calls.js';
-import type { Command } from './frame.js';
+import type { CompiledCommand } from './frame.js';
 import { type CommandNode, formatNode, type Node, type OperandNode } from './parse/nodes.js';
 import { type GoRun, MAX_MISTAKE_CODE } from './run.js';
 
@@ -34,10 +34,10 @@ export function reportNoValue(run: GoRun, node: Node): void {
 
 /** Makes a command report arguments in a wrong order. The `previous` command of a pipeline gives the last argument. */
 export function checkingOrder(
-  command: Command,
+  command: CompiledCommand,
   node: CommandNode,
   previous: CommandNode | undefined,
-): Command {
+): CompiledCommand {
   const [callee, ...operands] = node.operands;
   if (callee.type !== 'identifier') return command;
   const args = operands.map(writtenArgument);

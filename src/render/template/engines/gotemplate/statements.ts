@@ -4,7 +4,15 @@ import type { CompileOptions } from '../../template-engine.js';
 import { isList, isMap, isTruthy, listType, type Value } from '../../values.js';
 import { printValue } from './builtins/text.js';
 import { PipelineCompiler } from './expressions.js';
-import { BREAK, CONTINUE, type ControlFlow, type Evaluate, type Frame, NEXT, type Step } from './frame.js';
+import {
+  BREAK,
+  CONTINUE,
+  type CompiledStatement,
+  type ControlFlow,
+  type Evaluate,
+  type Frame,
+  NEXT,
+} from './frame.js';
 import { isTrue, reportNoValue } from './mistakes.js';
 import type { BranchNode, StatementNode, Statements, TemplateNode } from './parse/nodes.js';
 import type { GoRun } from './run.js';
@@ -15,7 +23,7 @@ export type CallTemplate = (run: GoRun, name: string, dot: () => Value) => void;
 
 /** The compiled statements of a template, and the number of its variables. */
 export interface CompiledBody {
-  readonly step: Step;
+  readonly step: CompiledStatement;
   readonly variables: number;
 }
 
@@ -40,7 +48,7 @@ class StatementCompiler {
     this.#expressions = expressions;
   }
 
-  list(nodes: Statements): Step {
+  list(nodes: Statements): CompiledStatement {
     const steps = nodes.map((statement) => this.#statement(statement));
     const [only] = steps;
     if (only === undefined) return () => NEXT;
@@ -64,14 +72,14 @@ class StatementCompiler {
    * Compiles a list with its own scope: the else part can't use its variables, although the parser accepts their names
    * there.
    */
-  #scoped(nodes: Statements): Step {
+  #scoped(nodes: Statements): CompiledStatement {
     const mark = this.#scope.mark();
     const step = this.list(nodes);
     this.#scope.pop(mark);
     return step;
   }
 
-  #statement(node: StatementNode): Step {
+  #statement(node: StatementNode): CompiledStatement {
     switch (node.type) {
       case 'text':
         return (frame) => {
@@ -107,7 +115,7 @@ class StatementCompiler {
     }
   }
 
-  #ifOrWith(node: BranchNode): Step {
+  #ifOrWith(node: BranchNode): CompiledStatement {
     const mark = this.#scope.mark();
     const pipeline = this.#expressions.pipeline(node.pipe);
     const body = this.#scoped(node.list);
@@ -121,7 +129,7 @@ class StatementCompiler {
     };
   }
 
-  #range(node: BranchNode): Step {
+  #range(node: BranchNode): CompiledStatement {
     const mark = this.#scope.mark();
     const pipeline = this.#expressions.pipeline(node.pipe);
     const slots = this.#expressions.variableSlots(node.pipe);
@@ -171,7 +179,7 @@ class StatementCompiler {
     };
   }
 
-  #template(node: TemplateNode): Step {
+  #template(node: TemplateNode): CompiledStatement {
     const pipeline: Evaluate =
       node.pipe === undefined ? () => undefined : this.#expressions.pipeline(node.pipe);
     return (frame) => {
@@ -183,7 +191,7 @@ class StatementCompiler {
   }
 }
 
-function withDot(frame: Frame, dot: Value, boxed: boolean, body: Step): ControlFlow {
+function withDot(frame: Frame, dot: Value, boxed: boolean, body: CompiledStatement): ControlFlow {
   const { dot: outerDot, dotBoxed } = frame;
   frame.dot = dot;
   frame.dotBoxed = boxed;

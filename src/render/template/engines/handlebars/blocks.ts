@@ -2,7 +2,7 @@ import { FunctionError } from '../../function.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
 import { phrase, plain } from '../../phrase.js';
 import { isFalseWord } from '../../switches.js';
-import { describeValue, isAbsent, isList, isMap, KeyValue, type Value } from '../../values.js';
+import { describeValue, isAbsent, isList, isMap, KvPair, type Value } from '../../values.js';
 import type { Condition } from './conditions.js';
 import { type Data, Scope, singleValue, toValue, WithArguments } from './data.js';
 import { Directory, type FlattenedGroups } from './directory.js';
@@ -90,7 +90,7 @@ function forEachItem(
     const { entries: own, isList: isNumbered } = data.list();
     const entries = flatten && !isNumbered ? data.flatEntries(flatten) : own;
     entries.forEach((entry, index) => {
-      const source = new KeyValue(entry.key, entry.value ?? '');
+      const source = new KvPair(entry.key, entry.value ?? '');
       visit(isNumbered ? index : entry.name, data.dataOf(entry), entries.length, source);
     });
     return;

@@ -1,5 +1,5 @@
 import type { ParamType } from '../../function.js';
-import { isList, isMap, KeyValue, newMap, SrvRecord, type Value } from '../../values.js';
+import { isList, isMap, KvPair, newMap, SrvRecord, type Value } from '../../values.js';
 import { Directory, VariableGroup } from './directory.js';
 
 /** What an expression evaluates to. Functions only get a {@link Value}: see {@link toValue}. */
@@ -45,7 +45,7 @@ export function singleValue(data: Data): Data {
 
 /** Returns a field, or undefined if there is none. Prototypes are out of reach. */
 export function fieldOf(data: Data, name: string): Data {
-  if (data instanceof KeyValue) return name === 'key' || name === 'value' ? data[name] : undefined;
+  if (data instanceof KvPair) return name === 'key' || name === 'value' ? data[name] : undefined;
   if (data instanceof WithArguments)
     return data.named.has(name) ? data.named.get(name) : fieldOf(data.base, name);
   if (data instanceof Directory) return data.get(name);
@@ -73,5 +73,5 @@ export function toValue(data: Data, tick: () => void, wanted?: ParamType): Value
 
 /** Whether a value has named fields. */
 export function isRecord(value: Value): value is Extract<Value, object> {
-  return value instanceof KeyValue || value instanceof SrvRecord || isMap(value);
+  return value instanceof KvPair || value instanceof SrvRecord || isMap(value);
 }

@@ -11,7 +11,7 @@ const INDEX = /^(0|[1-9]\d{0,14})$/;
 export type FlattenedGroups = 'all' | 'with a value';
 
 /** What a directory contains: numbers in their order first, as in a JavaScript object, and then the other names. */
-export interface Listing {
+export interface DirectoryContents {
   readonly entries: readonly KeyEntry[];
   /** The names are 0, 1, 2 and so on, which is how a list is stored. */
   readonly isList: boolean;
@@ -24,7 +24,7 @@ export class Directory {
   readonly path: string;
   // Each item of a loop may refer to the same directory, which must not be read again each time.
   #children: Map<string, Directory> | undefined;
-  #listing: Listing | undefined;
+  #listing: DirectoryContents | undefined;
   #values: Map<ParamType, Value> | undefined;
 
   constructor(keys: KeyView, path: string) {
@@ -67,7 +67,7 @@ export class Directory {
     );
   }
 
-  list(): Listing {
+  list(): DirectoryContents {
     this.#listing ??= this.#readListing();
     return this.#listing;
   }
@@ -85,7 +85,7 @@ export class Directory {
     });
   }
 
-  #readListing(): Listing {
+  #readListing(): DirectoryContents {
     const all = this.keys.entries(this.path);
     if (all.length === 0) return { entries: all, isList: false };
     const items = [...all];

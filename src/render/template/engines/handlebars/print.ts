@@ -3,7 +3,7 @@ import { FunctionError } from '../../function.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
 import { type Phrase, phrase, plain } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
-import { describeValue, Float64, isAbsent, isList, isMap, KeyValue, Time } from '../../values.js';
+import { describeValue, Float64, isAbsent, isList, isMap, KvPair, Time } from '../../values.js';
 import { type Data, WithArguments } from './data.js';
 import { Directory } from './directory.js';
 import type { HandlebarsRun } from './run.js';
@@ -56,7 +56,7 @@ function whyUnprintable(data: Exclude<Data, WithArguments>, source: string): Phr
   if (data instanceof Directory)
     return phrase`the directory ${quotedKey(data.keys, `${data.path}/`)}: print a key in it, loop over it with {{#each \u2026}}, or print (toJson \u2026)`;
   if (isAbsent(data)) return phrase`absent: give it a default, as in (default "\u2026" ${plain(source)})`;
-  if (data instanceof KeyValue) return plain(UNPRINTABLE.pair);
+  if (data instanceof KvPair) return plain(UNPRINTABLE.pair);
   if (isList(data)) return plain(UNPRINTABLE.list);
   return isMap(data) ? plain(UNPRINTABLE.map) : phrase`${describeValue(data)}: print a field of it`;
 }

@@ -46,7 +46,7 @@ interface WatchStreamDeps {
   readonly progressIntervalMs: number;
 }
 
-export interface WatchOptions {
+export interface WatchStreamOptions {
   /** Interval of progress notifications; by default etcd's ten minutes. */
   readonly progressIntervalMs?: number | undefined;
 }
@@ -63,7 +63,7 @@ export const WATCH_DEFINITION = {
 export function watchHandler(
   method: StreamMethods['watch'],
   context: StreamContext,
-  options: WatchOptions,
+  options: WatchStreamOptions,
 ): OpenStream<WatchRequest, Buffer> {
   const deps: WatchStreamDeps = {
     context,

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatFloat } from '../../../../../src/render/backends/go-float.js';
 import { sprintf } from '../../../../../src/render/template/fmt/printf.js';
-import { Float64, KeyValue, newMap, type Value } from '../../../../../src/render/template/values.js';
+import { Float64, KvPair, newMap, type Value } from '../../../../../src/render/template/values.js';
 import { callWith, contextFor, go } from '../functions/support.js';
 import { render } from '../support.js';
 
@@ -56,7 +56,7 @@ test.each<[string, Value[], string]>([
     ],
     'map[a:x b:1]',
   ],
-  ['%v %+v', [new KeyValue('/a', 'x'), new KeyValue('/a', 'x')], '{/a x} {Key:/a Value:x}'],
+  ['%v %+v', [new KvPair('/a', 'x'), new KvPair('/a', 'x')], '{/a x} {Key:/a Value:x}'],
   ['%v', [undefined], '<nil>'],
   ['%T %T %T', ['a', 1, float(1)], 'string int float64'],
   ['100%%', [], '100%'],

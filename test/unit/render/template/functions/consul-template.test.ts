@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { MirrorView } from '../../../../../src/render/desired/keys/view.js';
-import { Float64, KeyValue, newMap, type Value } from '../../../../../src/render/template/values.js';
+import { Float64, KvPair, newMap, type Value } from '../../../../../src/render/template/values.js';
 import { EXPECTED_INTEGER } from '../../../../support/messages.js';
 import { render as renderGo } from '../engines/gotemplate/support.js';
 import { render as renderHbs } from '../support.js';
@@ -17,7 +17,7 @@ const keys = {
 };
 const store = contextFor('go', { keys });
 const pairs = (value: Value): string[] =>
-  (value as readonly KeyValue[]).map(({ key, value: text }) => `${key}=${text}`);
+  (value as readonly KvPair[]).map(({ key, value: text }) => `${key}=${text}`);
 
 describe("consul-template's functions that read the store", () => {
   test('keyOrDefault: the default also replaces an empty value; the leading slash is optional', () => {
@@ -52,20 +52,20 @@ describe("consul-template's functions that read the store", () => {
     expect(callWith(store, 'explode', callWith(store, 'tree', '/app'))).toEqual(
       map({ 'a*b': map({ c: 'star' }), db: map({ host: 'db1', port: '5432' }), empty: '', name: 'shop' }),
     );
-    const clash = [new KeyValue('a', '1'), new KeyValue('a/b', '2')];
+    const clash = [new KvPair('a', '1'), new KvPair('a/b', '2')];
     expect(() => go('explode', clash)).toThrow('explode: not a map: "a/b": "a" already has value "1"');
-    expect(Object.getPrototypeOf(go('explode', [new KeyValue('__proto__/x', '1')]))).toBeNull();
+    expect(Object.getPrototypeOf(go('explode', [new KvPair('__proto__/x', '1')]))).toBeNull();
     expect(() => go('explode', ['a'])).toThrow('a list of pairs was expected');
   });
   test('byKey groups by the first path segment', () => {
     const list = [
-      new KeyValue('a/x', '1'),
-      new KeyValue('a/y/z', '2'),
-      new KeyValue('b', '3'),
-      new KeyValue('c/', '4'),
+      new KvPair('a/x', '1'),
+      new KvPair('a/y/z', '2'),
+      new KvPair('b', '3'),
+      new KvPair('c/', '4'),
     ];
     expect(go('byKey', list)).toEqual(
-      map({ a: map({ x: new KeyValue('x', '1'), 'y/z': new KeyValue('y/z', '2') }) }),
+      map({ a: map({ x: new KvPair('x', '1'), 'y/z': new KvPair('y/z', '2') }) }),
     );
   });
   test('every read is recorded as a dependency, even if it finds nothing', () => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { goFunctions } from '../../../../../src/render/template/engines/gotemplate/functions.js';
 import type { GoRun } from '../../../../../src/render/template/engines/gotemplate/run.js';
 import { functions } from '../../../../../src/render/template/functions/registry.js';
-import { Float64, KeyValue, newMap, Time, type Value } from '../../../../../src/render/template/values.js';
+import { Float64, KvPair, newMap, Time, type Value } from '../../../../../src/render/template/values.js';
 import { BAD_LIST_INDEX, COMPARED_WITH_NUMBER } from '../../../../support/messages.js';
 import { callWith, contextFor, go } from './support.js';
 
@@ -34,7 +34,7 @@ describe('store', () => {
     expect(callWith(store, 'exists', '/a')).toBe(false);
   });
   test('get', () => {
-    expect(callWith(store, 'get', '/a/x')).toEqual(new KeyValue('/a/x', '2'));
+    expect(callWith(store, 'get', '/a/x')).toEqual(new KvPair('/a/x', '2'));
     expect(() => callWith(store, 'get', '/foo')).toThrow(/^key does not exist: \/foo$/);
   });
   test('getv and its default, which may be empty and does not replace an empty value', () => {
@@ -45,7 +45,7 @@ describe('store', () => {
     expect(() => callWith(store, 'getv', '/foo')).toThrow(/^key does not exist: \/foo$/);
   });
   test('gets sorts by key, getvs by value', () => {
-    expect(callWith(store, 'gets', '/a/*')).toEqual([new KeyValue('/a/x', '2'), new KeyValue('/a/y', '10')]);
+    expect(callWith(store, 'gets', '/a/*')).toEqual([new KvPair('/a/x', '2'), new KvPair('/a/y', '10')]);
     expect(callWith(store, 'getvs', '/a/*')).toEqual(['10', '2']);
     expect(callWith(store, 'gets', '/no/*')).toEqual([]);
     expect(() => callWith(store, 'gets', '/a/[')).toThrow('syntax error in pattern');
@@ -178,7 +178,7 @@ describe('data', () => {
     expect(go('toJson', map({ b: '<a&b>', a: [1, true, null], c: map({}) }))).toBe(
       '{"a":[1,true,null],"b":"\\u003ca\\u0026b\\u003e","c":{}}',
     );
-    expect(go('toJson', new KeyValue('/a', 'x'))).toBe('{"Key":"/a","Value":"x"}');
+    expect(go('toJson', new KvPair('/a', 'x'))).toBe('{"Key":"/a","Value":"x"}');
     expect(go('toJson', new Float64(1.5))).toBe('1.5');
     expect(go('toPrettyJson', map({ a: [1], b: [] }))).toBe('{\n  "a": [\n    1\n  ],\n  "b": []\n}');
   });
@@ -200,16 +200,12 @@ describe('data', () => {
     ['parseBool', ['T'], true],
     ['parseBool', ['0'], false],
     ['reverse', [[1, 2, 3]], [3, 2, 1]],
-    [
-      'reverse',
-      [[new KeyValue('/a', ''), new KeyValue('/b', '')]],
-      [new KeyValue('/b', ''), new KeyValue('/a', '')],
-    ],
+    ['reverse', [[new KvPair('/a', ''), new KvPair('/b', '')]], [new KvPair('/b', ''), new KvPair('/a', '')]],
     ['sortByLength', [['ccc', 'a', 'é', 'b']], ['a', 'b', 'é', 'ccc']],
     [
       'sortKVByLength',
-      [[new KeyValue('/aa', '1'), new KeyValue('/b', '2')]],
-      [new KeyValue('/b', '2'), new KeyValue('/aa', '1')],
+      [[new KvPair('/aa', '1'), new KvPair('/b', '2')]],
+      [new KvPair('/b', '2'), new KvPair('/aa', '1')],
     ],
   ])('%s %j', (name, args, expected) => {
     expect(go(name, ...args)).toEqual(expected);

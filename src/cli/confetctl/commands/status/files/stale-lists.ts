@@ -4,9 +4,12 @@ import type { GoJson } from '../../../../../lib/text/index.js';
 import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
 import { wrap } from '../../../../output/layout.js';
 import { reasonJson } from '../../../files/json.js';
-import { type Connection, stepLines } from '../../../invocation/suggestions.js';
+import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
 
-export function staleListLines({ staleLists }: RenderStatusResponse, connection: Connection): string[] {
+export function staleListLines(
+  { staleLists }: RenderStatusResponse,
+  connection: ConnectionContext,
+): string[] {
   return staleLists.flatMap(({ reason }) =>
     reason ? [...wrap(`error: ${reason.message}`, ''), ...stepLines(reason.steps, connection)] : [],
   );

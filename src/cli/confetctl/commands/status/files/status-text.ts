@@ -18,7 +18,7 @@ import { formatAge, formatTimestamp } from '../../../../output/time.js';
 import { maxDisplayWidth, padToWidth } from '../../../../width.js';
 import { shortenPath, shortenPathsIn } from '../../../files/paths.js';
 import { occurrenceOf } from '../../../files/problems.js';
-import { type Connection, stepLines } from '../../../invocation/suggestions.js';
+import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
 import { staleListLines } from './stale-lists.js';
 
 /** Maximum number of changed keys that are named for a file. */
@@ -43,7 +43,7 @@ export function statusText(
   response: RenderStatusResponse,
   nowMs: number,
   indicators: Indicators,
-  connection: Connection,
+  connection: ConnectionContext,
 ): string {
   const { resources, hooks, configErrors, warnings, source, sourceState } = response;
   const width = maxDisplayWidth(resources.map(({ dest }) => shortenPath(dest)));
@@ -86,7 +86,7 @@ function fileRow(resource: ResourceStatus, width: number, indicators: Indicators
 function rowLines(
   [first, ...others]: readonly [Row, ...Row[]],
   steps: readonly Step[],
-  connection: Connection,
+  connection: ConnectionContext,
 ): string[] {
   const warningLines = ({ status }: Row): string[] =>
     (status?.warnings ?? []).flatMap((warning) => [

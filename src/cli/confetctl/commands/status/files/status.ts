@@ -15,7 +15,7 @@ import { goQuote } from '../../../../output/text.js';
 import { formatAge, formatTimestamp } from '../../../../output/time.js';
 import { hookJson, hookSummary } from '../../../files/hooks.js';
 import { commandJson, serviceJson, statusJson, timeJson } from '../../../files/json.js';
-import type { Connection } from '../../../invocation/suggestions.js';
+import type { ConnectionContext } from '../../../invocation/suggestions.js';
 import { staleListLines, staleListsJson } from './stale-lists.js';
 import { describeNextStep, sourceLine, unlistedFilesNote } from './status-text.js';
 
@@ -31,7 +31,11 @@ const columns = (nowMs: number): Columns<ResourceStatus> => ({
   next: (resource) => describeNextStep(resource, nowMs),
 });
 
-export function formatTable(response: RenderStatusResponse, nowMs: number, connection: Connection): string {
+export function formatTable(
+  response: RenderStatusResponse,
+  nowMs: number,
+  connection: ConnectionContext,
+): string {
   const { resources, configErrors, warnings } = response;
   const note = unlistedFilesNote(response);
   return [

@@ -30,7 +30,7 @@ import { formatAge, formatTimestamp, formatTook } from '../../../../output/time.
 import { hookJson } from '../../../files/hooks.js';
 import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from '../../../files/json.js';
 import { occurrenceOf } from '../../../files/problems.js';
-import { type Connection, stepLines } from '../../../invocation/suggestions.js';
+import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
 import type { AskedDaemon } from '../hosts/overview.js';
 import { describeAuthor, describeNextStep, hasKnownFiles, sourceLine } from './status-text.js';
 
@@ -84,7 +84,7 @@ function hookWhyJson(hook: HookStatus): GoJsonObject {
 }
 
 /** Formats the text output: a paragraph for the file, one for its last render, and one for each kind of dependency. */
-function whyText(response: RenderWhyResponse, nowMs: number, connection: Connection): string {
+function whyText(response: RenderWhyResponse, nowMs: number, connection: ConnectionContext): string {
   return [
     overviewLines(response, nowMs, connection),
     historyLines(response, nowMs),
@@ -100,7 +100,7 @@ function diffLines({ diff }: RenderWhyResponse): string[] {
   return diff === '' ? [] : diff.trimEnd().split('\n');
 }
 
-function hookText(hook: HookStatus, nowMs: number, connection: Connection): string {
+function hookText(hook: HookStatus, nowMs: number, connection: ConnectionContext): string {
   const { name, subtrees, patterns, backlog, runs, failures } = hook;
   return [
     ...stateLines(`hook ${name}`, { ...hook, running: undefined, reloadDue: false }, nowMs, connection),
@@ -129,7 +129,7 @@ function stateLines(
   subject: string,
   progress: Pick<ResourceStatus, 'status' | 'wantedRevision' | 'running' | 'reloadDue'>,
   nowMs: number,
-  connection: Connection,
+  connection: ConnectionContext,
 ): string[] {
   const { status, wantedRevision } = progress;
   const { reason, warnings = [], appliedRevision = 0 } = status ?? {};
@@ -150,7 +150,7 @@ function stateLines(
   ];
 }
 
-function overviewLines(response: RenderWhyResponse, nowMs: number, connection: Connection): string[] {
+function overviewLines(response: RenderWhyResponse, nowMs: number, connection: ConnectionContext): string[] {
   const { status: resource, file, line, templateFiles, item } = response;
   if (resource === undefined) return [];
   const { name, dest } = resource;

@@ -16,7 +16,7 @@ import { type ClusterViewResponse, ClusterViewService } from '../../../../../pro
 import type { Member } from '../../../../../proto/generated/etcd_rpc.js';
 import type { Invocation } from '../../../invocation/command.js';
 import { readClusterView } from '../../../invocation/majority.js';
-import { type Connection, forgetCommand, suggest } from '../../../invocation/suggestions.js';
+import { type ConnectionContext, forgetCommand, suggest } from '../../../invocation/suggestions.js';
 import type { Trouble } from './troubles.js';
 
 const TIMEOUT_MS = 1_000;
@@ -72,9 +72,9 @@ async function completeView(store: Invocation, client: Client, view: ClusterView
 
 interface Context {
   readonly hosts: readonly Host[];
-  readonly store: Connection;
+  readonly store: ConnectionContext;
   /** Undefined if the endpoint renders no files. */
-  readonly daemon: Connection | undefined;
+  readonly daemon: ConnectionContext | undefined;
   readonly nowMs: number;
 }
 
@@ -212,7 +212,7 @@ function notStarted(member: Member, { store }: Context): Trouble {
   };
 }
 
-function removeCommand({ ID }: Pick<Member, 'ID'>, store: Connection): string {
+function removeCommand({ ID }: Pick<Member, 'ID'>, store: ConnectionContext): string {
   return suggest(store, 'member', 'remove', ID.toString(16));
 }
 

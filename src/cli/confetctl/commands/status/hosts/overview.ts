@@ -25,7 +25,7 @@ import { askEndpoints, printSections, type Section, showEndpoints } from '../../
 import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from '../../../hosts/reports.js';
 import { findScope, findStore } from '../../../hosts/scope.js';
 import type { Invocation } from '../../../invocation/command.js';
-import { type Connection, storeConnection } from '../../../invocation/suggestions.js';
+import { type ConnectionContext, storeConnection } from '../../../invocation/suggestions.js';
 import {
   type Members,
   memberTroubles,
@@ -40,7 +40,7 @@ import { type Trouble, troublesJson, troublesText } from './troubles.js';
 export interface AskedDaemon {
   readonly client: Client;
   readonly status: RenderStatusResponse;
-  readonly connection: Connection;
+  readonly connection: ConnectionContext;
 }
 
 export interface HostStatus extends HostWithResources {
@@ -67,7 +67,7 @@ export interface Overview {
   readonly space: StoreSpace;
   readonly troubles: readonly Trouble[];
   /** For suggested commands that go through the store. */
-  readonly connection: Connection;
+  readonly connection: ConnectionContext;
 }
 
 interface Options {

@@ -18,7 +18,7 @@ import { INDENT, wrap } from '../../../../output/layout.js';
 import { abbreviateList } from '../../../../progress.js';
 import { reportedReasonJson } from '../../../hosts/reports.js';
 import {
-  type Connection,
+  type ConnectionContext,
   causeLines,
   forgetCommand,
   stepLines,
@@ -121,7 +121,7 @@ export function joinParagraphs(paragraphs: readonly string[]): string {
 export function problemsText(
   { causes, offline, unread, truncated, templates }: Problems,
   isShown: IsShown,
-  connection: Connection,
+  connection: ConnectionContext,
 ): string {
   const paragraphs = [
     ...causes.map((cause) => remainingLines(cause, isShown, connection)),
@@ -140,7 +140,7 @@ export function problemsText(
 }
 
 /** Of a cause that has been explained, says only what else it affects, and which commands reach the other hosts. */
-function remainingLines(cause: Cause, isShown: IsShown, connection: Connection): readonly string[] {
+function remainingLines(cause: Cause, isShown: IsShown, connection: ConnectionContext): readonly string[] {
   const shown = cause.occurrences.find(isShown);
   if (shown === undefined) return causeLines(cause, connection);
   if (isStaleList(shown.reason)) return [];
@@ -182,7 +182,7 @@ function templateLines(templates: readonly DifferentTemplate[]): readonly string
   ];
 }
 
-function describeOffline(names: readonly string[], connection: Connection): readonly string[] {
+function describeOffline(names: readonly string[], connection: ConnectionContext): readonly string[] {
   return [
     `${abbreviateList(names)} ${names.length === 1 ? 'is' : 'are'} offline: not running, or cut off from the store`,
     `${INDENT}Start confetd there. To forget a host that no longer exists:`,

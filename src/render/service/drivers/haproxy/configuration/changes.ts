@@ -8,6 +8,7 @@ import { otherWords, termsOf } from './comments.js';
 import {
   describeStatement,
   findDirectives,
+  type HaproxyStatement,
   inheritance,
   isBackendServer,
   memoize,
@@ -15,7 +16,6 @@ import {
   type Place,
   type Section,
   type Source,
-  type Statement,
 } from './document.js';
 import {
   findOption,
@@ -59,7 +59,7 @@ export interface ChangedBackend {
   readonly after: Place;
 }
 
-interface ServerLine extends Statement {
+interface ServerLine extends HaproxyStatement {
   /** The `default-server` lines that precede it. */
   readonly defaults: readonly Line[];
   readonly isBackup: boolean;
@@ -77,7 +77,7 @@ const ANY_NAME = '*';
 
 const NO_UPDATE = "isn't known to work without a reload";
 
-function reloadFor(statement: Statement, reason: string, keyword?: string): never {
+function reloadFor(statement: HaproxyStatement, reason: string, keyword?: string): never {
   throw new Error(`${describeStatement(statement, keyword)} ${reason}`);
 }
 
@@ -111,8 +111,8 @@ export function changedBackends(before: Source, after: Source): readonly Changed
 
 /** `isFirstRemoved` says whether a difference in the first line is reported as a removal. */
 function assertSameLines(
-  oldLines: readonly Statement[],
-  lines: readonly Statement[],
+  oldLines: readonly HaproxyStatement[],
+  lines: readonly HaproxyStatement[],
   isSame: (a: Line, b: Line) => boolean,
   isFirstRemoved = false,
 ): void {
@@ -125,8 +125,8 @@ function assertSameLines(
 }
 
 function reloadForDifference(
-  oldLine: Statement | undefined,
-  line: Statement | undefined,
+  oldLine: HaproxyStatement | undefined,
+  line: HaproxyStatement | undefined,
   isRemoved: boolean,
 ): void {
   if (line !== undefined && !isRemoved) reloadFor(line, 'was added or changed');
@@ -153,7 +153,7 @@ function hasSameServers(before: Section, after: Section): boolean {
 }
 
 /** All lines with code, except for the servers of a backend. */
-function otherLines(source: Source, section: Section | undefined): readonly Statement[] {
+function otherLines(source: Source, section: Section | undefined): readonly HaproxyStatement[] {
   if (section === undefined) return [];
   return section.lines
     .filter((line) => hasCode(line) && !isBackendServer(section, line))
@@ -161,7 +161,7 @@ function otherLines(source: Source, section: Section | undefined): readonly Stat
 }
 
 /** Leaves out the sections that are the same in `other`, which is another version of the file. */
-function linesWithComments(source: Source, other: Source): readonly Statement[] {
+function linesWithComments(source: Source, other: Source): readonly HaproxyStatement[] {
   const unchanged = new Set(other.document.sections);
   return source.document.sections
     .filter((section) => !unchanged.has(section))
@@ -188,7 +188,7 @@ function* assertCommentsOnlyList(
     for (const line of [...change.before, ...change.after])
       if (names.has(line.words[1] ?? '')) for (const term of termsOf(change.name, line)) terms.add(term);
   }
-  const isCompared = ({ section, line }: Statement): boolean =>
+  const isCompared = ({ section, line }: HaproxyStatement): boolean =>
     !backends.has(section) || (hasCode(line) && !isBackendServer(section, line));
   const oldWords = yield* otherWords(linesWithComments(before, after).filter(isCompared), terms);
   const words = yield* otherWords(linesWithComments(after, before).filter(isCompared), terms);
@@ -384,7 +384,7 @@ function readSettings(backend: Place, parents: readonly Place[], allowlist: Allo
   };
 }
 
-function assertListed(statement: Statement, { keywords }: Allowlist): void {
+function assertListed(statement: HaproxyStatement, { keywords }: Allowlist): void {
   const { options, unlisted } = keywordsOf(statement.line);
   if (unlisted !== undefined) reloadFor(statement, NO_UPDATE, unlisted);
   for (const [keyword] of options)
@@ -453,7 +453,7 @@ function assertNotOnStandby(statement: ServerLine, { disabled, weight }: Server)
 
 /** `fixedIn` is the branch of HAProxy if it can't move this server. */
 function assertCanModify(
-  statement: Statement,
+  statement: HaproxyStatement,
   before: Server,
   after: Server,
   fixedIn: string | undefined,

@@ -1,14 +1,14 @@
 // A new comment, such as the checksum of another file, is a way to ask for a reload. But many generators also list the
 // servers in a comment, and a change of that list asks for nothing.
 import { SliceBudget, type Sliced } from '../../../../../lib/index.js';
-import type { Statement } from './document.js';
+import type { HaproxyStatement } from './document.js';
 import { endpointOf } from './server.js';
 import { decode, type Line } from './tokenizer.js';
 
 /** A word of a comment, and the line that has it. */
 export interface CommentWord {
   readonly text: string;
-  readonly statement: Statement;
+  readonly statement: HaproxyStatement;
 }
 
 const WORDS_PER_SLICE = 2_000;
@@ -26,7 +26,7 @@ export function termsOf(backend: string, line: Line): readonly string[] {
 
 /** Returns the words in the comments of these lines, in order, without those in `terms`. */
 export function* otherWords(
-  statements: Iterable<Statement>,
+  statements: Iterable<HaproxyStatement>,
   terms: ReadonlySet<string>,
 ): Sliced<readonly CommentWord[]> {
   // The longest term comes first, because an IPv6 address can begin with another one. Only `.` needs an escape.

@@ -15,7 +15,7 @@ const DATA_ROLES: ReadonlySet<string | undefined> = new Set(['map', 'acl', 'cert
 export const hasDataRole = ({ role }: FileChange): boolean => DATA_ROLES.has(role);
 
 /** How HAProxy is started. */
-export interface Invocation {
+export interface HaproxyInvocation {
   /** The files and directories of its command line. */
   readonly files: readonly string[];
   /** Whether `files` are those of a running process. Otherwise, there may be more. */
@@ -33,13 +33,13 @@ export interface ConfigurationFile extends Source {
   /** Its path as HAProxy sees it. `path` is the destination instead if the file has changed. */
   readonly name: string;
   readonly change: FileChange | undefined;
-  /** Whether HAProxy may not read the file at all: see `Configuration.problem`. */
+  /** Whether HAProxy may not read the file at all: see `HaproxyConfiguration.problem`. */
   readonly isAssumed?: boolean;
 }
 
 /** HAProxy's configuration files before and after a change, in the order in which it reads them. */
-export interface Configuration {
-  readonly invocation: Invocation;
+export interface HaproxyConfiguration {
+  readonly invocation: HaproxyInvocation;
   readonly before: readonly ConfigurationFile[];
   readonly after: readonly ConfigurationFile[];
   /** Says why, if files may be missing. Changed files that look like a configuration are then taken for one. */
@@ -67,7 +67,7 @@ export async function readDataFile(path: string, files: Pick<OsFiles, 'read'>): 
 }
 
 /** Names a file that the running HAProxy reads, but that is missing from `configuration`. */
-export function findUnreadFile({ invocation, problem }: Configuration): string | undefined {
+export function findUnreadFile({ invocation, problem }: HaproxyConfiguration): string | undefined {
   return invocation.isRunning ? problem : undefined;
 }
 
@@ -97,7 +97,7 @@ export class ConfigurationReader {
   }
 
   /** The contents in `changes` take the place of those on disk. */
-  async read(invocation: Invocation, changes: readonly FileChange[]): Promise<Configuration> {
+  async read(invocation: HaproxyInvocation, changes: readonly FileChange[]): Promise<HaproxyConfiguration> {
     const candidates = changes.filter((change) => !hasDataRole(change));
     const problems: string[] = [];
     if (!invocation.isRunning) problems.push("confetd can't tell which files HAProxy reads");
@@ -143,7 +143,7 @@ export class ConfigurationReader {
 
   /** Expands directories, and finds the changed files among the result, whatever the spelling of their paths. */
   async #list(
-    { files: given, root, directory }: Invocation,
+    { files: given, root, directory }: HaproxyInvocation,
     changes: readonly FileChange[],
     problems: string[],
   ): Promise<readonly Entry[]> {
@@ -200,7 +200,7 @@ export class ConfigurationReader {
 
   async #readFile(
     name: string,
-    { root }: Invocation,
+    { root }: HaproxyInvocation,
     identity: FileIdentity | undefined,
     maxBytes: number,
   ): Promise<Document> {

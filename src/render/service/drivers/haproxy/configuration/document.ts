@@ -132,7 +132,7 @@ export interface Place {
 }
 
 /** A line and where it is. */
-export interface Statement extends Place {
+export interface HaproxyStatement extends Place {
   readonly line: Line;
 }
 
@@ -143,7 +143,7 @@ export interface Statement extends Place {
 export function findDirectives(
   sources: readonly Source[],
   keywords: readonly string[],
-): readonly (Statement & { readonly isConditional: boolean })[] {
+): readonly (HaproxyStatement & { readonly isConditional: boolean })[] {
   const wanted: ReadonlySet<string | undefined> = new Set(keywords);
   const found = [];
   for (const source of sources) {
@@ -163,7 +163,10 @@ export function findDirectives(
 }
 
 /** Such as "/etc/haproxy/haproxy.cfg:12: `balance`". The keyword is by default the first word of the line. */
-export function describeStatement({ source, section, line }: Statement, keyword = line.words[0]): string {
+export function describeStatement(
+  { source, section, line }: HaproxyStatement,
+  keyword = line.words[0],
+): string {
   const { sections } = source.document;
   const linesBefore = sections
     .slice(0, sections.indexOf(section))

@@ -2,7 +2,7 @@
 import { dirname, normalize } from 'node:path';
 import type { OsFiles } from '../../../os/operating-system.js';
 import type { KeyPair, NewContent } from '../../../types.js';
-import type { Configuration } from './configuration.js';
+import type { HaproxyConfiguration } from './configuration.js';
 import { findCertificates, findSiblings, findUncertainPath } from './paths.js';
 import { hasCertificate, hasPrivateKey, isPem, MAX_PEM_BYTES } from './pem.js';
 
@@ -15,7 +15,7 @@ export function isHalf({ after }: NewContent): boolean {
 
 /** Paths are compared as text. What that misses is left to HAProxy, whose check notices every mismatch. */
 export async function findKeyPairs(
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   changed: readonly NewContent[],
   files: Pick<OsFiles, 'read'>,
 ): Promise<readonly KeyPair[]> {

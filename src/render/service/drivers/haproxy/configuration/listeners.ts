@@ -1,6 +1,12 @@
 import { isIPv6 } from 'node:net';
 import { canonicalIpv6, withoutBrackets } from '../../../../../lib/index.js';
-import { disabledProxies, findDirectives, type Place, type Source, type Statement } from './document.js';
+import {
+  disabledProxies,
+  findDirectives,
+  type HaproxyStatement,
+  type Place,
+  type Source,
+} from './document.js';
 import { argumentOf, decode, type Line, tokenize, type Variables } from './tokenizer.js';
 
 /** A TCP or UDP socket that HAProxy opens. */
@@ -119,7 +125,7 @@ function permissionsOf(options: readonly string[]): Permissions {
 }
 
 /** The position of the addresses among the words of a line, if it opens sockets. */
-function addressIndex({ section: { kind }, line: { words } }: Statement): number | undefined {
+function addressIndex({ section: { kind }, line: { words } }: HaproxyStatement): number | undefined {
   if (words[0] === 'stats') return kind === 'global' && words[1] === 'socket' ? 2 : undefined;
   return LISTENING_SECTIONS.includes(kind) ? 1 : undefined;
 }

@@ -1,7 +1,7 @@
 // Where the files are that a configuration names: `default-path`, `crt-base`, crt-lists and `crt-store`.
 import { dirname } from 'node:path';
 import type { OsFiles } from '../../../os/operating-system.js';
-import { type Configuration, joinPath, readDataFile } from './configuration.js';
+import { type HaproxyConfiguration, joinPath, readDataFile } from './configuration.js';
 import { describeStatement, findDirectives, nameOf, type Section, type Source } from './document.js';
 import { argumentOf, decode } from './tokenizer.js';
 
@@ -26,7 +26,7 @@ export interface Offer extends Pick<Certificate, 'name' | 'path'> {
 }
 
 /** The directories that relative names refer to: one, unless `default-path` changes between sections. */
-export function baseDirectories(configuration: Configuration): readonly string[] {
+export function baseDirectories(configuration: HaproxyConfiguration): readonly string[] {
   const directories = [...sectionDirectories(configuration)]
     .filter(([{ kind }]) => kind !== '' && kind !== 'global')
     .map(([, directory]) => directory);
@@ -34,7 +34,7 @@ export function baseDirectories(configuration: Configuration): readonly string[]
 }
 
 /** A `default-path` lasts until the next one. With `config` and `parent`, each later file has its own directory. */
-function sectionDirectories({ after, invocation }: Configuration): ReadonlyMap<Section, string> {
+function sectionDirectories({ after, invocation }: HaproxyConfiguration): ReadonlyMap<Section, string> {
   const directories = new Map<Section, string>();
   let setting: readonly string[] = [];
   for (const { name, document } of after) {
@@ -65,7 +65,7 @@ export function findUncertainPath(sources: readonly Source[]): string | undefine
 
 /** The certificates of `bind` and `server` lines, their crt-lists, `crt-store` and `ssl-f-use`. Rejects if a list can't be read. */
 export async function findCertificates(
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   files: Pick<OsFiles, 'read'>,
 ): Promise<readonly Certificate[]> {
   return (await readCertificates(configuration, files)).certificates;
@@ -73,7 +73,7 @@ export async function findCertificates(
 
 /** The certificates of each `bind` line, and those of the `ssl-f-use` lines of each frontend, in HAProxy's order. */
 export async function findOffers(
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   files: Pick<OsFiles, 'read'>,
 ): Promise<readonly (readonly Offer[])[]> {
   const { certificates, listeners } = await readCertificates(configuration, files);
@@ -84,7 +84,7 @@ export async function findOffers(
 }
 
 async function readCertificates(
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   files: Pick<OsFiles, 'read'>,
 ): Promise<{
   readonly certificates: readonly Certificate[];

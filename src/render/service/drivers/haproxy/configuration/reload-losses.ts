@@ -1,11 +1,11 @@
 import type { ServiceWarning } from '../../../types.js';
 import { HASH_ALGORITHMS } from './allowlist.js';
-import type { Configuration } from './configuration.js';
+import type { HaproxyConfiguration } from './configuration.js';
 import { type DeclaredBackend, declaredBackends, declaredServers, settingOf } from './declared-servers.js';
 import { findDirectives } from './document.js';
 import { argumentOf } from './tokenizer.js';
 
-type Versions = Pick<Configuration, 'before' | 'after'>;
+type Versions = Pick<HaproxyConfiguration, 'before' | 'after'>;
 
 /** Warns about what HAProxy loses at the reload for a change, and doesn't mention itself. */
 export function findReloadLosses(configuration: Versions): readonly ServiceWarning[] {

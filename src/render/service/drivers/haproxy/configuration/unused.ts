@@ -4,7 +4,7 @@ import type { OperatingSystem, OsFiles } from '../../../os/operating-system.js';
 import type { FileChange } from '../../../types.js';
 import type { FileRole } from '../../driver.js';
 import { possiblePaths, type Reference, type References } from '../../references.js';
-import { type Configuration, readDataFile, STAT_CONCURRENCY } from './configuration.js';
+import { type HaproxyConfiguration, readDataFile, STAT_CONCURRENCY } from './configuration.js';
 import { findDirectives } from './document.js';
 import { baseDirectories, findSiblings, findUncertainPath } from './paths.js';
 import { decode } from './tokenizer.js';
@@ -15,7 +15,7 @@ import { decode } from './tokenizer.js';
  */
 export function findUnusedFiles(
   files: readonly FileChange[],
-  { after, problem }: Configuration,
+  { after, problem }: HaproxyConfiguration,
 ): ReadonlySet<string> {
   if (problem !== undefined) return new Set();
   const read = new Set(after.map(({ change }) => change));
@@ -30,7 +30,7 @@ export function findUnusedFiles(
 /** The `.cfg` files that aren't part of the configuration on disk. Only those can be among {@link findUnusedFiles}. */
 export async function findPossiblyUnused(
   inPlace: readonly FileRole[],
-  { after, invocation }: Configuration,
+  { after, invocation }: HaproxyConfiguration,
   files: OsFiles,
 ): Promise<readonly string[]> {
   const idsOf = (paths: readonly string[]) =>
@@ -46,7 +46,7 @@ export async function findPossiblyUnused(
 /** The destinations that a Lua script may read at any time: all but the configuration, maps, ACL files and certificates. */
 export function findDirectlyReadFiles(
   files: readonly FileChange[],
-  { after }: Configuration,
+  { after }: HaproxyConfiguration,
 ): ReadonlySet<string> {
   const read = new Set(after.map(({ change }) => change));
   const isOther = (file: FileChange): boolean => file.role === 'fragment' && !file.dest.endsWith('.cfg');
@@ -67,7 +67,7 @@ const LINES_PER_SLICE = 250;
 export async function findReferences(
   wanted: readonly FileRole[],
   changes: readonly FileChange[],
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   { files, clock }: Pick<OperatingSystem, 'files' | 'clock'>,
 ): Promise<References> {
   const { after, invocation, problem } = configuration;

@@ -3,7 +3,7 @@ import { sleep, withDeadline } from '../../../../../lib/io/index.js';
 import type { OperatingSystem, ProcessInfo, Sockets } from '../../../os/operating-system.js';
 import { workersOf } from '../../../process/tree.js';
 import { parseCommandLine } from '../configuration/command-line.js';
-import type { Configuration } from '../configuration/configuration.js';
+import type { HaproxyConfiguration } from '../configuration/configuration.js';
 import { findListeners } from '../configuration/listeners.js';
 import { CommandSocket, type ProcessList, processList } from './command-socket.js';
 import type { AskMaster } from './reload.js';
@@ -13,7 +13,7 @@ const RETRY_INTERVAL_MS = 20;
 const MASTER_TIMEOUT_MS = 4_000;
 
 /** A socket of HAProxy that has responded. */
-export interface Connection {
+export interface RuntimeConnection {
   readonly socket: CommandSocket;
   /** Undefined for a `stats socket`. */
   readonly master: { readonly ask: AskMaster; readonly list: ProcessList } | undefined;
@@ -32,7 +32,7 @@ export class Connector {
   }
 
   /** Waits until the socket responds, which it may not do just after a reload. Rejects if there is none. */
-  async connect(main: ProcessInfo, signal: AbortSignal): Promise<Connection> {
+  async connect(main: ProcessInfo, signal: AbortSignal): Promise<RuntimeConnection> {
     const { clock, processes } = this.#os;
     const { masterSocket } = parseCommandLine(await processes.commandLine(main.pid));
     const paths = masterSocket === undefined ? [this.#configured] : pathsOf(masterSocket, main);
@@ -54,10 +54,10 @@ export class Connector {
    */
   async connectToWorker(
     main: ProcessInfo,
-    { before }: Configuration,
+    { before }: HaproxyConfiguration,
     signal: AbortSignal,
     neededLevel: 'admin' | 'any' = 'admin',
-  ): Promise<Connection> {
+  ): Promise<RuntimeConnection> {
     try {
       return await this.connect(main, signal).catch((error: unknown) => {
         const usable = findListeners(before, () => undefined)
@@ -80,7 +80,11 @@ export class Connector {
     }
   }
 
-  async #connectToAny(paths: readonly string[], main: ProcessInfo, signal: AbortSignal): Promise<Connection> {
+  async #connectToAny(
+    paths: readonly string[],
+    main: ProcessInfo,
+    signal: AbortSignal,
+  ): Promise<RuntimeConnection> {
     const os = this.#os;
     let failure: unknown;
     // Any user can start a process that looks like HAProxy, and name any socket in its command line.

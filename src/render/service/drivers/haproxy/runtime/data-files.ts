@@ -3,7 +3,7 @@
 import { messageOf, runInSlices, type Sliced } from '../../../../../lib/index.js';
 import { plural } from '../../../../../lib/text/index.js';
 import type { FileIdentity, OperatingSystem } from '../../../os/operating-system.js';
-import type { Configuration } from '../configuration/configuration.js';
+import type { HaproxyConfiguration } from '../configuration/configuration.js';
 import { findSiblings, findUncertainPath, type Siblings } from '../configuration/paths.js';
 import { hasCertificate, hasPrivateKey, isPem, MAX_PEM_BYTES } from '../configuration/pem.js';
 import { type HostNames, parseRenewal, type Renewal, renewCertificate } from './certificates.js';
@@ -63,7 +63,7 @@ export interface DataDeps {
 export async function planDataFiles(
   files: readonly ReplacedFile[],
   options: {
-    readonly configuration: Configuration;
+    readonly configuration: HaproxyConfiguration;
     readonly hostNames: HostNames;
     readonly allowsEdits: boolean;
   },
@@ -169,14 +169,14 @@ function parseInSlices<T>(dest: string, work: Sliced<T>, { clock }: DataDeps['os
 /** Collects the changed PEM files, and combines each certificate with its key. */
 class CertificateFiles {
   readonly #inventory: Inventory;
-  readonly #configuration: Configuration;
+  readonly #configuration: HaproxyConfiguration;
   readonly #siblings: Siblings;
   readonly #deps: DataDeps;
   /** The new contents, by the paths at which HAProxy reads them. */
   readonly #texts = new Map<string, string>();
   readonly #affected = new Set<LoadedFile>();
 
-  constructor(inventory: Inventory, configuration: Configuration, deps: DataDeps) {
+  constructor(inventory: Inventory, configuration: HaproxyConfiguration, deps: DataDeps) {
     this.#inventory = inventory;
     this.#configuration = configuration;
     this.#siblings = findSiblings(configuration.after);

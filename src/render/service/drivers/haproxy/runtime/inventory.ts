@@ -1,7 +1,7 @@
 import { basename, isAbsolute } from 'node:path';
 import { mapConcurrently } from '../../../../../lib/index.js';
 import type { FileIdentity, OsFiles } from '../../../os/operating-system.js';
-import { type Configuration, joinPath, STAT_CONCURRENCY } from '../configuration/configuration.js';
+import { type HaproxyConfiguration, joinPath, STAT_CONCURRENCY } from '../configuration/configuration.js';
 import { baseDirectories, type Certificate, findCertificates } from '../configuration/paths.js';
 import type { LoadedCertificate } from './certificates.js';
 import type { CommandSocket } from './command-socket.js';
@@ -19,7 +19,7 @@ type Kind = keyof typeof LISTINGS;
 interface InventoryDeps {
   readonly socket: CommandSocket;
   readonly files: OsFiles;
-  readonly configuration: Configuration;
+  readonly configuration: HaproxyConfiguration;
   readonly signal: AbortSignal;
 }
 

@@ -11,11 +11,11 @@ import { withDeadline } from '../../../../../lib/io/index.js';
 import type { ListedServer, ServerList, ServersQuery } from '../../../drain/types.js';
 import { Unobservable } from '../../../drain/unobservable.js';
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
-import type { Configuration, ConfigurationFile } from '../configuration/configuration.js';
+import type { ConfigurationFile, HaproxyConfiguration } from '../configuration/configuration.js';
 import { isBackendServer, memoize, nameOf, type Section } from '../configuration/document.js';
 import type { Line } from '../configuration/tokenizer.js';
 import { parseServerStates, type RunningServer } from './command-socket.js';
-import type { Connection, Connector } from './connection.js';
+import type { Connector, RuntimeConnection } from './connection.js';
 
 /** A worker that exits may never answer. */
 const SOCKET_TIMEOUT_MS = 1_000;
@@ -31,7 +31,7 @@ interface Deps {
 /** See `Driver.servers`. `configurations` are those of now and of before the change. */
 export async function listServers(
   { main, asked }: ServersQuery,
-  configurations: Readonly<Record<'now' | 'before', Configuration>>,
+  configurations: Readonly<Record<'now' | 'before', HaproxyConfiguration>>,
   deps: Deps,
   signal: AbortSignal,
 ): Promise<ServerList> {
@@ -66,7 +66,7 @@ export async function listServers(
 /** See `Analysis.resolvedServers`. Doesn't ask HAProxy if its files have only IP addresses. */
 export async function findResolvedServers(
   main: ProcessInfo,
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   deps: Deps,
   signal: AbortSignal,
 ): Promise<readonly ListedServer[]> {
@@ -90,7 +90,7 @@ function usesResolvers({ document }: ConfigurationFile): boolean {
 
 function askCurrentWorker(
   main: ProcessInfo,
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   { os, connector }: Deps,
   signal: AbortSignal,
 ) {
@@ -103,7 +103,7 @@ function askCurrentWorker(
 /** Undefined if the process still runs, but can't be asked, as without a master socket. */
 async function askWorker(
   worker: ProcessInfo,
-  master: Connection['master'],
+  master: RuntimeConnection['master'],
   { clock, processes }: OperatingSystem,
   signal: AbortSignal,
 ): Promise<readonly ListedServer[] | undefined> {

@@ -2,7 +2,7 @@
 // of its servers. After a runtime update, they have only the remaining servers, and could reach `timeout queue`.
 import { runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import { type Clock, sleep } from '../../../../../lib/io/index.js';
-import type { Configuration } from '../configuration/configuration.js';
+import type { HaproxyConfiguration } from '../configuration/configuration.js';
 import {
   findOption,
   formatEndpoint,
@@ -125,7 +125,7 @@ export class Queues {
 }
 
 /** Whether a server may have a limit of connections. */
-export function canQueue({ after, problem }: Configuration): boolean {
+export function canQueue({ after, problem }: HaproxyConfiguration): boolean {
   const limitsServer = (words: readonly string[]): boolean =>
     words[0]?.includes('server') === true && (words.includes('maxconn') || words.includes('minconn'));
   const sections = after.flatMap(({ document }) => document.sections);

@@ -2,7 +2,7 @@
 import { withDeadline } from '../../../../../lib/io/index.js';
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
 import type { ServiceWarning } from '../../../types.js';
-import type { Configuration } from '../configuration/configuration.js';
+import type { HaproxyConfiguration } from '../configuration/configuration.js';
 import { findDirectives } from '../configuration/document.js';
 import type { Version } from '../configuration/version.js';
 import type { Connector } from './connection.js';
@@ -17,7 +17,7 @@ const SOCKET_TIMEOUT_MS = 1_000;
  */
 export async function findReloadLimitWarnings(
   main: ProcessInfo,
-  { after }: Pick<Configuration, 'after'>,
+  { after }: Pick<HaproxyConfiguration, 'after'>,
   { os, connector }: { readonly os: OperatingSystem; readonly connector: Connector },
   signal: AbortSignal,
 ): Promise<readonly ServiceWarning[]> {

@@ -7,7 +7,7 @@ import { Unobservable } from '../../../drain/unobservable.js';
 import type { OperatingSystem } from '../../../os/operating-system.js';
 import type { NewContent } from '../../../types.js';
 import { analyzeBackends, type Backends, withVersions } from '../configuration/backends.js';
-import type { Configuration } from '../configuration/configuration.js';
+import type { HaproxyConfiguration } from '../configuration/configuration.js';
 import { nameOf } from '../configuration/document.js';
 import { argumentOf } from '../configuration/tokenizer.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
@@ -30,7 +30,7 @@ type Server = Pick<
  */
 export async function readRouting(
   { main, targets, backends: left = [] }: RoutingQuery,
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   { os, connector }: { readonly os: OperatingSystem; readonly connector: Connector },
   signal: AbortSignal,
 ): Promise<Routing> {
@@ -67,7 +67,7 @@ function judgeBackends(names: readonly string[], servers: readonly Server[]): Ba
 /** See `Workers.routesWith`. `configuration` has the versions in `files`, which may also be those of maps. */
 export async function routesWith(
   files: readonly NewContent[],
-  configuration: Configuration,
+  configuration: HaproxyConfiguration,
   targets: Targets,
   { clock, files: disk }: OperatingSystem,
 ): Promise<boolean> {
@@ -82,7 +82,7 @@ export async function routesWith(
 async function findRoutes(
   servers: readonly Server[],
   backends: Backends,
-  { problem }: Configuration,
+  { problem }: HaproxyConfiguration,
   targets: Targets,
   clock: Clock,
 ): Promise<readonly string[]> {
@@ -121,7 +121,7 @@ async function requireAnswer(socket: CommandSocket, signal: AbortSignal): Promis
 }
 
 /** Only what a server's own line says takes it out of service. */
-function* serversOfFiles({ after, problem }: Configuration): Sliced<readonly Server[]> {
+function* serversOfFiles({ after, problem }: HaproxyConfiguration): Sliced<readonly Server[]> {
   const needsSocket = (what: string) => new Unobservable(`${what}: start it with a master socket (-S)`);
   if (problem !== undefined) throw needsSocket(problem);
   const budget = new SliceBudget(SERVERS_PER_SLICE);

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import type { OperatingSystem } from '../../../os/operating-system.js';
 import type { StepResult } from '../../../report/steps.js';
-import { type Configuration, findUnreadFile, joinPath } from '../configuration/configuration.js';
+import { findUnreadFile, type HaproxyConfiguration, joinPath } from '../configuration/configuration.js';
 import {
   type DeclaredServer,
   declaredBackends,
@@ -14,7 +14,7 @@ import { describeStatement, findDirectives, type Source } from '../configuration
 import { expand, variablesOf } from '../configuration/listeners.js';
 import { decode, type Line, type Variables } from '../configuration/tokenizer.js';
 import { parseServerStates, type RunningServer } from './command-socket.js';
-import type { Connection } from './connection.js';
+import type { RuntimeConnection } from './connection.js';
 import {
   inheritsAddress,
   isSet,
@@ -31,10 +31,10 @@ const NO_SERVERS = /^\d?\s*$/;
 const HEADER = /^\s*\d\n# be_id /;
 
 export interface StateDeps {
-  readonly configuration: Configuration;
+  readonly configuration: HaproxyConfiguration;
   readonly environment: Variables;
   readonly os: Pick<OperatingSystem, 'files' | 'clock'>;
-  readonly connect: () => Promise<Connection>;
+  readonly connect: () => Promise<RuntimeConnection>;
   readonly signal: AbortSignal;
 }
 
@@ -57,7 +57,7 @@ interface Declarations {
   readonly stateless: ReadonlySet<string>;
 }
 
-export function loadsState({ after }: Configuration): boolean {
+export function loadsState({ after }: HaproxyConfiguration): boolean {
   return findDirectives(after, ['load-server-state-from-file']).some(({ line }) => line.words[1] !== 'none');
 }
 

@@ -5,16 +5,7 @@ import { FunctionError } from '../../../function.js';
 import { NUMBERS_AS_TEXT } from '../../../functions/logic.js';
 import { isDecimal } from '../../../functions/numbers.js';
 import { phrase, plain } from '../../../phrase.js';
-import {
-  Complex128,
-  Float64,
-  isAbsent,
-  KeyValue,
-  SrvRecord,
-  Time,
-  Uint,
-  type Value,
-} from '../../../values.js';
+import { Complex128, Float64, isAbsent, KvPair, SrvRecord, Time, Uint, type Value } from '../../../values.js';
 import { type GoFunction, goFunction, INT_HINT } from '../signature.js';
 
 /** Maximum length of a value in an error message. */
@@ -67,7 +58,7 @@ function sameStruct(a: Value, b: Value): boolean {
     const shown = sprintf('%s: %s, %s: %v', [a, typeName(a), typeName(b), b], undefined, MAX_SHOWN_LENGTH);
     throw new FunctionError(phrase`non-comparable types ${shown.text}`);
   }
-  if (a instanceof KeyValue && b instanceof KeyValue) return a.key === b.key && a.value === b.value;
+  if (a instanceof KvPair && b instanceof KvPair) return a.key === b.key && a.value === b.value;
   if (a instanceof Time && b instanceof Time) return a.unixMs === b.unixMs;
   if (a instanceof SrvRecord) return a === b;
   throw new FunctionError(
@@ -77,7 +68,7 @@ function sameStruct(a: Value, b: Value): boolean {
 
 /** Returns Go's reflect kind of a value that isn't of a basic type. */
 function reflectKind(value: Value): string {
-  if (value instanceof KeyValue || value instanceof Time) return 'struct';
+  if (value instanceof KvPair || value instanceof Time) return 'struct';
   if (value instanceof SrvRecord) return 'pointer';
   return Array.isArray(value) ? 'slice' : 'map';
 }

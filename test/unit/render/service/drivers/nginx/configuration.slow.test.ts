@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { linkSync, mkdirSync, symlinkSync, truncateSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NodeClock } from '../../../../../../src/lib/node/clock.js';
-import type { Configuration } from '../../../../../../src/render/service/drivers/nginx/configuration.js';
+import type { NginxConfiguration } from '../../../../../../src/render/service/drivers/nginx/configuration.js';
 import { FileCache } from '../../../../../../src/render/service/drivers/nginx/files.js';
 import { findListens, socketKey } from '../../../../../../src/render/service/drivers/nginx/listeners.js';
 import { linuxFiles } from '../../../../../../src/render/service/os/linux/files.js';
@@ -18,7 +18,7 @@ beforeEach(() => {
 afterEach(removeScratch);
 
 const site = (port: number): string => `server { listen ${port}; }`;
-const ports = (configuration: Configuration) => findListens(configuration).map(({ port }) => port);
+const ports = (configuration: NginxConfiguration) => findListens(configuration).map(({ port }) => port);
 
 test('listeners have their protocol, and count only directly in a server', async () => {
   writeFiles(root, {

@@ -23,7 +23,7 @@ function bounded(text: string): string {
 }
 
 /** A problem of something that is retried. Each cause is logged once, until the problem has ended. */
-export class Problem {
+export class RecurringProblem {
   readonly #log: FollowLog;
   #causes: readonly string[] = [];
 

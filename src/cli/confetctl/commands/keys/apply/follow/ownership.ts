@@ -3,7 +3,7 @@ import { lacksPermission, messageOf } from '../../../../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withTimeout } from '../../../../../../lib/io/index.js';
 import { shellQuote } from '../../../../../../lib/text/index.js';
 import type { Compare } from '../../../../../../proto/generated/etcd_rpc.js';
-import { type FollowLog, Problem } from './log.js';
+import { type FollowLog, RecurringProblem } from './log.js';
 
 const RETRY_MS = 500;
 const RELEASE_TIMEOUT_MS = 2_000;
@@ -25,8 +25,8 @@ interface OwnershipDeps {
 export class Ownership {
   readonly #prefix: string;
   readonly #deps: OwnershipDeps;
-  readonly #outage: Problem;
-  readonly #conflict: Problem;
+  readonly #outage: RecurringProblem;
+  readonly #conflict: RecurringProblem;
   #heldUntilMs = Number.NEGATIVE_INFINITY;
   #interrupt = new AbortController();
   #renewal = Promise.resolve(false);
@@ -34,8 +34,8 @@ export class Ownership {
   constructor(prefix: string, deps: OwnershipDeps) {
     this.#prefix = prefix;
     this.#deps = deps;
-    this.#outage = new Problem(deps.log);
-    this.#conflict = new Problem(deps.log);
+    this.#outage = new RecurringProblem(deps.log);
+    this.#conflict = new RecurringProblem(deps.log);
   }
 
   /** The condition that each write must have; undefined while this list sync may not write. */

@@ -1,4 +1,4 @@
-import type { Origin } from '../../../../../../lib/flags/index.js';
+import type { FlagOrigin } from '../../../../../../lib/flags/index.js';
 import { badArguments, type Invocation } from '../../../../invocation/command.js';
 import { APPLY_FLAGS, type ApplyFlags } from '../flags.js';
 
@@ -6,7 +6,7 @@ const MAX_TTL_MS = 24 * 3_600_000;
 
 export interface FollowSettings {
   readonly flags: ApplyFlags;
-  readonly origins: Readonly<Record<keyof ApplyFlags, Origin>>;
+  readonly origins: Readonly<Record<keyof ApplyFlags, FlagOrigin>>;
 }
 
 /** Validates the command line, and returns the command that prints the lists; undefined for standard input. */

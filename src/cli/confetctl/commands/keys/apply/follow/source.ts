@@ -4,7 +4,7 @@ import { describeExit, type RunCommand } from '../../../../../../lib/subprocess/
 import { goQuote, truncated, truncatedList } from '../../../../../../lib/text/index.js';
 import type { ApplyFlags } from '../flags.js';
 import { type List, ListBuffer, parseList } from './list.js';
-import { type FollowLog, Problem } from './log.js';
+import { type FollowLog, RecurringProblem } from './log.js';
 
 /** The time in which a command must deliver a list, unless --interval is longer. */
 const LIST_TIMEOUT_MS = 30_000;
@@ -32,9 +32,9 @@ type SourceFlags = Pick<ApplyFlags, 'prefix' | 'follow' | 'interval'>;
 export class ListSource {
   readonly #flags: SourceFlags;
   readonly #deps: SourceDeps;
-  readonly #failure: Problem;
-  readonly #messages: Problem;
-  readonly #skipped: Problem;
+  readonly #failure: RecurringProblem;
+  readonly #messages: RecurringProblem;
+  readonly #skipped: RecurringProblem;
   #messageQuota = { untilMs: 0, left: 0 };
   #state: SourceState = { failure: 'the source has printed no list yet' };
   /** The text of the current list, so that a repetition needn't be parsed. */
@@ -43,9 +43,9 @@ export class ListSource {
   constructor(flags: SourceFlags, deps: SourceDeps) {
     this.#flags = flags;
     this.#deps = deps;
-    this.#failure = new Problem(deps.log);
-    this.#messages = new Problem(deps.log);
-    this.#skipped = new Problem(deps.log);
+    this.#failure = new RecurringProblem(deps.log);
+    this.#messages = new RecurringProblem(deps.log);
+    this.#skipped = new RecurringProblem(deps.log);
   }
 
   get state(): SourceState {

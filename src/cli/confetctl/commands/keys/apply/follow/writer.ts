@@ -5,12 +5,18 @@ import { quotedIfNeeded } from '../../../../../output/value-change.js';
 import { signOf } from '../../../../change/review-output.js';
 import type { Invocation } from '../../../../invocation/command.js';
 import { revisionsText } from '../../../../keys/bulk.js';
-import { isForeign, type KeyChange, type KeyOwner, type Plan, planChanges } from '../../../../keys/plan.js';
+import {
+  isForeign,
+  type KeyOwner,
+  type Plan,
+  type PlannedKeyChange,
+  planChanges,
+} from '../../../../keys/plan.js';
 import { toTransactions, type WriteDeps, write } from '../../../../keys/write.js';
 import type { ApplyFlags } from '../flags.js';
 import { changeOf, countsText, limitsOf, notAtomicWarning, planList } from '../steps.js';
 import type { List } from './list.js';
-import { type FollowLog, Problem } from './log.js';
+import { type FollowLog, RecurringProblem } from './log.js';
 import type { Waits } from './waits.js';
 
 const MAX_NAMED_KEYS = 5;
@@ -30,8 +36,8 @@ interface WriterDeps {
 export class ListWriter {
   readonly #flags: ApplyFlags;
   readonly #deps: WriterDeps;
-  readonly #failure: Problem;
-  readonly #warnings: Problem;
+  readonly #failure: RecurringProblem;
+  readonly #warnings: RecurringProblem;
   #isFirst = true;
   /** The list that the store is taken to have. Only the keys in which the next list differs are read. */
   #stored: List | undefined;
@@ -41,8 +47,8 @@ export class ListWriter {
   constructor(flags: ApplyFlags, deps: WriterDeps) {
     this.#flags = flags;
     this.#deps = deps;
-    this.#failure = new Problem(deps.log);
-    this.#warnings = new Problem(deps.log);
+    this.#failure = new RecurringProblem(deps.log);
+    this.#warnings = new RecurringProblem(deps.log);
   }
 
   compareAllNextTime(): void {
@@ -136,7 +142,7 @@ export class ListWriter {
 }
 
 /** Values are left out, because they may be secret. */
-function keysText(changes: readonly KeyChange[]): string {
+function keysText(changes: readonly PlannedKeyChange[]): string {
   const names = changes
     .slice(0, MAX_NAMED_KEYS)
     .map((change) => `${signOf(change)} ${quotedIfNeeded(change.key)}`);

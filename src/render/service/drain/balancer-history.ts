@@ -19,7 +19,7 @@ interface Entry {
 }
 
 /** What a load balancer had before its latest changes. Nothing is parsed until a drain or a strict wait asks, so a change isn't slowed. */
-export class RecentChanges {
+export class BalancerHistory {
   readonly #entries: Entry[] = [];
 
   /** `resolved` is `Analysis.resolvedServers`. */
