@@ -91,6 +91,7 @@ export class Balancer {
   readonly directory = scratch();
   readonly name: keyof typeof TEMPLATES;
   readonly port: number;
+  readonly #started: (readonly [child: Child, endSignal: NodeJS.Signals])[] = [];
 
   private constructor(name: keyof typeof TEMPLATES, port: number) {
     this.name = name;
@@ -100,6 +101,11 @@ export class Balancer {
     writeFiles(directory, {
       'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "${directory}/config"\nkeys = ["/web"]\nrole = "main"\nservice = ${service}\n`,
       'templates/web.tmpl': TEMPLATES[name](directory, port),
+    });
+    // These callbacks run in reverse order, so the daemons that use this directory end first. A daemon that sees its
+    // service exit during a reload starts it again, as a process that no test would stop.
+    onTestFinished(async () => {
+      await Promise.all(this.#started.map(([child, signal]) => child.end(signal)));
     });
   }
 
@@ -118,10 +124,8 @@ export class Balancer {
     const program = (this.name === 'haproxy' && process.env.TEST_HAPROXY) || peer(this.name);
     const [first = '', ...rest] = [...wrapper, program ?? this.name, ...args];
     const child = new Child(first, rest);
-    // `unshare` ignores SIGTERM, and takes its container with it when it is killed.
-    onTestFinished(async () => {
-      await child.end(wrapper.length > 0 ? 'SIGKILL' : 'SIGTERM');
-    });
+    // `unshare` ignores SIGTERM, and HAProxy may lose it during a reload. Each takes its children with it when it is killed.
+    this.#started.push([child, wrapper.length > 0 || this.name === 'haproxy' ? 'SIGKILL' : 'SIGTERM']);
     await eventually(() => this.get('/'), { what: () => child.output });
     return child;
   }
