@@ -18,7 +18,7 @@ export interface SpawnSpec {
  * How to start a command in a context, with the variables `added`. The context's variables are set by a shell that
  * already runs as the context's account: one such as LD_PRELOAD must not affect the program that drops the privileges.
  */
-export function invocationOf(
+export function spawnSpecOf(
   spec: CommandSpec,
   added: Readonly<Record<string, string>> | undefined,
   context: CommandContext | undefined,

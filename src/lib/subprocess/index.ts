@@ -16,7 +16,7 @@ export {
   type StartChild,
   shellExitCode,
 } from './child.js';
-export { invocationOf, isVariableName } from './context.js';
+export { isVariableName, spawnSpecOf } from './context.js';
 export { fitsEnvironmentVariable, searchPath } from './environment.js';
 export { describeExit, type Exit } from './exit.js';
 export { killProcessGroup } from './process-group.js';

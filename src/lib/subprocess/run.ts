@@ -1,7 +1,7 @@
 import { Readable, type Writable } from 'node:stream';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
-import { invocationOf } from './context.js';
+import { spawnSpecOf } from './context.js';
 import type { Exit } from './exit.js';
 import { OutputPipe } from './pipe.js';
 import { killProcessGroup } from './process-group.js';
@@ -29,7 +29,7 @@ export function commandRunner(clock: Clock): RunCommand {
       options.onOutput?.(chunk);
     };
     const exit = await run(spec, options, onOutput, clock).catch((error: unknown) =>
-      spawnFailure(invocationOf(spec, undefined, options.context).argv, error),
+      spawnFailure(spawnSpecOf(spec, undefined, options.context).argv, error),
     );
     const durationMs = clock.monotonicMs() - start;
     return { ok: exit.type === 'exited' && exit.code === 0, exit, output: output.text(), durationMs };
@@ -45,7 +45,7 @@ async function run(
 ): Promise<Exit> {
   const spawn = await loadSpawn();
   if (options.signal?.aborted === true) return { type: 'cancelled' };
-  const { argv, env } = invocationOf(spec, options.env, options.context);
+  const { argv, env } = spawnSpecOf(spec, options.env, options.context);
   const pipe = new OutputPipe(onOutput);
   let stdoutPipe: OutputPipe | undefined;
   try {

@@ -41,7 +41,7 @@ export class Mirror {
   #hasBlankFile: boolean | undefined;
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
-  /** Whether the source has reported that its keys can't be trusted. */
+  /** The source has reported that its keys can't be trusted, as the embedded store does during a CORRUPT alarm. */
   isCorrupt = false;
 
   constructor(snapshot?: Snapshot) {

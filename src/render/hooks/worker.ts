@@ -92,8 +92,9 @@ interface FailedRuns {
  * - A pause or a failure stops only the runs. The intake keeps reading, so that waits and the status stay exact.
  *
  * **Waits.** A wait for a change with events for the hook succeeds when the checkpoint has passed it. It fails when a
- * run fails that began after the change had arrived. If the last failure is older, the wait ends the backoff. A wait
- * for a change of other keys causes no retry, and gets the hook's failure only as a notice.
+ * run fails that began after the change had arrived. If the last failure is older, the wait ends the backoff. While
+ * the hook is paused, the wait fails at once, except that a run in progress may still deliver the change if the hook
+ * runs on each host. A wait for a change of other keys causes no retry, and gets the hook's failure only as a notice.
  *
  * **Example.** A hook has `keys = ["/web"]`, runs once for each change, and is at checkpoint 6.
  *

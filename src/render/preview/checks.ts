@@ -52,7 +52,7 @@ export interface CheckRequest {
   /** Further files that no output may quote. */
   readonly secret: readonly Resource[];
   readonly redact: Redact;
-  /** Whether a file is unchecked, instead of failed, if the program of its check isn't installed. */
+  /** Leaves a file unchecked, instead of failed, if its check's program isn't installed, as with --skip-missing-programs. */
   readonly skipsMissingPrograms: boolean;
   readonly revision: number;
 }

@@ -1,4 +1,6 @@
-// A file that already fails is judged as a wait would judge it (see `status/concern.ts`).
+// Keeps an old failure from failing the preview of a change that has nothing to do with it, as `FileReads` does for a
+// wait. For example, a file has `keys = ["/web"]`, reads only `/web/port`, and fails because that key is missing. The
+// preview of `put /web/owner` renders the file, and sees it fail, but the failure is unrelated.
 
 import { PreviewedFile_Effect as Effect, type PreviewedFile } from '../../proto/generated/render.js';
 import { cleanKey, inSubtree } from '../backends/index.js';
@@ -23,24 +25,21 @@ export async function findUnrelatedFailures(
   const names = keys.map(({ key }) => cleanKey(key));
   const known = await readProvenance(failing.map(([dest]) => dest));
   const unread = new Map(
-    failing.filter(
-      ([dest, file]) =>
-        ![file, oldFiles.get(dest) ?? file].some((one) => readsAny(one, known.get(dest), names)),
-    ),
-  );
-  const changing = new Set(
-    compared.flatMap(({ dest, effect }) => {
-      const file = newFiles.get(dest) ?? oldFiles.get(dest);
-      return file === undefined || effect === Effect.UNCHANGED || unread.has(dest)
-        ? []
-        : changesetOf(file.resource);
+    failing.filter(([dest, file]) => {
+      const renders = [file, oldFiles.get(dest) ?? file];
+      return !renders.some((render) => readsAny(render, known.get(dest), names));
     }),
   );
-  return new Set(
-    [...unread].flatMap(([dest, { resource }]) => (changing.has(changesetOf(resource)) ? [] : dest)),
-  );
+  // A `[[group]]` is swapped as a whole, so a failing file matters after all if the change alters another of its group.
+  const altered = compared
+    .filter(({ dest, effect }) => effect !== Effect.UNCHANGED && !unread.has(dest))
+    .flatMap(({ dest }) => newFiles.get(dest) ?? oldFiles.get(dest) ?? []);
+  const alteredChangesets = new Set(altered.map(({ resource }) => changesetOf(resource)));
+  const unrelated = [...unread].filter(([, { resource }]) => !alteredChangesets.has(changesetOf(resource)));
+  return new Set(unrelated.map(([dest]) => dest));
 }
 
+/** One of the keys belongs to the file's `for_each` item, was read by this render, or may be in the file on disk. */
 function readsAny(
   { resource, dependencies }: PreviewFile,
   provenance: Provenance | undefined,
@@ -48,10 +47,12 @@ function readsAny(
 ): boolean {
   const item = itemKeyOf(resource);
   const readSet = dependencies && readSetOf(resource.prefix, dependencies);
-  return names.some(
-    (name) =>
-      (item !== undefined && inSubtree(item, name)) ||
-      (dependencies?.isAffectedBy(name) === true && isInReadSet(readSet, name)) ||
-      (provenance?.readSets?.some((set) => isInReadSet(set, name)) ?? mayContain(resource, name)),
-  );
+  const isOfItem = (name: string): boolean => item !== undefined && inSubtree(item, name);
+  // The read set lacks keys that only show that a directory exists, but may be coarser than the lookups.
+  const isRead = (name: string): boolean =>
+    dependencies?.isAffectedBy(name) === true && isInReadSet(readSet, name);
+  // Unless a daemon knows what the file was made from, it may contain any of its `keys`.
+  const mayBeOnDisk = (name: string): boolean =>
+    provenance?.readSets?.some((set) => isInReadSet(set, name)) ?? mayContain(resource, name);
+  return names.some((name) => isOfItem(name) || isRead(name) || mayBeOnDisk(name));
 }

@@ -42,7 +42,7 @@ export interface ValidationRequest {
   readonly loadOptions: LoadOptions;
   /** The only file of conf.d to check, absolute or relative to conf.d; undefined for all files. */
   readonly resourceFile: string | undefined;
-  /** Whether to check that the directories of the destinations exist. */
+  /** With --check-dest, the directories of the destinations must exist. */
   readonly checksDests: boolean;
   /** Runs {@link checkBackendKeys} on the backend; undefined to leave the backend alone. */
   readonly checkBackend: ((resources: readonly Resource[]) => Promise<readonly Problem[]>) | undefined;
@@ -214,7 +214,7 @@ export interface MockData {
   readonly path: string;
   readonly keys: Snapshot;
   readonly runsCheckCommands: boolean;
-  /** Whether a check whose program isn't installed causes a warning instead of an error. */
+  /** With --skip-missing-programs, a check whose program isn't installed causes a warning instead of an error. */
   readonly skipsMissingPrograms?: boolean;
   /** Resources that aren't validated, but whose files the checks may need. */
   readonly others?: readonly Resource[];

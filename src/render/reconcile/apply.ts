@@ -8,7 +8,7 @@ import type { GroupParts } from './group-parts.js';
 import { keepOrRollBack, load, reloadIfDue } from './steps/load.js';
 import { admit, prepare } from './steps/prepare.js';
 import { commit, record } from './steps/record.js';
-import { readJournal } from './steps/recover.js';
+import { type JournalState, readJournal } from './steps/recover.js';
 import { diagnose, rollBack } from './steps/roll-back.js';
 import { journal, stage, swap } from './steps/stage.js';
 import { verify } from './steps/verify.js';
@@ -66,7 +66,7 @@ export function resume(stall: Stall, batch: Batch, group: GroupParts): Promise<S
 
 /** Completes a change that a crash has interrupted if all of its files were swapped, and otherwise rolls it back. */
 async function recover(batch: Batch, group: GroupParts): Promise<Stall | undefined> {
-  let found: Awaited<ReturnType<typeof readJournal>>;
+  let found: JournalState;
   try {
     found = await readJournal(batch, group);
   } catch (error) {

@@ -20,7 +20,6 @@ import type { RetryBatch } from './rules/retries.js';
 /** The changes that one reconcile applies together, and what has become of each file so far. */
 export class Batch {
   readonly transaction: FileTransaction;
-  settings: ReloadSettings;
   /** The keys that the files were rendered from; undefined if the batch comes from a journal. */
   readonly keys: Mirror | undefined;
   /** The failed changesets that are tried again; undefined unless the batch is a retry. */
@@ -48,6 +47,7 @@ export class Batch {
   probed: ProbeBaseline | undefined;
   /** Clock.monotonicMs() when deferred changes are to be tried again. */
   resumeAtMs: number | undefined;
+  #settings: ReloadSettings;
   #all: ReadonlyMap<string, Change> = new Map();
   #changes: readonly Change[] = [];
   #results: readonly Result[];
@@ -59,13 +59,17 @@ export class Batch {
     keys?: Mirror,
   ) {
     this.transaction = transaction;
-    this.settings = settings;
+    this.#settings = settings;
     this.keys = keys;
     this.retry = plan?.batch;
     this.next = plan?.next ?? 'new';
     this.unchecked = plan?.unchecked ?? [];
     this.#results = plan?.results ?? [];
-    this.begin(plan?.changes ?? []);
+    this.#begin(plan?.changes ?? []);
+  }
+
+  get settings(): ReloadSettings {
+    return this.#settings;
   }
 
   /** The changes that have no result yet. */
@@ -84,7 +88,19 @@ export class Batch {
     return this.#results;
   }
 
-  begin(changes: readonly Change[]): void {
+  /**
+   * Continues with the changes of an earlier process's journal. That process may have swapped them, and the service may
+   * have read them, so a failure needs a rollback and a reload. `defersReload` leaves any reload due instead.
+   */
+  recover(changes: readonly Change[], nowMs: number, { defersReload }: { defersReload: boolean }): void {
+    this.#begin(changes);
+    this.stagedAtMs = nowMs;
+    this.hasSwapped = true;
+    this.isNotified = true;
+    if (defersReload) this.#settings = { ...this.#settings, reload: 'later' };
+  }
+
+  #begin(changes: readonly Change[]): void {
     this.#changes = changes;
     this.#all = new Map(changes.map((change) => [change.dest, change]));
   }

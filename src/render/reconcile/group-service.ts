@@ -33,7 +33,7 @@ export class GroupService {
     this.#deps = deps;
   }
 
-  /** Undefined if nothing reloads the files. */
+  /** Undefined if the files name neither a service nor a `reload_cmd`. */
   get reloader(): Reloader | undefined {
     return this.#deps.activator.reloaderOf(this.#managedFiles.resources);
   }

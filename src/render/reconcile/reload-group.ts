@@ -61,7 +61,7 @@ export interface ReloadGroupDeps {
   readonly stopping: AbortSignal;
   /** The current keys: the same object until they change. */
   readonly snapshot: () => KeySnapshot;
-  /** Whether the keys include all of these subtrees. If not, a later snapshot will, and marks the files dirty. */
+  /** False just after an edit of conf.d has added one of these subtrees. A later snapshot has it, and marks the files dirty. */
   readonly covers: (subtrees: readonly string[]) => boolean;
   /** Whether more files of a group follow in a one-shot run, so that its reload has to wait for them. */
   readonly defersReload?: ((group: string) => boolean) | undefined;
@@ -267,7 +267,7 @@ export class ReloadGroup {
     return this.#service.generation;
   }
 
-  /** Whether {@link poll} may find something that no event reports. */
+  /** Whether {@link poll} may find something that no event reports, such as a service that somebody has restarted. */
   get needsPolling(): boolean {
     const { resources, unknown, size } = this.managedFiles;
     if (!this.#deps.policy.runsCommands) return false;
@@ -385,7 +385,7 @@ export class ReloadGroup {
     });
   }
 
-  /** Whether a file belongs to a batch that can be neither completed nor rolled back for now. */
+  /** Whether a file's batch can be neither completed nor rolled back for now, as while its disk fails. */
   isStalledOn({ dest }: ManagedFile): boolean {
     const state = this.#state;
     return state.is === 'stalled' && state.batch.transaction.entries.has(dest);
@@ -803,7 +803,7 @@ export class ReloadGroup {
     this.rollout.onEnded(strict, reloads[0]);
   }
 
-  /** Whether a reconcile has ended with a failure that an edit of another file may have caused. */
+  /** Whether a reconcile has ended with a failed check, which an edit of another file of the service may have caused. */
   #mayBeHeldUp({ results }: Batch): boolean {
     const { policy, stopping } = this.#deps;
     if (!this.isIdle || !policy.retries || !policy.runsCommands || stopping.aborted) return false;

@@ -126,7 +126,7 @@ export async function observeService(
   return found && { state: found.state, health: found.health, baseline: { identification, ...found } };
 }
 
-/** Undefined if an observation hasn't got as far as counting connections. */
+/** Undefined if an observation hasn't got as far as counting connections, as for a load balancer that can't be observed. */
 function hasRoutes(found: DrainState): boolean | undefined {
   if (found.state === 'routed') return true;
   const isCounted =

@@ -500,7 +500,7 @@ export class RenderProgress {
     return files.inOrder(new Set([...managed, ...files.behind, ...files.withKeyWarnings, ...crashed]));
   }
 
-  /** Whether the controller has all files that conf.d and the keys ask for. */
+  /** False while conf.d is being loaded, and before the first keys have arrived, which may add `for_each` items. */
   get #areFilesKnown(): boolean {
     const { loader, feed } = this.#deps;
     return loader.isCurrent && (feed.loaded || loader.isEmpty);

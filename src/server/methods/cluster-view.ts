@@ -1,10 +1,11 @@
 import type { ClusterViewResponse, ClusterViewService } from '../../proto/generated/cluster_view.js';
 import type { MemberService } from '../../store/index.js';
-import type { MemberGate, ServiceMethods } from './method.js';
+import { type MemberGate, type ServiceMethods, withExceptions } from './method.js';
 
 /**
- * Like the list of members, the view needs a user, except while there is no leader: nobody can log in then. Root on the
- * local socket needs none.
+ * Like the list of members, the view needs a user. There are two exceptions:
+ * - Root on the local socket needs no login.
+ * - While there is no leader, nobody can log in. So anybody gets the view then, but without this member's errors.
  */
 export function clusterViewMethods(
   member: MemberService,
@@ -13,22 +14,23 @@ export function clusterViewMethods(
   snapshotError: (() => string) | undefined,
 ): ServiceMethods<typeof ClusterViewService> {
   const learner = () => true;
-  const run = async () => await viewCluster(member, await certificateExpiries?.());
-  const runWithError = async () => ({
-    ...(await run()),
+  const view = async () => await viewCluster(member, await certificateExpiries?.());
+  const viewWithErrors = async () => ({
+    ...(await view()),
     snapshotError: snapshotError?.() ?? '',
     diskError: member.stallCause ?? member.fullDisk ?? '',
     isStalled: member.stallCause !== undefined,
     claimedBy: member.claimedBy ?? '',
   });
-  const forUsers = gate.method({ learner, permission: 'user', run: runWithError });
-  const forRoot = gate.method({ learner, permission: 'none', run: runWithError });
-  const forAll = gate.method({ learner, permission: 'none', run });
-  const get = (...[request, caller]: Parameters<typeof forUsers>) => {
-    if (caller?.isLocalRoot === true) return forRoot(request, caller);
-    return (member.leader === 0n ? forAll : forUsers)(request, caller);
+  const forUsers = gate.method({ learner, permission: 'user', run: viewWithErrors });
+  const forLocalRoot = gate.method({ learner, permission: 'none', run: viewWithErrors });
+  const forAnybody = gate.method({ learner, permission: 'none', run: view });
+  return {
+    get: withExceptions(forUsers, ({ isLocalRoot }) => {
+      if (isLocalRoot) return forLocalRoot;
+      return member.leader === 0n ? forAnybody : undefined;
+    }),
   };
-  return { get: Object.assign(get, { permission: forUsers.permission }) };
 }
 
 /** Says which members this one reaches. `certificateExpiries` are in Unix seconds. */

@@ -118,6 +118,19 @@ export function method<Request, Response>(spec: UnarySpec<Request, Response>): M
   return Object.assign(invoke, { permission: spec.permission });
 }
 
+/**
+ * Creates a method that is `usual`, and has its permission, except for the callers for which `exceptionFor` returns
+ * another. For example, root on the local socket may get a variant that needs no login.
+ */
+export function withExceptions<Request, Response>(
+  usual: Method<Request, Response>,
+  exceptionFor: (caller: Caller) => Method<Request, Response> | undefined,
+): Method<Request, Response> {
+  const invoke = (request: Request, caller = ANONYMOUS_CALLER): Thenable<Response> =>
+    (exceptionFor(caller) ?? usual)(request, caller);
+  return Object.assign(invoke, { permission: usual.permission });
+}
+
 type GateMember = Pick<
   MemberService,
   'isLearner' | 'leader' | 'authRules' | 'authenticator' | 'linearizable' | 'onHealthChange'

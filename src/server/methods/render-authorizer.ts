@@ -8,7 +8,7 @@ import {
   userRules,
 } from '../authorization/render-rules.js';
 import { denyIfRestricted } from '../authorization/restricted-callers.js';
-import { type MemberGate, type Method, method, type UnarySpec } from './method.js';
+import { type MemberGate, type Method, method, type UnarySpec, withExceptions } from './method.js';
 
 /** Decides who may inspect and control the renderer. */
 export interface RenderAuthorizer extends RenderRules {
@@ -28,9 +28,7 @@ export function memberRenderAuthorizer(
     method(spec) {
       const forUsers = gate.method({ ...spec, learner: () => true });
       const forRoot = gate.method({ ...spec, learner: () => true, guest: ROOT });
-      const invoke = (...[request, caller]: Parameters<typeof forUsers>) =>
-        (caller?.isLocalRoot === true ? forRoot : forUsers)(request, caller);
-      return Object.assign(invoke, { permission: spec.permission });
+      return withExceptions(forUsers, ({ isLocalRoot }) => (isLocalRoot ? forRoot : undefined));
     },
     ...userRules(member.authRules, (range) => member.hasVersions(range)),
   };

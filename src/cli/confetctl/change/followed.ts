@@ -1,4 +1,5 @@
-// Finds the writes by hand that a list sync would undo.
+// Finds the writes by hand that a list sync would undo. For example, while `apply --follow` keeps `/web/` equal to a
+// script's list, it puts `/web/a` back after `del /web/a`, and with `--prune` it deletes `/web/x` after `put /web/x`.
 
 import {
   type FleetApi,
@@ -34,18 +35,33 @@ export async function findUndone(
   const after = new Map(puts.map((put) => [byteText(put.key), put]));
   const changed = [...new Set([...before.keys(), ...after.keys()])];
   return working.flatMap(({ listSync }) => {
-    const owns = isListSyncLease(listSync.prefix);
-    const isUndone = (pair: KeyValue | undefined, put: PlannedPut | undefined): boolean => {
-      const mayBeListed = pair !== undefined && owns(pair.lease);
-      if (put === undefined) return mayBeListed;
-      if (put.hasNewLease || !owns((put.ignoreLease ? pair?.lease : put.lease) ?? 0n)) return false;
-      return mayBeListed ? !put.ignoreValue && !put.value.equals(pair.value) : listSync.prunes;
-    };
     const keys = changed.filter(
-      (key) => isUnder(listSync.prefix, key) && isUndone(before.get(key), after.get(key)),
+      (key) => isUnder(listSync.prefix, key) && isUndone(listSync, before.get(key), after.get(key)),
     );
     return keys.length === 0 ? [] : { listSync, keys };
   });
+}
+
+/**
+ * Judges the write of one key below a list sync's prefix: `pair` is the key as it exists, and `put` is undefined if it
+ * is deleted. The list itself isn't known here, so any key that the list sync owns may be on it.
+ */
+function isUndone(
+  { prefix, prunes }: ListSync,
+  pair: KeyValue | undefined,
+  put: PlannedPut | undefined,
+): boolean {
+  const owns = isListSyncLease(prefix);
+  const mayBeListed = pair !== undefined && owns(pair.lease);
+  // A listed key is created again.
+  if (put === undefined) return mayBeListed;
+  // A key with somebody else's lease, such as that of `register`, is left alone.
+  const lease = (put.ignoreLease ? pair?.lease : put.lease) ?? 0n;
+  if (put.hasNewLease || !owns(lease)) return false;
+  // A listed key gets the list's value back.
+  if (mayBeListed) return !put.ignoreValue && !put.value.equals(pair.value);
+  // Any other key is deleted, but only with --prune.
+  return prunes;
 }
 
 export function describeUndone({ listSync: { prefix, by, prunes }, keys }: UndoneWrites): string {

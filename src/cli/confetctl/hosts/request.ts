@@ -158,7 +158,7 @@ export async function prepareWaitRequest(
   }
 }
 
-/** Undefined if each glob of --hosts selects a host. */
+/** Names a glob of --hosts that selects no host, as after a typing mistake; undefined if there is none. */
 export function whyUnmatched({ pattern, hosts, members }: KnownFleet): string | undefined {
   const globs = pattern === '' ? [] : unmatchedGlobs(pattern, [...hosts, ...members]);
   if (globs.length === 0) return undefined;

@@ -1,30 +1,23 @@
 /** Takes over the change that an earlier process has left in a journal. */
 
-import { readDestination } from '../../disk/index.js';
+import type { ManagedFile } from '../../desired/index.js';
+import { type JournalEntry, readDestination } from '../../disk/index.js';
 import { destsOf, type RecordUpdate } from '../../model/index.js';
 import type { Batch } from '../batch.js';
 import { journaledChange } from '../change.js';
 import type { GroupParts } from '../group-parts.js';
 
 /**
- * Fills the batch with the changes of the journal, and makes their reloads due. Returns how far the change has got:
- *
+ * How far the change in a journal has got.
  * - `swapped`: all new files are in place, and can be verified and loaded.
  * - `interruptedTooOften`: the same, but their reload has repeatedly ended confetd.
  * - `incomplete`: a file wasn't swapped, is paused, or is no longer declared in this group. All have to be restored.
  */
-export async function readJournal(
-  batch: Batch,
-  {
-    managedFiles,
-    records,
-    service,
-    rollout,
-    pauses,
-    disk,
-    clock,
-  }: Pick<GroupParts, 'managedFiles' | 'records' | 'service' | 'rollout' | 'pauses' | 'disk' | 'clock'>,
-): Promise<'swapped' | 'interruptedTooOften' | 'incomplete'> {
+export type JournalState = 'swapped' | 'interruptedTooOften' | 'incomplete';
+
+/** Fills the batch with the changes of the journal, and makes their reloads due. */
+export async function readJournal(batch: Batch, group: GroupParts): Promise<JournalState> {
+  const { managedFiles, records, service, rollout, disk, clock } = group;
   const { transaction } = batch;
   await transaction.takeOver(managedFiles);
   const entries = [...transaction.entries.values()];
@@ -34,48 +27,56 @@ export async function readJournal(
     return file === undefined ? [] : { file, entry };
   });
   const files = declared.map(({ file }) => file);
+
+  // conf.d has moved a file to another group, which may be reloading the same service now. So this group only restores
+  // the files, and leaves their reload due.
   const isRegrouped = files.some((file) => service.hasLeft(file));
-  const isResumable =
-    files.length === entries.length &&
-    !isRegrouped &&
-    files.every(({ dest }) => pauses.reason(dest) === undefined);
-  const isSwapped = isResumable && (await transaction.isSwapped());
-  const isExhausted = isSwapped && files.some((file) => file.isReloadExhausted);
+  const isUndeclared = files.length < entries.length;
+  const state = isRegrouped || isUndeclared ? 'incomplete' : await stateOfSwap(batch, files, group);
   const changes = await Promise.all(
-    declared.map(async ({ file, entry }) =>
-      journaledChange(
-        file,
-        entry,
-        isSwapped ? (await readDestination(entry.dest, disk.files))?.content : undefined,
-      ),
-    ),
+    declared.map(async ({ file, entry }) => {
+      const swapped = state === 'incomplete' ? undefined : await readDestination(entry.dest, disk.files);
+      return journaledChange(file, entry, swapped?.content);
+    }),
   );
 
   // A damaged journal doesn't say which files the service may have read, so all of them have to be reloaded.
-  const unknown = entries.length > 0 ? [] : [...managedFiles];
-  // The first reload of a change isn't counted beforehand, so it is counted now that it is known to have been interrupted.
-  const uncounted = isSwapped && !isExhausted ? files.filter(({ outdated }) => !outdated?.interruptions) : [];
-  records.write([
-    ...entries.map(
-      // A file that is about to be restored starts counting anew, so that the previous version gets its own attempts.
-      ({ dest, item, restoreOnFailure }): RecordUpdate => ({
-        dest,
-        type: 'Outdated',
-        item,
-        isReset: isExhausted && restoreOnFailure,
-      }),
-    ),
-    ...unknown.map(({ dest, resource: { item } }): RecordUpdate => ({ dest, type: 'Outdated', item })),
-    ...uncounted.map(({ dest }): RecordUpdate => ({ dest, type: 'Reloading' })),
-  ]);
+  records.write(entries.length === 0 ? [...managedFiles].map(dueReload) : dueReloads(entries, files, state));
   rollout.onRecovered(destsOf(entries));
-  batch.begin(changes);
-  batch.stagedAtMs = clock.monotonicMs();
-  batch.hasSwapped = true;
-  batch.isNotified = true;
-  // conf.d has moved a file to another group, which may be reloading the same service now. So this group only restores
-  // the files, and leaves their reload due.
-  if (isRegrouped) batch.settings = { ...batch.settings, reload: 'later' };
-  if (!isSwapped) return 'incomplete';
-  return isExhausted ? 'interruptedTooOften' : 'swapped';
+  batch.recover(changes, clock.monotonicMs(), { defersReload: isRegrouped });
+  return state;
+}
+
+async function stateOfSwap(
+  { transaction }: Batch,
+  files: readonly ManagedFile[],
+  { pauses }: GroupParts,
+): Promise<JournalState> {
+  if (files.some(({ dest }) => pauses.reason(dest) !== undefined)) return 'incomplete';
+  if (!(await transaction.isSwapped())) return 'incomplete';
+  return files.some((file) => file.isReloadExhausted) ? 'interruptedTooOften' : 'swapped';
+}
+
+function dueReloads(
+  entries: readonly JournalEntry[],
+  files: readonly ManagedFile[],
+  state: JournalState,
+): readonly RecordUpdate[] {
+  // A file that is about to be restored starts counting anew, so that the previous version gets its own attempts.
+  const due = entries.map(
+    ({ dest, item, restoreOnFailure }): RecordUpdate => ({
+      dest,
+      type: 'Outdated',
+      item,
+      isReset: state === 'interruptedTooOften' && restoreOnFailure,
+    }),
+  );
+  if (state !== 'swapped') return due;
+  // The first reload of a change isn't counted beforehand, so it is counted now that it is known to have been interrupted.
+  const uncounted = files.filter(({ outdated }) => !outdated?.interruptions);
+  return [...due, ...uncounted.map(({ dest }): RecordUpdate => ({ dest, type: 'Reloading' }))];
+}
+
+function dueReload({ dest, resource: { item } }: ManagedFile): RecordUpdate {
+  return { dest, type: 'Outdated', item };
 }

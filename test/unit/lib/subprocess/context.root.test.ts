@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/index.js';
-import { invocationOf } from '../../../../src/lib/subprocess/context.js';
+import { spawnSpecOf } from '../../../../src/lib/subprocess/context.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
 import type { CommandContext } from '../../../../src/lib/subprocess/types.js';
 
@@ -39,7 +39,7 @@ describe('a command with a context', () => {
   });
 
   test('sets the variables only after it has dropped the privileges', () => {
-    const { argv, env } = invocationOf('true', undefined, {
+    const { argv, env } = spawnSpecOf('true', undefined, {
       ...CONTEXT,
       credentials,
       variables: { LD_PRELOAD: '/x.so' },

@@ -9,6 +9,7 @@ import {
 import { type FlagValues, flag } from '../../../../lib/flags/index.js';
 import type { Clock } from '../../../../lib/io/index.js';
 import {
+  type Child,
   type ChildExit,
   describeChildExit,
   isEndedBy,
@@ -20,7 +21,7 @@ import { ExitError } from '../../../exit-error.js';
 import { parseAddressList } from '../../drain/addresses.js';
 import { drainRemoved, earlyDrainWarning } from '../../drain/registration.js';
 import { HOST_FLAGS, validateHostFlags } from '../../hosts/flags.js';
-import { badArguments, command } from '../../invocation/command.js';
+import { badArguments, command, type Invocation } from '../../invocation/command.js';
 import type { CliDeps, RegisterDeps } from '../../invocation/deps.js';
 import { findLostMajority } from '../../invocation/majority.js';
 
@@ -62,76 +63,56 @@ export const register = command({
   ],
   flags: FLAGS,
   async run(invocation, flags, origins) {
-    const { args, argsBeforeDashes = args.length, deps, globals } = invocation;
-    const [key, value, ...others] = args.slice(0, argsBeforeDashes);
-    const exec = args.slice(argsBeforeDashes);
-    if (key === undefined || key === '' || value === undefined || others.length > 0)
-      throw badArguments('register needs a key and a value: register [flags] KEY VALUE [-- cmd args…]');
+    const { deps, globals } = invocation;
+    const { key, value, exec } = parseArguments(invocation);
     const { ttl, probe } = parseSettings(flags);
     const named = flags['drain-address'];
     const addresses = named === '' ? addressesInValue(value) : parseAddressList('--drain-address', named);
+    const server = { key, addresses, hosts: flags.hosts, local: flags.local };
     const requestTimeoutMs = Math.min(
       globals['command-timeout'],
       Math.max(MIN_REQUEST_TIMEOUT_MS, (ttl * 1_000) / REQUESTS_PER_TTL),
     );
+    const report: Report = (text) => void deps.stderr(`${key}: ${text}\n`);
+
     const client = await invocation.client(requestTimeoutMs);
     const services = await deps.services();
-    const requests = new StopRequests(deps, services, (signal) => child?.signal(signal));
-    const child = exec.length === 0 ? undefined : services.start(exec);
-    if (child !== undefined && child.pid === undefined) {
-      const exit = await child.exited;
-      throw new ExitError(shellExitCode(exit), exit.failure ?? '');
-    }
-
-    const report = (text: string): void => void deps.stderr(`${key}: ${text}\n`);
-    const { clock, random } = deps;
-    const statuses = new Set<string>();
-    const server = { key, addresses, hosts: flags.hosts, local: flags.local };
-    const warnEarly = earlyDrainWarning(invocation, server);
+    const serverProcess = await ServerProcess.start(exec, deps, services);
+    const log = new RegistrationLog(invocation, report, earlyDrainWarning(invocation, server));
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
         api: clientApi(client),
-        leases: new ProcessLeases(services.process, random.uint32()),
-        clock,
-        random,
-        onChange: (state) => {
-          statuses.add(state.status);
-          report(describeRegistration(state));
-          if (state.status === 'unreachable')
-            void findLostMajority(invocation).then((cause) => cause && report(cause));
-          void warnEarly();
-        },
+        leases: new ProcessLeases(services.process, deps.random.uint32()),
+        clock: deps.clock,
+        random: deps.random,
+        onChange: (state) => log.onChange(state),
       },
     );
-    const exited = child?.exited ?? new Promise<ChildExit>(() => undefined);
-    const earlyExit = await Promise.race([exited, requests.first.then(() => undefined)]);
+
+    const earlyExit = await serverProcess.untilExitOrStopRequest();
     if (earlyExit !== undefined) report(`the command has exited: ${describeChildExit(earlyExit)}`);
-    const revision = await registration.remove(REMOVAL_TIMEOUT_MS);
-    if (revision === undefined) report(describeFailedRemoval(registration.state));
-    else report(revision === 0 ? 'there is no key to remove' : 'removed');
+    const revision = await removeKey(registration, report);
     // Requests may outlast a key that the probe or the lease has removed.
-    if (earlyExit === undefined && (revision !== 0 || statuses.has('registered'))) {
+    if (earlyExit === undefined && (revision !== 0 || log.wasRegistered)) {
       const { 'stop-delay': delayMs, 'drain-timeout': timeoutMs } = flags;
       const minMs = { drained: origins['stop-delay'] === 'default' ? 0 : delayMs, undrained: delayMs };
       const removal = { ...server, revision, timeoutMs, minMs, requestTimeoutMs };
-      const abort = new AbortController();
-      void Promise.race([exited, requests.second]).then(() => abort.abort());
-      await drainRemoved(invocation, removal, abort.signal);
+      await drainRemoved(invocation, removal, serverProcess.abortOnExitOrSecondRequest());
     }
-    if (child === undefined) return;
-    const signal = await Promise.race([exited.then(() => undefined), requests.first]);
-    requests.forwardAll();
-    if (signal !== undefined) child.signal(signal);
-    const exit = await exited;
-    // Behind a start script, the server may still be finishing its requests.
-    if (await child.terminate(EXEC_DEFAULTS.killTimeoutMs))
-      report('processes of the command did not exit in time, and were killed');
-    const exitCode = shellExitCode(exit);
-    const isStopped = signal !== undefined && isEndedBy(signal, exit);
-    if (exitCode !== 0 && !isStopped) throw new ExitError(exitCode, '');
+    await serverProcess.stop(report);
   },
 });
+
+/** Prints a line about the key on standard error. */
+type Report = (text: string) => void;
+
+function parseArguments({ args, argsBeforeDashes = args.length }: Invocation) {
+  const [key, value, ...others] = args.slice(0, argsBeforeDashes);
+  if (key === undefined || key === '' || value === undefined || others.length > 0)
+    throw badArguments('register needs a key and a value: register [flags] KEY VALUE [-- cmd args…]');
+  return { key, value, exec: args.slice(argsBeforeDashes) };
+}
 
 /** Validates the flags, and returns the TTL in seconds and the probe. */
 function parseSettings(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: Probe | undefined } {
@@ -155,6 +136,89 @@ function parseSettings(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: P
   }
   const hasProbe = Object.values(targets).some((target) => target !== undefined);
   return { ttl: Math.ceil(ttl / 1_000), probe: hasProbe ? { ...targets, timeoutMs } : undefined };
+}
+
+/** Returns the revision of the removal: 0 if the key was gone already, and undefined if the store didn't respond. */
+async function removeKey(registration: Registration, report: Report): Promise<number | undefined> {
+  const revision = await registration.remove(REMOVAL_TIMEOUT_MS);
+  if (revision === undefined) report(describeFailedRemoval(registration.state));
+  else report(revision === 0 ? 'there is no key to remove' : 'removed');
+  return revision;
+}
+
+/** Reports each state of the registration, with the cause of an outage and the warning about a drain that would fail. */
+class RegistrationLog {
+  wasRegistered = false;
+  readonly #invocation: Invocation;
+  readonly #report: Report;
+  readonly #warnOfDrain: () => Promise<void>;
+
+  constructor(invocation: Invocation, report: Report, warnOfDrain: () => Promise<void>) {
+    this.#invocation = invocation;
+    this.#report = report;
+    this.#warnOfDrain = warnOfDrain;
+  }
+
+  onChange(state: Registration['state']): void {
+    this.wasRegistered ||= state.status === 'registered';
+    this.#report(describeRegistration(state));
+    if (state.status === 'unreachable')
+      void findLostMajority(this.#invocation).then((cause) => cause && this.#report(cause));
+    void this.#warnOfDrain();
+  }
+}
+
+/** The command after `--`, and the signals that ask it to stop. Without a command, only such a signal ends `register`. */
+class ServerProcess {
+  readonly #requests: StopRequests;
+  readonly #child: Child | undefined;
+  readonly #exited: Promise<ChildExit>;
+
+  private constructor(exec: readonly string[], deps: CliDeps, services: RegisterDeps) {
+    this.#requests = new StopRequests(deps, services, (signal) => this.#child?.signal(signal));
+    this.#child = exec.length === 0 ? undefined : services.start(exec);
+    this.#exited = this.#child?.exited ?? new Promise(() => undefined);
+  }
+
+  /** @throws {ExitError} With a shell's exit code, if the command can't be started. */
+  static async start(exec: readonly string[], deps: CliDeps, services: RegisterDeps): Promise<ServerProcess> {
+    const started = new ServerProcess(exec, deps, services);
+    const child = started.#child;
+    if (child === undefined || child.pid !== undefined) return started;
+    const exit = await child.exited;
+    throw new ExitError(shellExitCode(exit), exit.failure ?? '');
+  }
+
+  /** Resolves with the exit, or with undefined if the request comes first. */
+  untilExitOrStopRequest(): Promise<ChildExit | undefined> {
+    return Promise.race([this.#exited, this.#requests.first.then(() => undefined)]);
+  }
+
+  /** Either event makes it pointless to go on waiting for a drain. */
+  abortOnExitOrSecondRequest(): AbortSignal {
+    const abort = new AbortController();
+    void Promise.race([this.#exited, this.#requests.second]).then(() => abort.abort());
+    return abort.signal;
+  }
+
+  /**
+   * Passes on the signal that has been held back, if any, and waits for the command and its remaining processes.
+   * @throws {ExitError} With the command's exit code, unless that is 0 or only results from the signal.
+   */
+  async stop(report: Report): Promise<void> {
+    const child = this.#child;
+    if (child === undefined) return;
+    const signal = await Promise.race([child.exited.then(() => undefined), this.#requests.first]);
+    this.#requests.forwardAll();
+    if (signal !== undefined) child.signal(signal);
+    const exit = await child.exited;
+    // Behind a start script, the server may still be finishing its requests.
+    if (await child.terminate(EXEC_DEFAULTS.killTimeoutMs))
+      report('processes of the command did not exit in time, and were killed');
+    const exitCode = shellExitCode(exit);
+    const isStopped = signal !== undefined && isEndedBy(signal, exit);
+    if (exitCode !== 0 && !isStopped) throw new ExitError(exitCode, '');
+  }
 }
 
 /** A terminal also sends Ctrl-C to npx, which forwards it. Equal signals within this time count as one request. */

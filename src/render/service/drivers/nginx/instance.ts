@@ -24,7 +24,10 @@ const NO_FILE = /^(?:stderr$|syslog:|memory:|\/dev\/|\/proc\/)/;
 export interface NginxInvocation {
   /** The main file, as confetd finds it. */
   readonly config: string;
-  /** Whether nginx is known to read that file, and to find the same files as confetd at the paths in it. */
+  /**
+   * Whether nginx is known to read that file, and to find the same files as confetd at the paths in it. That isn't known
+   * if it runs in another container, or if its process title can't be trusted.
+   */
   readonly isCertain: boolean;
   /** The directory of relative PID files and logs. Undefined if it isn't known. */
   readonly prefix: string | undefined;
@@ -38,7 +41,7 @@ export interface NginxInvocation {
 
 /** The paths that are compiled into an nginx. Relative ones refer to the prefix, which `-p` replaces. */
 interface Build {
-  /** Undefined if it is the working directory. */
+  /** Undefined if nginx was built with a relative or empty prefix, so that it uses its working directory. */
   readonly prefix: string | undefined;
   readonly config: string;
   readonly pidFile: string;
@@ -302,7 +305,7 @@ export function pidFileOf(
   return fromPrefix(prefix, directives.find(({ name }) => name === 'pid')?.args[0] ?? defaultPidFile);
 }
 
-/** Undefined if nginx logs to no file. */
+/** Undefined if nginx logs to no regular file, as with `error_log stderr` or `syslog:`. */
 function logOf(
   directives: readonly Directive[],
   { prefix, defaultLog }: NginxInvocation,

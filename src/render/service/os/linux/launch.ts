@@ -2,7 +2,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { openMemoryFile } from '../../../../lib/fs/index.js';
 import { messageOf } from '../../../../lib/index.js';
 import { type Clock, withTimeout } from '../../../../lib/io/index.js';
-import { invocationOf, killProcessGroup, loadSpawn } from '../../../../lib/subprocess/index.js';
+import { killProcessGroup, loadSpawn, spawnSpecOf } from '../../../../lib/subprocess/index.js';
 import type { Launch } from '../operating-system.js';
 
 const KILL_GRACE_MS = 1_000;
@@ -21,7 +21,7 @@ const SCRIPT =
 /** The real {@link Launch}. */
 export function launcher(clock: Clock): Launch {
   return async (command, context) => {
-    const { argv, env } = invocationOf(command, undefined, context);
+    const { argv, env } = spawnSpecOf(command, undefined, context);
     const output = await openMemoryFile('confetd-start-output');
     const status = await openMemoryFile('confetd-start-status');
     const spawn = await loadSpawn();
