@@ -101,7 +101,7 @@ export interface OpenFile {
   /** The descriptor, which the caller has to close. */
   readonly file: number;
   readonly stats: Stats;
-  /** Whether another account could have put the file there. */
+  /** Whether another account could have put the file there, because it may write to its directory. */
   readonly isExposed: boolean;
   /** See {@link mayBePlanted}. */
   readonly mayBePlanted: boolean;

@@ -15,7 +15,7 @@ export function requireHistory(source: Pick<Source, 'name' | 'history'>, flag: s
 export interface PreviewedKeyChange {
   readonly key: string;
   readonly type: 'put' | 'deleted';
-  /** Undefined if the revision isn't known. */
+  /** Undefined for a deletion whose revision hasn't been looked up, or wasn't found. */
   readonly revision: number | undefined;
 }
 

@@ -34,7 +34,7 @@ export interface FileTransactionDeps {
   readonly checker: Pick<Checker, 'check'>;
   readonly listener: Pick<ReconcileListener, 'onTakeover' | 'onWarning'>;
   readonly log: Log;
-  /** Whether a staged file that fails its check is kept for inspection. */
+  /** With --keep-stage-file, a staged file that fails its check is kept for inspection. */
   readonly keepsStage: boolean;
 }
 
@@ -327,7 +327,7 @@ function entryOf(change: Change, copy: string | undefined): JournalEntry {
   };
 }
 
-/** Whether something after the swap can ask for a rollback. */
+/** Whether something after the swap can ask for a rollback: a reload, a verification, or another file of its group. */
 function mayBeRejected(change: Change): boolean {
   const { resource, restoreOnFailure, recheckCmd } = change;
   return (

@@ -41,7 +41,7 @@ export interface LoadedFile extends FileChange {
   /** The revision and digest of the version that confetd has put in place. The digest is undefined if there is none. */
   readonly revision: number;
   readonly sha256: string | undefined;
-  /** Whether the file is rolled back if the reload fails. */
+  /** A failed reload rolls the file back. That is so with a `service`, and for a `reload_cmd` if the resource asks for it. */
   readonly restoreOnFailure: boolean;
   /** Whether `after` is undefined only because the file couldn't be read. The reload then proves nothing about the file. */
   readonly isUnreadable?: boolean;

@@ -67,7 +67,7 @@ export class ServiceObserver {
     return this.#isInOtherContainer;
   }
 
-  /** Whether it belonged to the supervised command then. */
+  /** Whether the service belonged to the command that confetd supervises when it was last seen. */
   get isSupervised(): boolean {
     return this.#isSupervised;
   }

@@ -43,7 +43,7 @@ export interface NginxConfiguration {
   readonly missing: string | undefined;
   /** The file of each `server` and `location` block. */
   readonly origins: ReadonlyMap<NginxStatement, string>;
-  /** Whether none of the changed files is left out. */
+  /** False if a changed file is left out, as when the configuration is too large to be read completely. */
   readonly hasAllChanges: boolean;
 }
 

@@ -15,7 +15,7 @@ export function staleListLines(
   );
 }
 
-/** Undefined if there are none. */
+/** Undefined if no list is stale, so that the output has no such field. */
 export function staleListsJson({ staleLists }: RenderStatusResponse): GoJson | undefined {
   if (staleLists.length === 0) return undefined;
   return staleLists.map(({ prefix, ageSeconds, reason }) => ({

@@ -45,7 +45,7 @@ export interface AskedDaemon {
 
 export interface HostStatus extends HostWithResources {
   readonly state: HostState;
-  /** Undefined if they weren't read. */
+  /** Undefined if they weren't read, as for the hosts beyond `Options.limit`. */
   readonly details: HostDetails | undefined;
 }
 

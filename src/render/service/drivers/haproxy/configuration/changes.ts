@@ -34,7 +34,7 @@ export interface BackendChange {
   /** That of its file. */
   readonly path: string;
   readonly name: string;
-  /** Whether its servers can get another address. */
+  /** Whether its servers can get another address at runtime: in TCP mode always, in HTTP mode only in some versions. */
   readonly canMove: boolean;
   /** Whether a server of either version has a limit of connections. */
   readonly canQueue: boolean;
