@@ -130,9 +130,12 @@ export class Bench {
   }
 
   /** Lets V8 optimize the paths of a put. */
-  async warmUpWithPuts(servers: readonly Server[]): Promise<void> {
+  async warmUpWithPuts(
+    servers: readonly Server[],
+    endpoints = servers.map(({ endpoint }) => endpoint),
+  ): Promise<void> {
     const length = { requests: this.#warmUpCalls };
-    await runGoLoad({ workload: 'put', servers, clients: 100, connections: 12, length });
+    await runGoLoad({ workload: 'put', servers, endpoints, clients: 100, connections: 12, length });
   }
 
   /** Reports the requests per second of another client, and the 99th percentile of their latency. */

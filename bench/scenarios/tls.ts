@@ -11,6 +11,10 @@ import { Server, type ServerKind } from '../servers.js';
 export async function tls(bench: Bench): Promise<void> {
   const directory = await makeDirectory('certs');
   const securePorts = { confetd: await claimPort(), etcd: await claimPort() };
+  const endpointsOf = (server: Server) => ({
+    plain: server.endpoint,
+    TLS: `https://127.0.0.1:${securePorts[server.kind]}`,
+  });
   const start = async (kind: ServerKind): Promise<Server> => {
     const server: Server = await Server.prepare(kind, () => [
       `--listen-client-urls=http://${server.endpoint},https://127.0.0.1:${securePorts[kind]}`,
@@ -19,15 +23,18 @@ export async function tls(bench: Bench): Promise<void> {
       ...(kind === 'confetd' ? ['--no-render'] : []),
     ]);
     await server.run();
+    // Otherwise the transport that is measured first would run the colder code.
+    for (const endpoint of Object.values(endpointsOf(server)))
+      await bench.warmUpWithPuts([server], [endpoint]);
     return server;
   };
   const measurements = [1, 100].flatMap((clients) =>
-    ['plain', 'TLS'].map((transport) => {
+    (['plain', 'TLS'] as const).map((transport) => {
       const load = { workload: 'put', clients, connections: clients } as const;
       const name = `puts, ${describeClients(load)}, ${transport}`;
       const figure: Figure = { name, unit: '1/s', better: 'higher' };
       const run = async (server: Server, kind: ServerKind): Promise<void> => {
-        const endpoint = transport === 'TLS' ? `https://127.0.0.1:${securePorts[kind]}` : server.endpoint;
+        const endpoint = endpointsOf(server)[transport];
         await bench.goRate(figure, kind, { ...load, servers: [server], endpoints: [endpoint] });
       };
       return { figure, run };
