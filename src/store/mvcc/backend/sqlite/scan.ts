@@ -16,6 +16,7 @@ const STEP_ROWS = 128;
 const STEP_BYTES = 1024 * 1024;
 
 export type Steps = Generator<void, void, void>;
+type OnRows = (first: ByteString, last: ByteString) => void;
 
 /**
  * Verifies every row of the database in a directory. Batches may be committed between the steps, but not during one.
@@ -77,12 +78,14 @@ function checkBookkeeping(connection: Connection): void {
  *
  * Each pass ends at the entry that was the last when the pass began. Otherwise steady writes would keep it from ending.
  */
-function* verifyTable(
-  connection: Connection,
-  table: TableName,
-  onRows?: (first: ByteString, last: ByteString) => void,
-): Steps {
-  // From the index to the rows, as every read does.
+function* verifyTable(connection: Connection, table: TableName, onRows?: OnRows): Steps {
+  // The passes take turns. Where the rows are in the order of their keys, as in a copy, they then share cached pages.
+  let passes = [followIndex(connection, table, onRows), followRows(connection, table)];
+  for (; passes.length > 0; yield) passes = passes.filter((pass) => !pass.next().done);
+}
+
+/** The pass from the index to the rows, which is how every read finds them. */
+function* followIndex(connection: Connection, table: TableName, onRows?: OnRows): Steps {
   const reader = new TableReader(connection, table);
   const [highest] = reader.range({ start: '', end: undefined, limit: 1, reverse: true, keysOnly: true });
   for (let start = ''; highest !== undefined && start <= highest.key; yield) {
@@ -92,8 +95,11 @@ function* verifyTable(
     onRows?.(first.key, last.key);
     start = `${last.key}\0`;
   }
+}
 
-  // From the rows to the index. A damaged row number may be too large for the bindings, unless it is a REAL.
+/** The pass from the rows to the index. */
+function* followRows(connection: Connection, table: TableName): Steps {
+  // A damaged row number may be too large for the bindings, unless it is a REAL.
   const lookUp = connection.prepare<{ lastNumber: number | null; unindexed: number }>(`
     SELECT CAST(max(number) AS REAL) AS lastNumber,
       count(*) FILTER (WHERE number IS NOT (SELECT rowid FROM state.${table} WHERE key = step.key)) AS unindexed
