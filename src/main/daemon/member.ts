@@ -55,10 +55,10 @@ import { loadClientTls, loadPeerTls } from './tls.js';
 const MiB = 1024 * 1024;
 
 /**
- * The rate at which snapshots are sent to lagging members. At full speed, a transfer between three members on one machine
- * doubled the latency of puts; at this rate the latency is unchanged.
+ * The rate at which snapshots are sent to lagging members. A member shares its link with clients, so this is about half
+ * of a gigabit link.
  */
-const SNAPSHOT_BYTES_PER_SECOND = 32 * MiB;
+const SNAPSHOT_BYTES_PER_SECOND = 64 * MiB;
 const DEFAULT_PROGRESS_INTERVAL_MS = 600_000;
 
 /**
