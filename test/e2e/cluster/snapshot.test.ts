@@ -1,9 +1,9 @@
-import { watch } from 'node:fs';
+import { closeSync, openSync, readFileSync, watch, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { SEGMENT_BYTES } from '../../../src/store/wal/index.js';
-import { put } from '../../compat/etcd/rpc.js';
+import { put, range } from '../../compat/etcd/rpc.js';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { channelTo, unary } from '../../support/unary.js';
@@ -45,7 +45,39 @@ describe('a follower that lags behind the compacted log', { timeout: CLUSTER_TES
       expect(logs.join('')).toMatch(/"succeeded":true.*finished sending a snapshot/);
     }
   });
+
+  test.runIf(CLUSTER_KIND === 'confetd')(
+    'gets nothing from a damaged leader, and catches up from the next',
+    async () => {
+      cluster = await Cluster.start({ args: () => ['--snapshot-count', String(RETAINED_ENTRIES)] });
+      const first = await cluster.leader();
+      const [follower] = cluster.others(first) as [ClusterMember, ClusterMember];
+      await follower.kill();
+      // The middle of so long a value has a page of its own, which no later write replaces.
+      const value = `${'.'.repeat(10_000)}intact${'.'.repeat(10_000)}`;
+      await first.call(KVService.put, put('/value', value));
+      await padLog(first, LAG_BYTES);
+      await fill(first, LAG_ENTRIES);
+      const leader = await cluster.leader();
+      await overwrite(join(leader.dataDir, 'member/snap/db/state.db'), 'intact', 'broken');
+
+      await follower.restart();
+      expect(await leader.process?.exited).toMatchObject({ code: 78 });
+      const read = async () =>
+        (await follower.call(KVService.range, range('/value'))).kvs[0]?.value.toString();
+      await expect.poll(read, { timeout: CLUSTER_TEST_TIMEOUT_MS }).toBe(value);
+      expect(follower.process?.output.match(/receiving the state from the leader/g)).toHaveLength(1);
+    },
+  );
 });
+
+/** Waits until a file contains a text, and replaces that text in place. */
+async function overwrite(path: string, text: string, replacement: string): Promise<void> {
+  await expect.poll(() => readFileSync(path).includes(text)).toBe(true);
+  const fd = openSync(path, 'r+');
+  writeSync(fd, replacement, readFileSync(path).indexOf(text));
+  closeSync(fd);
+}
 
 /** Resolves once the member has begun to write a snapshot that it receives. */
 function transferStarted({ dataDir }: ClusterMember): Promise<void> {
