@@ -10,7 +10,7 @@ export function sqliteStateDeps(disk: Disk, signal?: AbortSignal): StateDeps {
   const options = { disk, signal, startThread: startStateThread };
   return {
     disk,
-    openBackend: (directory, onFailure) => SqliteBackend.open({ ...options, directory, onFailure }),
+    openBackend: (directory, given) => SqliteBackend.open({ ...options, ...given, directory }),
     importBackend: (directory, chunks) => SqliteBackend.import(chunks, { ...options, directory }),
     removeBackend: (directory) => SqliteBackend.remove(directory, disk),
   };

@@ -41,7 +41,8 @@ export async function openStorage(options: MemberOptions, deps: StartMemberDeps)
   const halt = new Halt();
   const directory = await openDataDirectory(options, {
     ...deps,
-    openBackend: (path) => deps.openBackend(path, (error) => halt.trigger(error)),
+    openBackend: (path, given) =>
+      deps.openBackend(path, { ...given, onFailure: (error) => halt.trigger(error) }),
     walOptions,
     bootstrap: (directoryId) => bootstrap(options, deps, directoryId),
   });

@@ -15,12 +15,19 @@ const STATE_NAME = /^db(-[0-9a-f]{16})?$/;
 /** Temporary files that this class, or a copy of the backend, may have left behind. */
 const LEFTOVER = /^((db(-[0-9a-f]{16})?|db\.tmp)(\.copy-\d+(\.snapshot)?)?|CURRENT\.tmp)$/;
 
+export interface OpenBackendOptions {
+  /** Called if the state later can't be used. */
+  readonly onFailure?: (error: Error) => void;
+  /** Whether `importBackend` has just verified this state, so that it needn't be verified again. */
+  readonly isVerified?: boolean;
+}
+
 export interface StateDirectoryDeps {
   readonly disk: Disk;
   readonly log: Log;
-  /** Opens the state at a path; creates it if it doesn't exist. `onFailure` is called if it later can't be used. */
-  openBackend(path: string, onFailure?: (error: Error) => void): Promise<Backend>;
-  /** Writes a copy into a new directory, durably, and opens it. Throws if the copy is incomplete. */
+  /** Opens the state at a path; creates it if it doesn't exist. */
+  openBackend(path: string, options?: OpenBackendOptions): Promise<Backend>;
+  /** Writes a copy into a new directory, durably, verifies it and opens it. Throws if the copy is incomplete. */
   importBackend(path: string, chunks: AsyncIterable<Buffer>): Promise<Backend>;
   /** Removes the state at a path, if there is one. It must be closed. */
   removeBackend(path: string): Promise<void>;
@@ -232,7 +239,8 @@ export class StateDirectory {
         );
       }
       const previous = this.#backend;
-      this.#backend = await this.#switchTo(name);
+      // The state has been on the disk for an unknown time since its verification.
+      this.#backend = await this.#switchTo(name, { isVerified: false });
       this.#live = name;
       await previous.close();
       this.#deps.log.info({ index: snapshotIndex }, 'finished installing a snapshot');
@@ -264,16 +272,16 @@ export class StateDirectory {
   }
 
   async #replaceLive(name: string): Promise<Backend> {
-    this.#backend = await this.#switchTo(name);
+    this.#backend = await this.#switchTo(name, { isVerified: true });
     this.#previous = this.#live;
     this.#live = name;
     return this.#backend;
   }
 
   /** Can be repeated after a crash at any point: the previous state stays live until the last step. */
-  async #switchTo(name: string): Promise<Backend> {
+  async #switchTo(name: string, options: OpenBackendOptions): Promise<Backend> {
     const { disk } = this.#deps;
-    const backend = await this.#deps.openBackend(this.#path(name));
+    const backend = await this.#deps.openBackend(this.#path(name), options);
     try {
       await backend.write(
         LOCAL_META_ROWS.map((key): Write => ({ table: 'meta', key, value: this.#backend.get('meta', key) })),

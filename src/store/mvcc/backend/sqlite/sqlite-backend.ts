@@ -58,6 +58,8 @@ export interface SqliteOptions {
    * callback, a large database is verified in the background.
    */
   readonly onFailure?: ((error: ConfetdError) => void) | undefined;
+  /** Whether {@link SqliteBackend.import} has just verified this database. `open` then doesn't verify it again. */
+  readonly isVerified?: boolean | undefined;
   /** Aborts verifications, copies and imports, so that they don't delay a shutdown. Reads and batches go on. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -119,7 +121,7 @@ export class SqliteBackend implements Backend {
   }
 
   static async #open(options: SqliteOptions, origin: 'own' | 'received'): Promise<SqliteBackend> {
-    const { disk, directory, onFailure } = options;
+    const { disk, directory, onFailure, isVerified = false } = options;
     const marker = `${directory}/${DAMAGE_MARKER}`;
     let backend: SqliteBackend | undefined;
     let reader: SqliteReader | undefined;
@@ -131,11 +133,11 @@ export class SqliteBackend implements Backend {
       reader = new SqliteReader(directory);
       const wasDamaged = await disk.exists(marker);
       const verifiesFirst =
-        wasDamaged || origin === 'received' || reader.size().total <= SMALL_DATABASE_BYTES;
+        wasDamaged || origin === 'received' || (!isVerified && reader.size().total <= SMALL_DATABASE_BYTES);
       if (verifiesFirst) await backend.#scan('verify');
       if (wasDamaged) await disk.remove(marker);
       backend.#reader = reader;
-      if (!verifiesFirst && onFailure !== undefined) backend.#verifyInBackground();
+      if (!verifiesFirst && !isVerified && onFailure !== undefined) backend.#verifyInBackground();
       return backend;
     } catch (error) {
       reader?.close();

@@ -60,6 +60,8 @@ export function read(backend: Backend): number {
 export class Machine {
   readonly backends = new SimBackends();
   disk: SimDisk;
+  /** The paths of the states that were opened without a verification. */
+  readonly openedAsVerified: string[] = [];
 
   constructor(seed: number) {
     this.disk = new SimDisk(new Prng(seed));
@@ -80,7 +82,10 @@ export class Machine {
     return {
       disk,
       log: silentLog,
-      openBackend: (path) => this.backends.open(disk, path),
+      openBackend: (path, options) => {
+        if (options?.isVerified) this.openedAsVerified.push(path);
+        return this.backends.open(disk, path);
+      },
       importBackend: (path, chunks) => this.backends.import(disk, path, chunks),
       removeBackend: (path) => disk.remove(path),
     };

@@ -18,6 +18,20 @@ describe('staging a snapshot', () => {
     expect(await machine.disk.list(SNAP)).toEqual(['CURRENT', 'db', 'db-000000000000001e']);
   });
 
+  test('has a copy verified only once, unless a restart comes before the switch to it', async () => {
+    const machine = await new Machine(2).setUp();
+    const directory = await machine.open();
+    await machine.installSnapshot(directory, machine.disk, 0x20);
+    await machine.defragment(directory);
+    expect(machine.openedAsVerified.splice(0)).toEqual([`${SNAP}/db-0000000000000020`, `${SNAP}/db`]);
+
+    await directory.stage(await snapshotAt(0x30));
+    await machine.record(machine.disk, 0x30);
+    machine.disk = machine.disk.crashProcess();
+    expect(read((await machine.open()).backend)).toBe(0x30);
+    expect(machine.openedAsVerified).toEqual([]);
+  });
+
   test('does not replace a state accepted while another is received', async () => {
     const machine = await new Machine(2).setUp();
     const directory = await machine.open();

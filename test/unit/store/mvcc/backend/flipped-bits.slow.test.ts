@@ -1,6 +1,6 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   type Backend,
   DamagedStateError,
@@ -9,6 +9,7 @@ import {
 import { isCorruption } from '../../../../../src/store/mvcc/backend/sqlite/errors.js';
 import { SqliteReader } from '../../../../../src/store/mvcc/backend/sqlite/reader.js';
 import { HEADER_BYTES } from '../../../../../src/store/mvcc/backend/sqlite/row-format.js';
+import { SqliteWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer.js';
 import { Prng } from '../../../../../src/store/raft/prng.js';
 import { NIGHTLY, repeats, SEED } from '../../../../support/nightly.js';
 import { ALL, BALLAST, createDatabase, inThisThread, keyOf, PAGE_BYTES, rowsOf } from './databases.js';
@@ -239,6 +240,24 @@ test('a large database is verified in the background, and before it is used once
   await expect.poll(() => onFailure).toHaveBeenCalledWith(expect.any(DamagedStateError));
   await backend.close();
   await expect(open()).rejects.toBeInstanceOf(DamagedStateError);
+});
+
+test.each([
+  ['small', []],
+  ['large', [BALLAST]],
+])('a %s database that has just been verified isn’t verified again, but its reads are', async (_, more) => {
+  const { open, flip, bytes } = await createDatabase([...rowsOf(3, 20), ...more]);
+  const verify = vi.spyOn(SqliteWriter.prototype, 'verify');
+  onTestFinished(() => verify.mockRestore());
+  const onFailure = vi.fn();
+  const backend = await open({ isVerified: true, onFailure, startThread: inThisThread });
+  // The thread begins its calls in order, so a verification would have begun before this batch.
+  await backend.write([{ table: 'meta', key: 'key', value: Buffer.alloc(1) }]);
+  expect(verify).not.toHaveBeenCalled();
+
+  flip(bytes.indexOf('value 1;'));
+  expect(() => backend.get('latest', keyOf(2))).toThrow(ADVICE);
+  expect(onFailure).toHaveBeenCalledOnce();
 });
 
 test('writes during the verification in the background are not taken for damage, and don’t keep it from ending', async () => {
