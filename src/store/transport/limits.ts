@@ -36,6 +36,7 @@ export interface PeerLimits {
   readonly maxOneOffCalls: number;
   /** Rate limit for all snapshot transfers from this member together; 0 for none. */
   readonly snapshotBytesPerSecond: number;
+  /** At most one part is sent per iteration of the event loop, so small parts slow a busy leader's transfer. */
   readonly snapshotPartBytes: number;
   /** A transfer without progress for this long has failed, on both sides. */
   readonly snapshotStallMs: number;
@@ -60,7 +61,7 @@ export const DEFAULT_PEER_LIMITS: PeerLimits = {
   maxUnlistedPeers: 8,
   maxOneOffCalls: 64,
   snapshotBytesPerSecond: 0,
-  snapshotPartBytes: 128 * KiB,
+  snapshotPartBytes: 256 * KiB,
   snapshotStallMs: 30_000,
   snapshotReceiptMs: 300_000,
 };
