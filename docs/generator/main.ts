@@ -19,9 +19,9 @@ const FILES: Readonly<Record<string, Generate>> = {
   'docs/reference/conf.d.md': () => referencePage(),
   'docs/reference/confetd.md': async () =>
     toMarkdown(
-      await confetdManual(),
+      await confetdManual('markdown'),
       'docs/generator/manuals/confetd.ts',
-      'This page lists the commands and flags of the daemon. Each flag is shown with its default. Other pages describe [the resources in conf.d](conf.d.md), [the backends](backends.md) that keys can come from, and the differences from [etcd](compatibility/etcd.md) and [confd](compatibility/confd.md).',
+      'This page lists the commands and flags of the daemon. Each flag is shown with its default. Other pages describe [the resources in conf.d](conf.d.md), [the backends](backends.md) that keys can come from, [the paths](../how-to/install.md#the-debian-package), [the exit codes](exit-codes.md#confetd), and the differences from [etcd](compatibility/etcd.md) and [confd](compatibility/confd.md).',
     ),
   'docs/reference/confetctl.md': async () =>
     toMarkdown(

@@ -232,7 +232,8 @@ function compatibilityFlags(): readonly Block[] {
   ];
 }
 
-export async function confetdManual(): Promise<Manual> {
+/** Only the man page lists the files and exit codes, because the Markdown page can link to them. */
+export async function confetdManual(format: 'man' | 'markdown'): Promise<Manual> {
   const flags = Object.entries(flagSections(FLAGS)).map(([heading, rows]) => section(heading, terms(rows)));
   return {
     name: 'confetd',
@@ -245,8 +246,7 @@ export async function confetdManual(): Promise<Manual> {
       SUPERVISED_COMMAND,
       SIGNALS,
       ENVIRONMENT,
-      FILES,
-      EXIT_STATUS,
+      ...(format === 'man' ? [FILES, EXIT_STATUS] : []),
       section('Examples', terms(EXAMPLES)),
     ],
     seeAlso: ['confetctl(1)', 'confetd-conf.d(5)', 'confetd-setup(8)'],
