@@ -121,7 +121,7 @@ The last column is calculated in proportion to the number of hosts, not measured
   kv: {
     title: 'Puts, ranges and transactions',
     about:
-      'A single member holds 10,000 keys with values of 256 bytes. Each client sends its next request when it has the response to the previous one. A *linearizable* range, the default, first confirms that the member has the latest data. A *serializable* range skips that step.',
+      'A single member holds 10,000 keys with values of 256 bytes. Each client sends its next request when it has the response to the previous one. A *linearizable* range, the default, first confirms that the member has the latest data. A *serializable* range skips that step. These small calls can’t be as cheap as etcd’s: a bare `node:http2` server without a store already costs about as much as etcd.',
   },
   'new-clients': {
     title: 'New clients of a busy member',
