@@ -19,6 +19,6 @@ function write(manual: Manual): void {
   writeFileSync(join(directory, `${manual.name}.${manual.manSection}`), text);
 }
 
-write(await confetdManual());
+write(await confetdManual('man'));
 write(await confetctlManual());
 write(confdManual());
