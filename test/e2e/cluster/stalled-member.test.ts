@@ -32,14 +32,25 @@ const confetctl = (endpoint: string, ...args: string[]) => runConfetctl([`--endp
 const get = (endpoint: string, path: string) => fetch(`http://${endpoint}${path}`);
 const unwrapped = (text: string): string => text.replaceAll(/\s+/g, ' ');
 
-/** Writes through `via` until the member at `endpoint` isn't ready. Returns the error of the last write that failed. */
-async function writeUntilStalled(via: string, endpoint: string, large = 100): Promise<unknown> {
+/**
+ * Writes up to `megabytes` through `via`, until the member at `endpoint` isn't ready. Returns the error of the last write
+ * that failed. A member goes on applying entries until 32 MiB wait for its disk, so a write that fails before that, as
+ * during an election, is repeated.
+ */
+async function writeUntilStalled(via: string, endpoint: string, megabytes = 100): Promise<unknown> {
   const channel = channelTo(via);
   onTestFinished(() => channel.close());
+  const isReady = async (): Promise<boolean> => (await get(endpoint, '/readyz/render')).ok;
   let failure: unknown;
-  for (let count = 0; count < large && (await get(endpoint, '/readyz/render')).ok; count++) {
-    const result = await unary(channel, KVService.put, put(`/large/${count}`, 'x'.repeat(1_000_000)), 5_000);
-    if (!('response' in result)) failure = result;
+  for (let count = 0; count < megabytes && (await isReady()); count++) {
+    const request = put(`/large/${count}`, 'x'.repeat(1_000_000));
+    await eventually(async () => {
+      const result = await unary(channel, KVService.put, request, 5_000);
+      if ('response' in result) return;
+      failure = result;
+      if (await isReady())
+        throw new Error(`the member is ready, but a write fails: ${JSON.stringify(result)}`);
+    });
   }
   await eventually(async () => expect((await get(endpoint, '/readyz/render')).status).toBe(503), {
     timeoutMs: 15_000,
