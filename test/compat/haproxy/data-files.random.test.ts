@@ -12,6 +12,7 @@ import {
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../src/lib/net/x509.js';
 import { Prng } from '../../../src/store/raft/prng.js';
+import { WAIT_MS } from '../../support/child.js';
 import { scratch } from '../../support/daemon.js';
 import { KEY_MISMATCH, UPDATE_FAILED } from '../../support/messages.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
@@ -33,7 +34,7 @@ const respond = (text: string): string =>
 async function lookUp(haproxy: Instance, values: readonly string[]): Promise<readonly string[]> {
   const bodies: string[] = [];
   for (const value of values) {
-    const socket = connect(haproxy.path('http.sock'));
+    const socket = connect({ path: haproxy.path('http.sock'), signal: AbortSignal.timeout(WAIT_MS) });
     socket.write(`GET / HTTP/1.0\r\nx: ${value}\r\n\r\n`);
     bodies.push(
       Buffer.concat(await socket.toArray())

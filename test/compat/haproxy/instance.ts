@@ -8,7 +8,7 @@ import type { Preparation, Service } from '../../../src/render/service/service.j
 import { createServices } from '../../../src/render/service/services.js';
 import type { FileChange, ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
 import { activate, type TestChange } from '../../support/activate.js';
-import { Child } from '../../support/child.js';
+import { Child, WAIT_MS } from '../../support/child.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
 import type { Program } from './programs.js';
 
@@ -32,6 +32,8 @@ export interface Setup {
 }
 
 const forever = new AbortController().signal;
+/** Bounds a request of the test's own, so that a socket that never responds fails it at the line that asked. */
+const deadline = (): AbortSignal => AbortSignal.timeout(WAIT_MS);
 const host = linuxOs(new NodeClock());
 
 /** A real HAProxy in a directory of its own. With relative paths and Unix sockets, two can run the same files. */
@@ -67,12 +69,12 @@ export class Instance {
 
   /** Sends a command to the current worker. */
   command(text: string): Promise<string> {
-    return host.sockets.request(this.path('master.sock'), `@1 ${text}\n`, forever);
+    return host.sockets.request(this.path('master.sock'), `@1 ${text}\n`, deadline());
   }
 
   /** The PID of the current worker. */
-  async worker(): Promise<number | undefined> {
-    return (await processList(this.path('master.sock'), host.sockets, forever))?.workers[0];
+  async worker(signal = deadline()): Promise<number | undefined> {
+    return (await processList(this.path('master.sock'), host.sockets, signal))?.workers[0];
   }
 
   /** What confetd would do about the files. */
@@ -121,7 +123,8 @@ export class Instance {
       host.sockets.request(this.path('master.sock'), `@!${pid} show info\n`, AbortSignal.timeout(500));
     await eventually(
       async () => {
-        const pid = await this.worker();
+        // The master may leave a request unanswered while it reloads, so this asks again, as confetd does.
+        const pid = await this.worker(AbortSignal.timeout(2_000));
         expect(pid).not.toBe(old);
         expect(await info(pid)).toContain(`Pid: ${pid}\n`);
         if (old !== undefined) expect(await info(old)).not.toContain('Stopping: 0');
