@@ -254,6 +254,7 @@ describe.each(await haproxyPrograms())('HAProxy $version with a server state fil
       expect(status, reason).toBe('active');
     }
     expect(await column(haproxy, 'srv_uweight')).toEqual({ a: '7' });
+    expect(await column(haproxy, 'srv_check_addr')).toEqual({ a: '127.0.0.1' });
   });
 
   test('the state is gone after a refused reload', async () => {

@@ -19,12 +19,20 @@ export function runsAsDeclared(server: DeclaredServer, state: RunningServer, row
 }
 
 /**
- * Returns the line for a server that keeps its state. HAProxy shows the address and port of a health check as those of an
- * agent too, and warns when it loads them for a server without an agent. So such a server is saved without them.
+ * Returns the line for a server that keeps its state, without two things that HAProxy shows but warns about when it loads
+ * them. With `zero-warning`, that would fail the reload.
+ *
+ * - The address of the health check, which HAProxy 3.4.7 calls invalid. With "-", it takes that of the configuration.
+ * - The address and port of an agent, if the server has none. HAProxy shows those of the health check there.
  */
 export function lineOfUnchangedServer(row: StateRow): string {
-  const hasNoAgent = row.srv_agent_state === '0' && row.srv_agent_port !== undefined;
-  return Object.values(hasNoAgent ? { ...row, srv_agent_addr: '-', srv_agent_port: '0' } : row).join(' ');
+  const omitted: StateRow = {
+    srv_check_addr: '-',
+    ...(row.srv_agent_state === '0' && { srv_agent_addr: '-', srv_agent_port: '0' }),
+  };
+  return Object.entries(row)
+    .map(([column, value]) => omitted[column] ?? value)
+    .join(' ');
 }
 
 /**
