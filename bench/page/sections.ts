@@ -112,7 +112,7 @@ In a *burst*, 200 changes are delivered one by one. We count the processor time 
     title: 'A thousand hosts',
     about: `We connect hosts to one etcd, and count requests and bytes rather than time. The rows about *growth* show how much a put adds to etcd’s database, with a process of confetd for each host.
 
-For the other rows, 500 hosts share one process. Each has its own connection and runs confetd’s real code, but its disk, service and commands are simulated. A host reports 2,000 files and renders two. As in the starters, its resources have no \`keys\`. The rollout has \`parallel = 1\`. These hosts delay each other, so their timeouts are much longer than real ones. With the real timers, a hook’s later run that takes over a second costs about 17 requests and events for each host instead of 10.
+For the other rows, 500 hosts share one process. Each has its own connection and runs confetd’s real code, but its disk, service and commands are simulated. A host reports 2,000 files and renders two. As in the starters, its resources have no \`keys\`. The rollout has \`parallel = 1\`. These hosts delay each other, so their timeouts are much longer than real ones. With the real timers, a hook’s later run that takes over a second costs each host about 7 more requests and events.
 
 *Requests* are the gRPC messages that etcd receives, and *events* are the changes that it sends to watchers. *Heartbeats* renew leases and check watches; they are counted, but not sent.
 
