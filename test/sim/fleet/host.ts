@@ -365,9 +365,16 @@ export class RenderingHost {
     if (incarnation?.presence === undefined || waitCheck === undefined) return;
     const { renderer, process, presence } = incarnation;
     process.schedule(serviceMs, () => this.stopService());
+    // What counts is the last look at the service: the end of all faults may start it again while the records are deleted.
+    let serviceRuns = true;
+    const whyServicesMayRun = async (): Promise<string | undefined> => {
+      const reason = await renderer.renderer.whyServicesMayRun();
+      serviceRuns = this.#service.status !== 'is stopped';
+      return reason;
+    };
     this.stop(async () => {
-      if (await presence.reporter.leave(() => renderer.renderer.whyServicesMayRun())) {
-        waitCheck.left(presence.reporter.name, this.#service.status !== 'is stopped');
+      if (await presence.reporter.leave(whyServicesMayRun)) {
+        waitCheck.left(presence.reporter.name, serviceRuns);
         this.#leftAs = presence.reporter.name;
         this.rebuild();
       }
