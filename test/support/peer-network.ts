@@ -1,6 +1,8 @@
 import { once } from 'node:events';
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readdirSync, readlinkSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { coalesced } from '../../src/lib/concurrency.js';
 
 /**
  * The state of one direction of a link. `stalled` silently delays all data until the link is healed, like packet loss
@@ -23,6 +25,7 @@ export class PeerNetwork {
   readonly #connections = new Set<Connection>();
   readonly #memberName: (pid: number) => string | undefined;
   readonly #pids: () => readonly number[];
+  #isClosed = false;
 
   /** `processes` returns the current names of the members by PID. */
   constructor(processes: () => ReadonlyMap<number, string>) {
@@ -32,8 +35,9 @@ export class PeerNetwork {
 
   /** Starts a proxy in front of a member, and returns its port. */
   async listen(target: ProxyTarget): Promise<number> {
-    const server = createServer({ pauseOnConnect: true, allowHalfOpen: false }, (socket) =>
-      this.#accept(socket, target),
+    const server = createServer(
+      { pauseOnConnect: true, allowHalfOpen: false },
+      (socket) => void this.#accept(socket, target),
     );
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -61,16 +65,17 @@ export class PeerNetwork {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     for (const connection of [...this.#connections]) connection.close();
     await Promise.all(this.#servers.map((server) => new Promise((closed) => server.close(closed))));
   }
 
-  #accept(socket: Socket, target: ProxyTarget): void {
-    const pid = findOwner(socket.remotePort ?? 0, socket.localPort ?? 0, this.#pids());
+  async #accept(socket: Socket, target: ProxyTarget): Promise<void> {
+    socket.on('error', () => {});
+    const pid = await findOwner(socket.remotePort ?? 0, socket.localPort ?? 0, this.#pids());
     // The dialer has already exited, or isn't a member.
     const dialer = pid === undefined ? undefined : this.#memberName(pid);
-    if (dialer === undefined) {
-      socket.on('error', () => {});
+    if (dialer === undefined || this.#isClosed) {
       socket.destroy();
       return;
     }
@@ -106,7 +111,6 @@ class Connection {
     this.#port = port;
     this.#links = links;
     client.setNoDelay(true);
-    client.on('error', () => {});
     client.on('close', () => {
       if (this.#upstream === undefined) links.closed();
     });
@@ -188,22 +192,40 @@ class Pipe {
 }
 
 /** Finds which of the processes owns the loopback connection from `localPort` to `remotePort`, if any. */
-function findOwner(localPort: number, remotePort: number, pids: readonly number[]): number | undefined {
+async function findOwner(
+  localPort: number,
+  remotePort: number,
+  pids: readonly number[],
+): Promise<number | undefined> {
   const address = (port: number): string => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  // The kernel lists sockets that were opened as IPv6 in a separate table.
   const mapped = (port: number): string => `0000000000000000FFFF0000${address(port)}`;
   const inode =
-    findInode('/proc/net/tcp', address(localPort), address(remotePort)) ??
-    findInode('/proc/net/tcp6', mapped(localPort), mapped(remotePort));
+    (await findInode(IPV4_SOCKETS, address(localPort), address(remotePort))) ??
+    (await findInode(IPV6_SOCKETS, mapped(localPort), mapped(remotePort)));
   return pids.find((pid) => inode !== undefined && ownsSocket(pid, `socket:[${inode}]`));
 }
 
-function findInode(table: string, local: string, remote: string): string | undefined {
-  for (const line of readFileSync(table, 'utf8').split('\n')) {
-    const [, from, to, , , , , , , inode] = line.trim().split(/\s+/);
-    if (from === local && to === remote) return inode;
-  }
-  return undefined;
+/** One of the kernel's lists of TCP sockets, as it was last read. */
+interface SocketTable {
+  readonly path: string;
+  text: string;
+}
+
+const IPV4_SOCKETS: SocketTable = { path: '/proc/net/tcp', text: '' };
+const IPV6_SOCKETS: SocketTable = { path: '/proc/net/tcp6', text: '' };
+
+/**
+ * The kernel needs 10 ms and more for a table, and etcd dials again at once after each reset. Synchronous reads would take
+ * most of this thread's time, and so stall the links that are open.
+ */
+const readTable = coalesced(async (table: SocketTable) => {
+  table.text = await readFile(table.path, 'utf8');
+});
+
+async function findInode(table: SocketTable, local: string, remote: string): Promise<string | undefined> {
+  await readTable(table);
+  const line = table.text.split('\n').find((candidate) => candidate.includes(`: ${local} ${remote} `));
+  return line?.trim().split(/\s+/)[9];
 }
 
 function ownsSocket(pid: number, socket: string): boolean {
