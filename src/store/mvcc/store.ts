@@ -318,13 +318,13 @@ export class Store implements TxnStore {
     await previous.close();
   }
 
-  /** Writes pending changes if there is space, then closes the backend. Later reads and entries fail. */
+  /** Writes pending changes if it can, then closes the backend. Later reads and entries fail. */
   async close(): Promise<void> {
     try {
       if (!this.#failed) await this.flush();
     } catch (error) {
-      // On a full disk the log keeps what couldn't be written.
-      if (!this.isDiskFull) throw error;
+      // The log keeps what couldn't be written, and `onFailure` has been told of a failure.
+      if (!this.isDiskFull && !this.#failed) throw error;
     }
     await this.stopWithoutFlush();
     await this.#backend.close();

@@ -175,9 +175,9 @@ test(`after a bit of SQLite's own structures has changed, the answers are right 
         ),
       ),
     );
-  const readKeys = async () => (await daemon.confetctl('get', '--prefix', '/old/')).stdout;
+  const readKeys = () => daemon.confetctl('get', '--prefix', '/old/');
   await writeKeys('/old/', 200);
-  const expected = await readKeys();
+  const expected = (await readKeys()).stdout;
   expect(expected).toContain('/old/149');
   await daemon.stop();
   const intact = join(scratch(), 'data');
@@ -200,8 +200,12 @@ test(`after a bit of SQLite's own structures has changed, the answers are right 
       () => false,
     );
     if (hasStarted) await writeKeys('/new/', 20);
-    if (hasStarted) expect(await readKeys(), `round ${round}`).toBe(expected);
-    else expect(daemon.process.stderr, `round ${round}`).toMatch(ADVICE);
-    expect(await daemon.stop(), `round ${round}`).toMatchObject({ code: hasStarted ? 0 : 78 });
+    const answer = hasStarted ? await readKeys() : undefined;
+    if (answer?.code === 0) expect(answer.stdout, `round ${round}`).toBe(expected);
+    const { code } = await daemon.stop();
+    if (answer?.code === 0 && code === 0) continue;
+    // This may also follow a start: only a write meets damage in a page's list of free space.
+    expect(code, `round ${round}`).toBe(78);
+    expect(daemon.process.stderr, `round ${round}`).toMatch(ADVICE);
   }
 });

@@ -1,9 +1,11 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { V2Record } from '../../../../src/proto/generated/store.js';
 import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
 import { MAX_ENCODED_KEY_BYTES } from '../../../../src/store/mvcc/keys.js';
+import { Store } from '../../../../src/store/mvcc/store.js';
 import { currentPair } from '../../../support/current-pair.js';
 import { MemoryBackend } from '../../../support/memory-backend.js';
 import { entry, openStore, put, query, Recorder, remove, show } from './harness.js';
@@ -86,6 +88,18 @@ describe('store', () => {
     const reading = store.range(query('', '\0'));
     await store.close();
     await expect(reading).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  test('closes the backend although the last write fails, since its thread would keep the process alive', async () => {
+    const backend = new MemoryBackend();
+    const onFailure = vi.fn();
+    const store = Store.open({ backend, clock: new NodeClock(), onFailure });
+    put(store, 'a');
+    vi.spyOn(backend, 'write').mockRejectedValue(new Error('EIO'));
+    const close = vi.spyOn(backend, 'close');
+    await store.close();
+    expect(onFailure).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ code: 'disk' }));
+    expect(close).toHaveBeenCalledOnce();
   });
 
   test('rejects a compaction at or below the compacted revision, or in the future, with etcd’s errors', async () => {
