@@ -26,8 +26,8 @@ const STALLS = NIGHTLY ? 60 : 4;
 const REPLACEMENTS = NIGHTLY ? 60 : 2;
 const RENDERER_SEEDS = NIGHTLY ? 10_000 : 300;
 const HOOK_SEEDS = NIGHTLY ? 2_000 : 40;
-/** Only a bound for a hang. */
-const TIMEOUT_MS = 3_600_000;
+/** Only a bound for a hang. At night, the seeds of the renderer need 80 minutes of processor time. */
+const TIMEOUT_MS = 3 * 3_600_000;
 
 const run = promisify(execFile);
 const ROOT = new URL('../../', import.meta.url).pathname;

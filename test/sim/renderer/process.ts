@@ -18,6 +18,8 @@ export class Process {
   readonly created = new Set<string>();
   /** The directories in which it couldn't examine or read a file. */
   readonly unreadable = new Set<string>();
+  /** Those files. */
+  readonly unreadableFiles = new Set<string>();
   readonly #world: World;
   #requests: Promise<unknown> = Promise.resolve();
 

@@ -78,6 +78,7 @@ export const HOOK_INVARIANTS = [
 export type Limit =
   /** "Mounts that hang" in life-of-a-file.md. */
   | 'a wait gives a mount one second'
+  | 'a new file whose template fails to load reads no keys'
   /** "Limits" in life-of-a-file.md. */
   | 'a doubt costs one reload'
   | 'a wait first loads an edit of conf.d'
