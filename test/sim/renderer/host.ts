@@ -280,7 +280,11 @@ export class Host {
     return this.operate(`pause ${dest ?? 'all'} for ${forMs} ms`, ({ renderer }) => {
       checks.reloads.onPause(dest);
       if (forMs > 0) clock.schedule(forMs, () => checks.reloads.onResuming());
-      return renderer.controls.pause(dest, forMs);
+      const { process } = this;
+      return renderer.controls.pause(dest, forMs).catch((error: unknown) => {
+        if (process !== undefined && codeOf(error) === 'data_dir') process.hasRejectedPause = true;
+        throw error;
+      });
     });
   }
 

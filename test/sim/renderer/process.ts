@@ -20,6 +20,8 @@ export class Process {
   readonly unreadable = new Set<string>();
   /** Those files. */
   readonly unreadableFiles = new Set<string>();
+  /** It has rejected a pause, because it couldn't write the state directory. */
+  hasRejectedPause = false;
   readonly #world: World;
   #requests: Promise<unknown> = Promise.resolve();
 

@@ -94,6 +94,12 @@ export class LivenessCheck {
     if (process.unreadable.has(STATE_DIRECTORY)) await host.restart(10_000);
     await this.#daemon();
     await host.resume(undefined);
+    if (process.hasRejectedPause && this.#world.disk.read(`${STATE_DIRECTORY}/pauses`) !== undefined) {
+      this.#world.countLimit('a rejected pause can return at a restart');
+      await host.restart(10_000);
+      await this.#daemon();
+      await host.resume(undefined);
+    }
     for (const service of services)
       if (service.state === 'stopped' && !checks.services.isRestarting(service)) service.start();
     const needsOperator = (file: ResourceStatus, all: readonly ResourceStatus[]): boolean =>
