@@ -1,4 +1,5 @@
 import { sleep, type Timer } from '../../../src/lib/io/clock.js';
+import type { RendererSession } from '../../../src/render/index.js';
 import { randomEdit, TEMPLATES } from './confd.js';
 import { DEFECTS, keyOf, SHARED_KEY } from './content.js';
 import type { Dice } from './dice.js';
@@ -335,8 +336,12 @@ export class Nemesis {
   #retryOrAccept(): void {
     const dest = this.#dice.chance(0.5) ? undefined : this.#anyFile().dest;
     const verb = this.#dice.pick(['retry', 'accept'] as const);
-    const { host, onError } = this.#world;
+    const { host, hooks, onError } = this.#world;
+    const accept = (session: RendererSession) => {
+      if (dest === undefined) hooks?.onAcceptAll(session);
+      return session.accept(dest);
+    };
     if (verb === 'retry') host.retry(dest).catch(onError);
-    else host.operate(`accept ${dest ?? 'all'}`, (session) => session.accept(dest)).catch(onError);
+    else host.operate(`accept ${dest ?? 'all'}`, accept).catch(onError);
   }
 }

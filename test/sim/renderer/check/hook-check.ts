@@ -170,9 +170,13 @@ export class HookCheck {
     this.#settle(input);
   }
 
+  onBlockAccepted(): void {
+    this.#doubted.clear();
+  }
+
   /** An operator accepts the hook, which skips its first failed run, and nothing that it hasn't tried. */
   onAccept({ is }: HookState, isBlocked: boolean): void {
-    if (isBlocked) this.#doubted.clear();
+    if (isBlocked) this.onBlockAccepted();
     const isPausedAfterFailure = is === 'Paused' && this.#failed === this.#attempted;
     if (is !== 'Failed' && is !== 'Refused' && !isPausedAfterFailure) return;
     const { events = [], gapRevision } = this.#attempted ?? {};

@@ -77,6 +77,12 @@ export class Hooks {
     }
   }
 
+  /** `accept` without a name ends the blocks of all hooks, but skips no failed run. */
+  onAcceptAll(session: RendererSession): void {
+    for (const { hook, block } of session.hooks.reports())
+      if (block !== undefined) this.checkOf(hook.subtrees).onBlockAccepted();
+  }
+
   /** The check of the hook that reads these subtrees. */
   checkOf(subtrees: readonly string[]): HookCheck {
     const { command, webhook } = this.#checks;
