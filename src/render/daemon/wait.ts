@@ -1,4 +1,4 @@
-import { withTimeout } from '../../lib/io/index.js';
+import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../proto/generated/render.js';
 import { type ManagedFile, scan } from '../desired/index.js';
 import { awaitServers, type WaitOptions, type WaitRequest } from '../status/index.js';
@@ -78,7 +78,9 @@ async function awaitFiles(
     serviceChecks.refreshInclusion(),
     controller.recheckFailures(failed, { from: request.revision, to: mirror.revision }),
   ];
-  await withTimeout(clock, Math.min(remainingMs(), RECHECK_TIMEOUT_MS), Promise.all(rechecks));
+  await withDeadline(clock, Math.min(remainingMs(), RECHECK_TIMEOUT_MS), stopping, (signal) =>
+    unlessAborted(Promise.all(rechecks), signal),
+  );
   const mayDiffer = failed.length > 0 || files.some((file) => file.isUnused !== unused.has(file));
   return mayDiffer && !stopping.aborted
     ? await progress.wait({ ...request, timeoutMs: remainingMs() })

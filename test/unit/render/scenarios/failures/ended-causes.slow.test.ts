@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ServiceChecks } from '../../../../../src/render/daemon/service-checks.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { WEB } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -184,4 +185,15 @@ test('a wait brings forward the retry of a main file that has failed its check b
   rig.onRun = () => 0;
   expect(await failuresOfWait(rig)).toBe(0);
   expect(rig.service.running?.a).toBe('2');
+});
+
+test('a shutdown ends a wait that is still looking for ended causes', async () => {
+  const rig = await sites();
+  const look = vi.spyOn(ServiceChecks.prototype, 'refreshInclusion').mockReturnValue(new Promise(() => {}));
+  onTestFinished(() => look.mockRestore());
+  const ended = vi.fn();
+  void rig.renderer.wait(rig.source.revision, 60_000, { includesEarlier: true }).then(ended);
+  await expect.poll(() => look).toHaveBeenCalled();
+  await rig.renderer.shutdown();
+  await expect.poll(() => ended).toHaveBeenCalled();
 });
