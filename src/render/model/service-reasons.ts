@@ -45,6 +45,7 @@ export function serviceWarning(
     case 'running':
       return atChange?.code === 'Unverified' ? atChange : undefined;
     case 'stopped':
+      if (atChange?.code === 'NotRunning') return atChange;
       return { code: 'NotRunning', service, detail: `it isn't running: ${health.reason}` };
     case 'unknown':
       return atChange ?? { code: 'Unverified', service, detail: health.reason };

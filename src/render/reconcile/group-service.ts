@@ -38,7 +38,7 @@ export class GroupService {
     return this.#deps.activator.reloaderOf(this.#managedFiles.resources);
   }
 
-  /** Undefined if the service hasn't been asked since its last reload. */
+  /** Undefined if the service hasn't been asked since its last reload, unless that has found it stopped. */
   get health(): Health | undefined {
     return this.#health;
   }
@@ -137,12 +137,15 @@ export class GroupService {
   async whileLoading<T>(reload: () => Promise<T>): Promise<T> {
     this.#isLoading = true;
     this.#loads++;
+    const wasChecked = this.#health !== undefined;
     this.#health = undefined;
     this.#processes = { status: 'unknown', reason: '', generation: this.#processes?.generation };
     try {
       return await reload();
     } finally {
       this.#isLoading = false;
+      // Only the changed files record that the service is stopped. The others would lose their warning until the next check.
+      if (wasChecked && this.#processes.status === 'stopped') this.#health = this.#processes;
     }
   }
 

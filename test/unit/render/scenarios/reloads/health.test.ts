@@ -51,6 +51,15 @@ test.each([true, false])(
   },
 );
 
+test('a file keeps the warning that its service is stopped when another file of that service changes', async () => {
+  const rig = await started();
+  rig.service.status = 'is stopped';
+  await rig.renderer.checkHealth();
+  await rig.put({ '/b': '2' });
+  expect(rig.out('y')).toBe('2');
+  expect(rig.status('x').status?.warnings).toMatchObject([{ code: 'NotRunning' }]);
+});
+
 test('a wait fails if the service was stopped at the change, and has crashed since', async () => {
   const rig = await started();
   rig.service.status = 'is stopped';

@@ -51,7 +51,7 @@ describe('a service', () => {
     rig.service.status = 'is stopped';
     expect(await rig.wait(await rig.put({ '/a': '2' }), 1)).toMatchObject({
       errors: [],
-      warnings: ["/out/x: web: it isn't running: it was stopped. It reads the file when it starts"],
+      warnings: ['/out/x: web: it was stopped. It reads the file when it starts'],
     });
     expect((await rig.wait(await rig.put({ '/other': '2' }), 1)).warnings).toEqual([]);
   });
