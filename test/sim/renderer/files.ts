@@ -212,10 +212,7 @@ export class SimulatedFiles implements RenderFiles {
     this.#world.checks.rejections.onInput();
     diskFaults.count++;
     diskFaults.lastAtMs = clock.monotonicMs();
-    if (name === 'read' || name === 'stat') {
-      this.#process.unreadable.add(dirname(path));
-      this.#process.unreadableFiles.add(path);
-    }
+    if (name === 'read' || name === 'stat') this.#process.unreadable.add(dirname(path));
     const file = this.#world.destinations.find(({ dest }) => dest === path);
     const isLook = file !== undefined && ['read', 'stat', 'resolve'].includes(name);
     if (isLook) this.#world.checks.reloads.onUnreadable(file);

@@ -18,8 +18,6 @@ export class Process {
   readonly created = new Set<string>();
   /** The directories in which it couldn't examine or read a file. */
   readonly unreadable = new Set<string>();
-  /** Those files. */
-  readonly unreadableFiles = new Set<string>();
   /** It has rejected a pause, because it couldn't write the state directory. */
   hasRejectedPause = false;
   readonly #world: World;

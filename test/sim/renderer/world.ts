@@ -67,8 +67,6 @@ export class World {
   };
   /** The version of each template; undefined while it is broken. */
   readonly templates = new Map<string, number | undefined>();
-  /** The templates that are broken, or have been. */
-  readonly everBroken = new Set<string>();
   areRolloutsPaused = false;
   /** The probability that a system call of the service layer fails with EMFILE. */
   shortageRate = 0;
@@ -172,7 +170,6 @@ export class World {
   writeTemplate(name: string, isValid: boolean, list?: string): void {
     const version = isValid ? ++this.#templateVersions : undefined;
     this.templates.set(name, version);
-    if (!isValid) this.everBroken.add(name);
     this.trace.add('edit', `template ${name}: ${version ?? 'broken'}`);
     this.disk.edit(
       templateOf(name),

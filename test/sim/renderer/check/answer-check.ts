@@ -9,7 +9,6 @@ import { stateName } from '../../../../src/proto/render-status.js';
 import type { OnceResult, RenderEvent } from '../../../../src/render/index.js';
 import { HOOK_GRACE_MS } from '../../../../src/render/session.js';
 import { isFailure, verdictOf } from '../../../../src/success/index.js';
-import { templateOf } from '../confd.js';
 import { SHARED_KEY } from '../content.js';
 import { HANG_TIMEOUT_MS } from '../files.js';
 import type { Daemon } from '../host.js';
@@ -161,11 +160,9 @@ export class AnswerCheck {
     const hadSettled = session.renderer
       .status()
       .resources.filter(({ status }) => (status?.appliedRevision ?? 0) > 0);
-    const failsToLoad = (name: string): boolean =>
-      world.templates.get(name) === undefined || process.unreadableFiles.has(templateOf(name));
-    const unloaded = destinations.filter(
+    const unparsed = destinations.filter(
       ({ name, text, lastRender }) =>
-        text === undefined && lastRender?.process !== process && failsToLoad(name),
+        text === undefined && lastRender?.process !== process && world.templates.get(name) === undefined,
     );
     const isChanged = (key: string) => keys.value(key, revision) !== keys.value(key, revision - 1);
     const isStable = (file: ManagedFile) => !file.isMoving && file.movedAtMs < askedAtMs;
@@ -233,10 +230,7 @@ export class AnswerCheck {
       if (!isChanged(key) && !(isChanged(SHARED_KEY) && keys.value(key, revision) !== undefined)) continue;
       if (file.isForeign && keys.value(key, revision) === undefined) continue;
       // See exit-codes.md: a render reads only the keys up to its error. An item still depends on its own key.
-      if (unloaded.includes(file) && !(file.isItem && isChanged(key))) {
-        world.countLimit('a new file whose template fails to load reads no keys');
-        continue;
-      }
+      if (unparsed.includes(file) && !(file.isItem && isChanged(key))) continue;
       const stopsAtOwnKey = text === undefined && !file.isItem && keys.value(key) === undefined;
       if (stopsAtOwnKey && !isChanged(key)) continue;
       // See docs/known-limits.md: the wait doesn't cover a later removal, which a stopped service can't load.

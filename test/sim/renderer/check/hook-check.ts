@@ -330,10 +330,6 @@ export class HookCheck {
       const reads = key === SHARED_KEY ? readsShared : key === file.key;
       // The file of a deleted item may stay.
       if (!reads || file.movedAtMs >= 0 || (file.isItem && value === undefined)) continue;
-      if (file.lastRender === undefined && file.text === undefined && this.#world.everBroken.has(file.name)) {
-        this.#world.countLimit('a new file whose template fails to load reads no keys');
-        continue;
-      }
       this.observe(file);
       // See docs/known-limits.md: a `reload_cmd` that exits with 0 is a success, as for a wait.
       const texts = [...file.everLoaded, ...file.editedAway, ...(this.#applied.get(file) ?? [])];

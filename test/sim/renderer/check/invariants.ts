@@ -78,8 +78,6 @@ export const HOOK_INVARIANTS = [
 export type Limit =
   /** "Mounts that hang" in life-of-a-file.md. */
   | 'a wait gives a mount one second'
-  /** "What a failed file reads" in exit-codes.md. */
-  | 'a new file whose template fails to load reads no keys'
   /** "Files and reloads" in known-limits.md. */
   | 'a rejected pause can return at a restart'
   /** "Limits" in life-of-a-file.md. */
