@@ -38,7 +38,7 @@ export class GroupService {
     return this.#deps.activator.reloaderOf(this.#managedFiles.resources);
   }
 
-  /** Undefined if the service hasn't been asked since its last reload, unless that has found it stopped. */
+  /** Undefined if the service hasn't been asked since its last reload, unless that has confirmed a problem. */
   get health(): Health | undefined {
     return this.#health;
   }
@@ -137,15 +137,16 @@ export class GroupService {
   async whileLoading<T>(reload: () => Promise<T>): Promise<T> {
     this.#isLoading = true;
     this.#loads++;
-    const wasChecked = this.#health !== undefined;
+    const before = this.#health;
     this.#health = undefined;
     this.#processes = { status: 'unknown', reason: '', generation: this.#processes?.generation };
     try {
       return await reload();
     } finally {
       this.#isLoading = false;
-      // Only the changed files record that the service is stopped. The others would lose their warning until the next check.
-      if (wasChecked && this.#processes.status === 'stopped') this.#health = this.#processes;
+      // A problem that has outlasted the reload still holds. Only the changed files record it, so the others would
+      // otherwise look healthy until the next check.
+      if (before?.status !== 'running' && before?.status === this.#processes.status) this.#health = before;
     }
   }
 

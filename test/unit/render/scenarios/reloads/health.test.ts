@@ -51,14 +51,21 @@ test.each([true, false])(
   },
 );
 
-test('a file keeps the warning that its service is stopped when another file of that service changes', async () => {
-  const rig = await started();
-  rig.service.status = 'is stopped';
-  await rig.renderer.checkHealth();
-  await rig.put({ '/b': '2' });
-  expect(rig.out('y')).toBe('2');
-  expect(rig.status('x').status?.warnings).toMatchObject([{ code: 'NotRunning' }]);
-});
+test.each([
+  ['stopped', 'is stopped', { warnings: [{ code: 'NotRunning' }] }],
+  ['unknown', 'shows nothing', { warnings: [{ code: 'Unverified' }] }],
+  ['crashed', 'shows nothing', { reason: { code: 'ServiceCrashed' } }],
+] as const)(
+  'a file still shows that its service is %s after a change of another file',
+  async (status, atChange, expected) => {
+    const rig = await started();
+    rig.service.status = atChange;
+    await statusWhen(rig, status);
+    await rig.put({ '/b': '2' });
+    expect(rig.out('y')).toBe('2');
+    expect(rig.status('x').status).toMatchObject(expected);
+  },
+);
 
 test('a wait fails if the service was stopped at the change, and has crashed since', async () => {
   const rig = await started();
@@ -99,7 +106,9 @@ test('a crash is reported once within seconds, without anybody asking', async ()
 
 test('a retry starts a service that has crashed', async () => {
   const rig = await started();
-  await statusWhen(rig, 'crashed');
+  rig.service.running = undefined;
+  await rig.renderer.checkHealth();
+  expect(rig.status('x').state).toBe('failed');
   expect(rig.renderer.controls.retry(undefined)).toEqual(['/out/x', '/out/y']);
   await rig.renderer.idle();
   expect([rig.service.reloads, rig.status('x').state]).toEqual([2, 'up_to_date']);
