@@ -23,7 +23,8 @@ export interface ReadingFile {
  * How much is known of the keys that a file reads or contains.
  * - `complete`: they are all in the read sets of the latest render and of the version on disk.
  * - `partial`: the template fails, and the record doesn't say what the file on disk was made from, as when confetd has
- *   just taken it over. The file may contain any of its `keys`.
+ *   just taken it over. The file may contain any of its `keys`. Also for a new file with `keys` whose template can't be
+ *   loaded.
  * - `none`: the template hasn't run and the record can't stand in for it, or the file has missed a change since,
  *   because its group has stalled. Also for a file that is to be removed, since that isn't rendered.
  */

@@ -160,10 +160,6 @@ export class AnswerCheck {
     const hadSettled = session.renderer
       .status()
       .resources.filter(({ status }) => (status?.appliedRevision ?? 0) > 0);
-    const unparsed = destinations.filter(
-      ({ name, text, lastRender }) =>
-        text === undefined && lastRender?.process !== process && world.templates.get(name) === undefined,
-    );
     const isChanged = (key: string) => keys.value(key, revision) !== keys.value(key, revision - 1);
     const isStable = (file: ManagedFile) => !file.isMoving && file.movedAtMs < askedAtMs;
     const isUnrelated = (file: ManagedFile): boolean =>
@@ -229,8 +225,7 @@ export class AnswerCheck {
       if (program === undefined || !isStable(file)) continue;
       if (!isChanged(key) && !(isChanged(SHARED_KEY) && keys.value(key, revision) !== undefined)) continue;
       if (file.isForeign && keys.value(key, revision) === undefined) continue;
-      // See exit-codes.md: a render reads only the keys up to its error. An item still depends on its own key.
-      if (unparsed.includes(file) && !(file.isItem && isChanged(key))) continue;
+      // See exit-codes.md: a render reads only the keys up to its error.
       const stopsAtOwnKey = text === undefined && !file.isItem && keys.value(key) === undefined;
       if (stopsAtOwnKey && !isChanged(key)) continue;
       // See docs/known-limits.md: the wait doesn't cover a later removal, which a stopped service can't load.

@@ -127,10 +127,12 @@ describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (
     },
   );
 
-  test('has read no key if its template has never been valid', async () => {
+  test('fails the waits that no other file answers if its template has never been valid', async () => {
     const rig = await ready(await besideWeb('BROKEN').start(...BESIDE));
-    expect(await failingKeys(rig, '/web', '/other')).toEqual([]);
+    expect(await failingKeys(rig, '/other', '/web')).toEqual(['/other']);
     expect((await rig.wait(rig.source.revision, 1)).warnings).toEqual([]);
+    await rig.template('x', '$/web').configure(...BESIDE);
+    expect(await failingKeys(rig, '/other')).toEqual([]);
   });
 
   test.each(['$/missing', 'BROKEN'])('fails all waits beside an unknown file, with %s', async (template) => {
@@ -148,6 +150,12 @@ describe("a file that couldn't be rendered", () => {
       step === 'read' && path === '/out/x' ? systemError('EIO', path) : undefined;
     await rig.start(resource('x', { subtrees: ['/missing', '/a'] }), resource('web'));
     expect(await failingKeys(rig, '/web', '/a')).toEqual(['/a']);
+  });
+
+  test('is judged by its `keys` if its template has never been valid', async () => {
+    const rig = besideWeb('BROKEN');
+    await rig.start(resource('x', { subtrees: ['/web', '/a'] }), resource('web'));
+    expect(await failingKeys(rig, '/web', '/a', '/other')).toEqual(['/web', '/a']);
   });
 
   test('fails the wait for a key of the file on disk that an edit of `keys` hides', async () => {
