@@ -150,10 +150,10 @@ export class FileWriter {
   }
 
   /** Removes the copy of a previous version when its change has ended. Never fails. */
-  async release(copy: string, isOfRemoval = false): Promise<void> {
+  async release(copy: string): Promise<void> {
     await this.discard({ temporary: copy });
     // Sync the removal if no record says that the change has ended: a copy that survives a power loss would repeat the change.
-    if (this.#deps.stateDirectory === undefined || isOfRemoval) await this.sync(copy).catch(() => undefined);
+    if (this.#deps.stateDirectory === undefined) await this.sync(copy).catch(() => undefined);
   }
 
   /** Removes a temporary file. Never fails: a file that remains is removed at the next start. */
@@ -277,7 +277,9 @@ export class FileWriter {
     const saved = isEncoded(copy, entry) ? { ...found, content: decodeCopy(found.content) } : found;
     // In a directory like /tmp, any account can create a file of that name.
     const isGenuine = saved.uid === 0 || saved.uid === file?.uid;
-    const isUnfinished = isGenuine && applied !== sha256(file?.content);
+    // The record of a deleted item is removed with its file, so having neither also shows that a change has ended.
+    const recorded = stateDirectory === undefined ? applied : (applied ?? sha256(undefined));
+    const isUnfinished = isGenuine && recorded !== sha256(file?.content);
     const hadFile = copy.endsWith(endingOf(saved, file));
     const isSwapped = isUnfinished && (hadFile || copy.endsWith(endingOf(undefined, file)));
     if (isSwapped) {

@@ -153,11 +153,7 @@ export class Journals {
   }
 
   async #releaseCopies({ entries }: Journal): Promise<void> {
-    await Promise.all(
-      entries.flatMap(({ copy, after }) =>
-        copy === undefined ? [] : this.#writer.release(copy, after.sha256 === ''),
-      ),
-    );
+    await Promise.all(entries.flatMap(({ copy }) => copy ?? []).map((copy) => this.#writer.release(copy)));
   }
 }
 

@@ -513,6 +513,22 @@ describe('the file of a deleted item', () => {
     expect(files.paths('/out')).toEqual(['/out/b.conf']);
   });
 
+  test("isn't restored from a copy that couldn't be removed, when the item returns", async () => {
+    const declared = sites({ checkCmd: 'check', verifyCmd: 'verify' });
+    const rig = await withSites(declared);
+    rig.files.fail = (step, path) =>
+      step === 'remove' && path.startsWith('/state/previous/') ? systemError('EIO', path) : undefined;
+    await rig.put({ '/sites/a': null });
+    await rig.renderer.shutdown();
+    rig.files.fail = () => undefined;
+    expect(rig.files.paths('/state/previous')).toHaveLength(1);
+    rig.source.put({ '/sites/a': 'bad' });
+    const next = new Rig({ source: rig.source, files: rig.files });
+    next.onRun = (command) => (command === 'check' ? 1 : 0);
+    await next.start(declared);
+    expect([rig.files.paths('/out'), rig.files.paths('/state/previous')]).toEqual([['/out/b.conf'], []]);
+  });
+
   test('gets no check_cmd if it is retried after its removal', async () => {
     const rig = await withSites(sites({ service: SPEC, reloadCmd: undefined, checkCmd: 'check' }));
     // The file stays managed for as long as the service ignores its removal.
