@@ -148,8 +148,13 @@ export class SimulatedService extends Program {
   /** Whether clients can get an earlier version of a file than the one that confetd has last had the service load. */
   hasStaleInstance(file: ManagedFile): boolean {
     const second = this.#second;
-    const isEarlier = second !== undefined && second.process.startedAtMs < file.activatedAtMs;
-    return isEarlier && second.contents.get(file) !== file.text;
+    if (second === undefined || second.contents.get(file) === file.text) return false;
+    const { startedAtMs } = second.process;
+    if (startedAtMs >= file.activatedAtMs) return false;
+    // See known-limits.md: the second instance has loaded an edit that was made and undone by hand.
+    const hasUndoneEdit = file.writtenAtMs < startedAtMs && startedAtMs < file.editedAtMs;
+    if (hasUndoneEdit) this.world.countLimit("confetd can't see what is loaded");
+    return !hasUndoneEdit;
   }
 
   /** Ends what somebody else has left running. */
@@ -215,7 +220,10 @@ export class SimulatedService extends Program {
 
   #start({ by, named }: Request, contents = this.read(named), process?: SimulatedProcess): void {
     this.#spawn(process);
-    if (this.accepts(contents)) this.#run(contents, by, false);
+    // During a slow start, conf.d may have given a file to another program.
+    const own = this.files(named);
+    const taken = [...contents].filter(([file]) => own.includes(file));
+    if (this.accepts(contents)) this.#run(new Map(taken), by, false);
     else this.#reject(contents, true);
     // The main file never leaves its service, so a start takes its startup setting even while conf.d changes.
     const main = this.world.file(mainFileOf(this.name));

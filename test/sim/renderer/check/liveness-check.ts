@@ -2,7 +2,7 @@ import { basename, dirname, extname } from 'node:path';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import type { ResourceStatus } from '../../../../src/proto/generated/render.js';
 import { stateName } from '../../../../src/proto/render-status.js';
-import { fitTogether, keyOf, parse, startupSettingOf } from '../content.js';
+import { fitTogether, hasDefect, keyOf, parse, startupSettingOf } from '../content.js';
 import type { Dice } from '../dice.js';
 import { type Daemon, STATE_DIRECTORY } from '../host.js';
 import type { ManagedFile } from '../managed-file.js';
@@ -102,6 +102,7 @@ export class LivenessCheck {
     }
     for (const service of services)
       if (service.state === 'stopped' && !checks.services.isRestarting(service)) service.start();
+    this.#removeBrokenOrphans();
     const needsOperator = (file: ResourceStatus, all: readonly ResourceStatus[]): boolean =>
       NEED_OPERATOR.includes(codeOf(file)) ||
       all.some((other) => this.#isBrokenEdit(other, file)) ||
@@ -132,6 +133,17 @@ export class LivenessCheck {
     for (const program of new Set(ignored.map(({ dest }) => this.#world.file(dest).program)))
       program?.restartByHand();
     await this.#converge(invariant, RECOVERY_MS);
+  }
+
+  /** See conf.d.md: an edited file stays when its item is deleted. If no program can load it, its author has to remove it. */
+  #removeBrokenOrphans(): void {
+    const { destinations, keys, otherAdmin } = this.#world;
+    for (const file of destinations) {
+      const isOrphan = file.isItem && file.isForeign && keys.value(file.key) === undefined;
+      if (!isOrphan || !hasDefect(file.text, '!load')) continue;
+      this.#world.countLimit('an edit that stays holds up another file');
+      otherAdmin.write(file, undefined);
+    }
   }
 
   /**
