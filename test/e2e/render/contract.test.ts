@@ -63,9 +63,9 @@ describe('a daemon', () => {
     expect(await run('put --wait --strict /plain/v 1')).toMatchObject({ code: 0 });
     expect(await apply({ plain: { v: 2 } }, '--wait --strict')).toMatchObject({ code: 0 });
     expect(await run('del --wait --strict --prefix /plain/')).toMatchObject({ code: 0 });
-    expect(await run('put --wait --strict /broken/v 1')).toMatchObject({
+    expect(await run('put --wait /broken/v 1')).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/except perhaps \S*broken\.out/),
+      stderr: expect.stringMatching(/broken\.out: .*missing value for if/),
     });
   });
 
