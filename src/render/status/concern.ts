@@ -28,25 +28,16 @@ export class Concern {
     this.#marked = new Set(change.marks.map(({ file }) => file));
   }
 
-  /**
-   * The files that are concerned now, in order. A render may add or drop a file, since it shows what the file reads.
-   *
-   * If no file reads the change, it may be meant for a new file whose template can't be loaded, and so has never shown
-   * what it reads. Such files are concerned then, because the wait would otherwise succeed without any effect.
-   */
+  /** The files that are concerned now, in order. A render may add or drop a file, since it shows what the file reads. */
   find(): readonly ManagedFile[] {
     const { files } = this.#deps;
-    const { names, hasKeyIn } = this.change;
+    const { names } = this.change;
     this.#candidates = new Map(names && files.candidates(names));
     this.#redefined = new Set(names && this.#deps.awaitingRedefinition(names));
     // The index lacks the keys of a file whose reads are unknown, or that is about to be rendered again.
     const others = names === undefined ? files : files.behind;
     const found = new Set([...this.#marked, ...this.#candidates.keys(), ...this.#redefined, ...others]);
-    const readers = [...found].filter((file) => this.includes(file));
-    if (readers.length > 0) return files.inOrder(readers);
-    const mayBeMeant = ({ definition, hasNeverExisted, resource }: ManagedFile): boolean =>
-      definition.template === undefined && hasNeverExisted && resource.subtrees.some(hasKeyIn);
-    return files.inOrder([...files.behind].filter(mayBeMeant));
+    return files.inOrder([...found].filter((file) => this.includes(file)));
   }
 
   /** Whether a file from the last {@link find} is still concerned. */

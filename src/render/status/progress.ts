@@ -389,7 +389,7 @@ export class RenderProgress {
     const skipped = isForAllFiles ? [] : this.#skippedOf(report, request.revision);
     const skipping = new Set(skipped.map(({ dest }) => dest));
     const held = this.#heldBack(
-      affected,
+      report.unread ? this.#likelyReaders(change) : affected,
       loader.errors.filter((error) => error.templates !== undefined || mayRead(error)),
     );
     const told = toldBy([...held.values()]);
@@ -443,6 +443,21 @@ export class RenderProgress {
         (notice) => this.#encode(notice, mayHideReader(notice)),
       ),
     };
+  }
+
+  /**
+   * For a change that no file reads: the new files that it may be meant for, because their templates can't be loaded, and
+   * so have never shown what they read. They fail the wait, which would otherwise succeed without any effect. There are
+   * none if the change is for a hook, unless that hook expects a file (`after_files`).
+   */
+  #likelyReaders({ hasKeyIn }: RevisionReport['change']): readonly ManagedFile[] {
+    const { controller, loader } = this.#deps;
+    const hooks = (loader.configuration?.hooks ?? []).filter(({ subtrees }) => subtrees.some(hasKeyIn));
+    if (hooks.length > 0 && !hooks.some(({ afterFiles }) => afterFiles)) return [];
+    return [...controller.files.behind].filter(
+      ({ definition, hasNeverExisted, resource }) =>
+        definition.template === undefined && hasNeverExisted && resource.subtrees.some(hasKeyIn),
+    );
   }
 
   /** Where the files look for keys. One file stands for all items of a `for_each`. */

@@ -208,8 +208,9 @@ export class AnswerCheck {
           (world.templates.get(file.name) ?? 0) > (file.lastRender?.version ?? Number.POSITIVE_INFINITY);
         // An item that is deleted and put again counts as redefined until its reload group is idle.
         const isDeletedLater = timedOut && file.revisionsOf(undefined, revision).length > 0;
-        // A wait that has timed out also names a failed file that this process has yet to render.
-        const isUnrendered = timedOut && file.lastRender?.process !== process;
+        // A wait that has timed out also names an item with a broken template that this process has yet to render.
+        const isBroken = world.templates.get(file.name) === undefined;
+        const isUnrendered = timedOut && isBroken && file.lastRender?.process !== process;
         if (hasNewTemplate || isUnrendered || world.diskFaults.mayStall(askedAtMs))
           world.countLimit('an item that awaits its render may read any key');
         else if (isDeletedLater || (failsForOwnItem && keys.value(file.key, revision) === undefined))

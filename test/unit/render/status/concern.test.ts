@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Template } from '../../../../src/render/template/types.js';
+import { hook } from '../hooks/rig.js';
 import { systemError } from '../scenarios/support/memory-files.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 import { started } from '../scenarios/support/service-pair.js';
@@ -156,6 +157,16 @@ describe("a file that couldn't be rendered", () => {
     const rig = besideWeb('BROKEN');
     await rig.start(resource('x', { subtrees: ['/web', '/a'] }), resource('web'));
     expect(await failingKeys(rig, '/web', '/a', '/other')).toEqual(['/web', '/a']);
+  });
+
+  test("fails no wait for a hook's key if its template has never been valid, unless the hook awaits files", async () => {
+    const rig = await besideWeb('BROKEN').start(...BESIDE);
+    const hooks = [
+      hook('plain', ['/jobs', '/both']),
+      hook('after', ['/later', '/both'], { afterFiles: true }),
+    ];
+    await rig.renderer.setConfiguration({ resources: BESIDE, hooks, problems: [] });
+    expect(await failingKeys(rig, '/jobs/a', '/later/a', '/both/a')).toEqual(['/later/a', '/both/a']);
   });
 
   test('fails the wait for a key of the file on disk that an edit of `keys` hides', async () => {
