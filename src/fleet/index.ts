@@ -118,6 +118,7 @@ export {
   type FleetRequest,
   MAX_DRAIN_ADDRESSES,
   nearlyReadByAny,
+  possibleReadsOf,
   type RequestKind,
   unreadByAll,
 } from './requests/records.js';

@@ -172,7 +172,7 @@ export class RendererSession {
     ]);
     const timedOut = files.timedOut || loadedAt === undefined;
     if (outcomes !== undefined) {
-      const waited = withHookOutcomes({ ...files, timedOut }, outcomes, options);
+      const waited = withHookOutcomes({ ...files, timedOut }, outcomes, options, this.renderer.configErrors);
       if (waited.unreadKeys.length === 0) return waited;
       const paths = this.hooks.reports().flatMap(({ hook }) => hook.subtrees);
       return {

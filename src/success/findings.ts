@@ -6,6 +6,8 @@ export const FINDINGS = [
   'failed',
   // A template or a `for_each` leaves out a value of the change.
   'skipped',
+  // Nothing reads a key of the change, but a template or resource that can't be loaded may be meant to.
+  'unloadable',
   // No list sync keeps a followed prefix current. Only a command that concerns all files counts this.
   'stale',
   // A list sync would undo the change.
@@ -41,6 +43,7 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
   switch (finding) {
     case 'failed':
     case 'skipped':
+    case 'unloadable':
       return true;
     case 'unchecked':
       return check || strict;

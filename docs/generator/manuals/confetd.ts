@@ -40,7 +40,7 @@ const SUPERVISED_COMMAND = section(
     'confetd can start a service as its child process. Put the command after `--`, as in `confetd -- ./server`, or into the table `[exec]` of confd.toml.',
   ),
   paragraph(
-    'confetd starts the command once every file is up to date. A blocked file doesn’t delay the start if confetd has rendered it earlier, and neither does a paused file that exists. If the backend delivers no keys within `--timeout`, the command starts with the files that are on the disk, provided that confetd has rendered all of them and they pass their checks.',
+    'confetd starts the command once every file is up to date. A blocked file doesn’t delay the start if confetd has rendered it earlier, and neither does a paused file that exists. An error in conf.d delays it, unless that file has a last valid version, or declares only hooks. If the backend delivers no keys within `--timeout`, the command starts with the files that are on the disk, provided that confetd has rendered all of them and they pass their checks.',
   ),
   paragraph(
     'The command counts as the service of every file whose resource has neither `service` nor `reload_cmd`. When such a file changes, confetd restarts the command, or sends it the `reload_signal`. That happens at most once a second, and never with `--sync-only`. If the command then exits within `healthy_for`, or fails its `probe`, confetd restores the previous files and starts the command again. A signal proves nothing, so after a signal the files are up to date with a warning.',

@@ -5,7 +5,9 @@ import { type Log, logUnexpected, sleep, type Timer } from '../../lib/io/index.j
 import { bytesOf, printableLine, truncated } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
 import { MAX_WAIT_KEYS, putOp } from '../../proto/index.js';
+import { cleanKey } from '../../render/backends/index.js';
 import type { AwaitedHosts, HookCoordinator, HostsQuestion, HostsVerdict } from '../../render/hooks/index.js';
+import { keysMeantForUnloadable } from '../../success/index.js';
 import { type Entry, isUnreachable, singleKey } from '../api.js';
 import type { Host } from '../hosts/list.js';
 import { isHostOf, removedMembers } from '../hosts/members.js';
@@ -14,6 +16,7 @@ import { HOOK_AWAITED_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import { type AskDeps, askHosts, type Replies } from '../requests/ask.js';
+import { type FleetAnswer, type FleetRequest, possibleReadsOf, unreadByAll } from '../requests/records.js';
 import { type PositionRecord, parsePosition } from './position.js';
 
 /** How long one request stays open. A longer wait repeats it. */
@@ -182,14 +185,17 @@ export class HostsWait {
     void this.#publish(() => latest, lock.lease, signal).then(() => ended.abort());
     const change = keys && { keys: fitsInRequest(keys) ? [...keys] : [], since: from };
     const options = { timeoutMs: ROUND_MS, signal, members, removed, onProgress };
+    const ask = async (request: Pick<FleetRequest<'files'>, 'change' | 'isUnread'>) => {
+      const replies = await askHosts('files', { hosts: '', revision: to, ...request }, options, this.#deps);
+      const isComplete = replies.silent.length === 0 && replies.outage === undefined && !signal.aborted;
+      return isComplete ? replies.answered.map(({ answer }) => answer) : undefined;
+    };
     try {
-      const { silent, outage } = await askHosts(
-        'files',
-        { hosts: '', revision: to, change },
-        options,
-        this.#deps,
-      );
-      return silent.length === 0 && outage === undefined && !signal.aborted;
+      const answers = await ask({ change });
+      if (answers === undefined) return false;
+      const awaited = change && keysAwaitingRepair(change.keys, answers);
+      if (awaited === undefined) return true;
+      return (await ask({ change: { keys: awaited, since: from }, isUnread: true })) !== undefined;
     } finally {
       ended.abort();
     }
@@ -234,6 +240,19 @@ export class HostsWait {
       ? removedMembers(hosts, await this.#deps.members())
       : [];
   }
+}
+
+/** The keys that no host's files read, but that may be meant for one that can't be loaded. See `keysMeantForUnloadable`. */
+function keysAwaitingRepair(
+  keys: readonly string[],
+  answers: readonly FleetAnswer<'files'>[],
+): string[] | undefined {
+  const reads = {
+    unread: answers.every(({ unread }) => unread === true),
+    unreadKeys: unreadByAll(keys, answers).map(cleanKey),
+  };
+  const found = answers.map((answer) => keysMeantForUnloadable(possibleReadsOf(keys, answer), reads));
+  return found.some(Boolean) ? [...new Set(found.flatMap((names) => names ?? []))] : undefined;
 }
 
 /** A request without keys stands for all keys that its revisions have changed. */

@@ -1,5 +1,6 @@
 import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
 import type { HookFiles } from '../../render/hooks/index.js';
+import { encodeReads } from './records.js';
 import type { ProgressHandler } from './responder.js';
 
 /** How often a host asks its files again. A verdict that takes longer means that they are being applied. */
@@ -10,15 +11,18 @@ const POLL_MS = 500;
  * which would wait for each other, and it goes on after a failure or a pause, so that nobody has to ask again.
  */
 export function filesHandler(files: Pick<HookFiles, 'verdict'>, clock: Clock): ProgressHandler<'files'> {
-  return async ({ revision, change }, _revision, signal, progress) => {
+  return async ({ revision, change, isUnread }, _revision, signal, progress) => {
     let wasStuck = false;
     while (!signal.aborted) {
-      const verdict = files.verdict(change?.keys, { from: change?.since ?? revision, to: revision });
+      const revisions = { from: change?.since ?? revision, to: revision };
+      const verdict = files.verdict(change?.keys, revisions, { leavesUnread: !isUnread });
       const early = await withTimeout(clock, POLL_MS, verdict);
       const isStuck = early?.is === 'rejected';
       if (isStuck !== wasStuck && early?.is !== 'applied') await progress({ state: 'pending', isStuck });
       wasStuck = isStuck;
-      if ((await verdict).is === 'applied') return { state: 'applied' };
+      const result = await verdict;
+      if (result.is === 'applied')
+        return { state: 'applied', ...(change && result.reads && encodeReads(change.keys, result.reads)) };
       await sleep(clock, POLL_MS, signal);
     }
     return undefined;

@@ -1,6 +1,9 @@
 import * as v from 'valibot';
 import { parseServerAddress } from '../../lib/index.js';
+import type { PossibleReads } from '../../proto/generated/render.js';
 import { MAX_WAIT_KEYS } from '../../proto/index.js';
+import { cleanKey } from '../../render/backends/index.js';
+import type { KeyReads } from '../../render/hooks/index.js';
 import { FINDINGS } from '../../success/index.js';
 import type { Entry } from '../api.js';
 import { isHostPattern } from '../hosts/host-pattern.js';
@@ -77,6 +80,8 @@ const WaitAnswerSchema = v.object({
   activation: v.optional(v.picklist(['updated', 'reloaded'])),
   /** `true` if nothing on the host reads any key of the change. Otherwise, the keys that are unread as a `KeyBitmap`. */
   unread: v.optional(v.union([v.literal(true), v.string()])),
+  /** `RenderWaitResponse.possible_reads` as a `KeyBitmap`. */
+  possiblyRead: v.optional(v.string()),
   /** `RenderWaitResponse.near_misses` as a `KeyBitmap`. */
   nearlyRead: v.optional(v.string()),
 });
@@ -86,12 +91,16 @@ const FilesRequestSchema = v.object({
   hosts: HostsSchema,
   revision: RevisionSchema,
   change: WaitRequestSchema.entries.change,
+  /** No host's files read the keys, so a host whose broken template or resource may be meant to is stuck. */
+  isUnread: v.optional(v.boolean()),
 });
 
 const FilesAnswerSchema = v.object({
   state: v.picklist(['pending', 'applied']),
   /** A file has failed, or is blocked or paused. */
   isStuck: v.optional(v.boolean()),
+  unread: WaitAnswerSchema.entries.unread,
+  possiblyRead: WaitAnswerSchema.entries.possiblyRead,
 });
 
 const ControlRequestSchema = v.object({
@@ -165,6 +174,32 @@ export function toKeyBitmap(keys: readonly string[], isSet: (key: string) => boo
   for (const [index, key] of keys.entries())
     if (isSet(key)) bytes[index >> 3] = (bytes[index >> 3] ?? 0) | (1 << (index % 8));
   return bytes.toString('base64');
+}
+
+/** Sets the bits of the keys that have one of these names. */
+export function bitmapOfNames(keys: readonly string[], names: readonly string[]): KeyBitmap {
+  const set = new Set(names);
+  return toKeyBitmap(keys, (key) => set.has(cleanKey(key)));
+}
+
+/** The fields of an answer that say which of a request's keys a host doesn't read. */
+export function encodeReads(
+  keys: readonly string[],
+  { unread, unreadKeys, possibleReads }: KeyReads,
+): Pick<FleetAnswer<'wait'>, 'unread' | 'possiblyRead'> {
+  return {
+    ...((unread || unreadKeys.length > 0) && { unread: unread || bitmapOfNames(keys, unreadKeys) }),
+    ...(possibleReads && { possiblyRead: bitmapOfNames(keys, possibleReads.keys) }),
+  };
+}
+
+export function possibleReadsOf(
+  keys: readonly string[],
+  { possiblyRead }: Pick<FleetAnswer<'wait'>, 'possiblyRead'>,
+): PossibleReads | undefined {
+  if (possiblyRead === undefined) return undefined;
+  const bytes = Buffer.from(possiblyRead, 'base64');
+  return { keys: keys.filter((_key, index) => hasBit(bytes, index)).map(cleanKey) };
 }
 
 /** Those of a request's keys that no host reads, by these answers. */

@@ -2,11 +2,16 @@ import { isAbsolute } from 'node:path';
 import { truncated } from '../../lib/text/index.js';
 import type { RenderProblem, RenderWaitResponse } from '../../proto/generated/render.js';
 import { stateName } from '../../proto/index.js';
-import { cleanKey } from '../../render/backends/index.js';
 import type { SessionWaitOptions } from '../../render/index.js';
 import { isWarning, verdictOf } from '../../success/index.js';
 import { reportedReason } from '../hosts/reason.js';
-import { type AnswerMessage, type FleetAnswer, type FleetRequest, toKeyBitmap } from './records.js';
+import {
+  type AnswerMessage,
+  bitmapOfNames,
+  encodeReads,
+  type FleetAnswer,
+  type FleetRequest,
+} from './records.js';
 
 /** The call of a host's own API that a request stands for. */
 export interface RequestedRenderer {
@@ -71,11 +76,11 @@ export async function awaitRequest(
   return { ...toAnswer(response), ...(change && unreadOf(response, change.keys)) };
 }
 
-function unreadOf({ unread, unreadKeys, nearMisses }: RenderWaitResponse, keys: readonly string[]) {
-  const bitmapOf = (names: ReadonlySet<string>) => toKeyBitmap(keys, (key) => names.has(cleanKey(key)));
+function unreadOf(response: RenderWaitResponse, keys: readonly string[]) {
+  const { nearMisses } = response;
   return {
-    ...((unread || unreadKeys.length > 0) && { unread: unread || bitmapOf(new Set(unreadKeys)) }),
-    ...(nearMisses.length > 0 && { nearlyRead: bitmapOf(new Set(nearMisses)) }),
+    ...encodeReads(keys, response),
+    ...(nearMisses.length > 0 && { nearlyRead: bitmapOfNames(keys, nearMisses) }),
   };
 }
 

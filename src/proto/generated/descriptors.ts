@@ -965,8 +965,12 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"unread","number":11,"type":"bool"},
     {"name":"unread_keys","jsonName":"unreadKeys","number":12,"type":"string","repeated":true},
     {"name":"near_misses","jsonName":"nearMisses","number":15,"type":"string","repeated":true},
+    {"name":"possible_reads","jsonName":"possibleReads","number":16,"type":"message","typeName":"confetdpb.PossibleReads","oneof":"_possible_reads"},
     {"name":"verdict","number":13,"type":"message","typeName":"confetdpb.WaitVerdict","oneof":"_verdict"},
     {"name":"other_digest","jsonName":"otherDigest","number":14,"type":"string","oneof":"_other_digest"},
+  ],
+  "confetdpb.PossibleReads": [
+    {"name":"keys","number":1,"type":"string","repeated":true},
   ],
   "confetdpb.WaitVerdict": [
     {"name":"state","number":1,"type":"enum","typeName":"confetdpb.Status.State"},

@@ -874,12 +874,24 @@ export interface RenderWaitResponse {
   unreadKeys: string[];
   /** An unread key is a warning only if it is among these: a file or hook reads a similar name, or lists a directory above it. */
   nearMisses: string[];
+  /**
+   * Set if unread keys may be meant for a template or resource that can't be loaded. The caller must fail if no other
+   * host reads one of them, whatever the `verdict` is.
+   */
+  possibleReads?:
+    | PossibleReads
+    | undefined;
   /** Decides whether the wait has succeeded on this host. A response without it is a failure. */
   verdict?:
     | WaitVerdict
     | undefined;
   /** The daemon's `config_digest`, if that wasn't the request's `digest`. */
   otherDigest?: string | undefined;
+}
+
+export interface PossibleReads {
+  /** Empty if the request has no `keys`: the change is then judged as a whole. */
+  keys: string[];
 }
 
 /** The same for every caller, whichever problems and notices are hidden or left out. */
@@ -6210,6 +6222,7 @@ function createBaseRenderWaitResponse(): RenderWaitResponse {
     unread: false,
     unreadKeys: [],
     nearMisses: [],
+    possibleReads: undefined,
     verdict: undefined,
     otherDigest: undefined,
   };
@@ -6246,6 +6259,9 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     }
     for (const v of message.nearMisses) {
       writer.uint32(122).string(v!);
+    }
+    if (message.possibleReads !== undefined) {
+      PossibleReads.encode(message.possibleReads, writer.uint32(130).fork()).join();
     }
     if (message.verdict !== undefined) {
       WaitVerdict.encode(message.verdict, writer.uint32(106).fork()).join();
@@ -6329,6 +6345,12 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
             message.nearMisses.push(reader.string());
             continue;
           }
+          case 16: {
+            if (tag !== 130) throw wrongWireType(tag);
+
+            message.possibleReads = PossibleReads.decode(reader, reader.uint32());
+            continue;
+          }
           case 13: {
             if (tag !== 106) throw wrongWireType(tag);
 
@@ -6366,10 +6388,64 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     message.unread = object.unread ?? false;
     message.unreadKeys = object.unreadKeys?.map((e) => e) || [];
     message.nearMisses = object.nearMisses?.map((e) => e) || [];
+    message.possibleReads = (object.possibleReads !== undefined && object.possibleReads !== null)
+      ? PossibleReads.fromPartial(object.possibleReads)
+      : undefined;
     message.verdict = (object.verdict !== undefined && object.verdict !== null)
       ? WaitVerdict.fromPartial(object.verdict)
       : undefined;
     message.otherDigest = object.otherDigest ?? undefined;
+    return message;
+  },
+};
+
+function createBasePossibleReads(): PossibleReads {
+  return { keys: [] };
+}
+
+export const PossibleReads: MessageFns<PossibleReads> = {
+  encode(message: PossibleReads, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    for (const v of message.keys) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PossibleReads {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePossibleReads();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.keys.push(reader.string());
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PossibleReads>, I>>(base?: I): PossibleReads {
+    return PossibleReads.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PossibleReads>, I>>(object: I): PossibleReads {
+    const message = createBasePossibleReads();
+    message.keys = object.keys?.map((e) => e) || [];
     return message;
   },
 };

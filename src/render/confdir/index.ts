@@ -16,6 +16,7 @@ export { QUIET_PERIOD_MS } from '../../lib/fs/index.js';
 export { type ConfigDirectory, configDirectory } from './config-directory.js';
 export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.js';
 export { requireConfigDigest } from './digest.js';
+export { draftOfResource, unknownDraft } from './draft.js';
 export { readExec } from './exec.js';
 export { instantiate, itemNameError, watchedSubtrees } from './for-each.js';
 export { isHelperFile } from './helper-files.js';
@@ -53,6 +54,7 @@ export { Positions } from './toml/positions.js';
 export {
   type ConfdFile,
   type Configuration,
+  type Draft,
   fileProblem,
   type Header,
   type Hook,

@@ -4,6 +4,7 @@ import { givenEnvironment, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type { ExecSettings } from '../service/index.js';
 import { findTomlFiles, readConfigFile } from './directory.js';
+import { readDrafts } from './draft.js';
 import { type Environment, recordingEnvironment } from './environment.js';
 import { withSupervisedCommand } from './exec.js';
 import { parseFile } from './file.js';
@@ -18,6 +19,7 @@ import {
   type ConfdFile,
   type ConfdFiles,
   type Configuration,
+  type Draft,
   fileProblem,
   NO_DEFINITIONS,
   type PreviousConfiguration,
@@ -84,6 +86,7 @@ export async function readFiles(
   }
   const files: ConfdFile[] = [...custom.files];
   const problems: Problem[] = [...custom.problems, ...listing.problems];
+  const drafts: Draft[] = [];
   const env = options.env ?? givenEnvironment();
   for (const [index, name] of listing.files.entries()) {
     if (index % SLICE === SLICE - 1) await setImmediate();
@@ -95,11 +98,12 @@ export async function readFiles(
     const result = parse(name, bytes, recipes, confdir, { ...options, env });
     if (result.file !== undefined) files.push(result.file);
     problems.push(...result.problems);
+    drafts.push(...(result.drafts ?? []));
   }
   if (listing.files.length === 0)
     problems.push(fileProblem(directory, 'Found no templates: put NAME.toml files into it', 'warning'));
   // The files may be in a subdirectory that can't be read.
-  return { files, problems, isEmpty: listing.files.length + listing.problems.length === 0 };
+  return { files, problems, drafts, isEmpty: listing.files.length + listing.problems.length === 0 };
 }
 
 /**
@@ -125,18 +129,20 @@ function parse(
   recipes: Recipes,
   confdir: string,
   options: LoadOptions & { readonly env: Environment },
-): { readonly problems: readonly Problem[]; readonly file?: ConfdFile } {
+): { readonly problems: readonly Problem[]; readonly file?: ConfdFile; readonly drafts?: readonly Draft[] } {
   const file = resolve(confdir, 'conf.d', name);
   const used: Record<string, string> = {};
-  const { problems, ...defined } = parseFile(bytes, {
+  const context = {
     ...optionsContext(options),
     file,
     name: name.slice(0, -'.toml'.length),
     templates: resolve(confdir, 'templates'),
     env: recordingEnvironment(options.env, used),
     recipes,
-  });
-  if (problems.some(({ severity }) => severity === 'error')) return { problems };
+  };
+  const { problems, ...defined } = parseFile(bytes, context);
+  if (problems.some(({ severity }) => severity === 'error'))
+    return { problems, drafts: readDrafts(bytes, context) };
   return { problems, file: { file, name, text: bytes.toString('utf8'), env: used, ...defined } };
 }
 

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { draftOfHook } from './draft.js';
 import { findSettingConflicts, mergeInstances } from './instances.js';
 import { Ownership, type ReservedDirectory } from './ownership.js';
 import { isRecipe } from './recipes/recipes.js';
@@ -26,7 +27,7 @@ export interface ResolveOptions {
  * error are used. A removed file is no longer in effect.
  */
 export async function resolveConfiguration(
-  { files, problems: readProblems, isEmpty }: ConfdFiles,
+  { files, problems: readProblems, drafts = [], isEmpty }: ConfdFiles,
   { reserved, previous = [], templateErrors }: ResolveOptions,
 ): Promise<Configuration> {
   const problems = [...readProblems];
@@ -97,6 +98,7 @@ export async function resolveConfiguration(
     hooks: versions.flatMap(({ hooks }) => hooks),
     problems,
     rejected: [...new Set([...rejected, ...replaced.flatMap(({ resources }) => resources)])],
+    drafts: [...drafts, ...replaced.flatMap(({ hooks }) => hooks.map(draftOfHook))],
     files: [
       ...versions.filter(
         (version) => previousVersions.get(version.file) === version || version.resources.every(isValid),

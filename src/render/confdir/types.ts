@@ -296,11 +296,23 @@ export interface ConfdFile {
 /** The empty definitions of a recipe, or of a file with an error. */
 export const NO_DEFINITIONS = { resources: [], hooks: [] } as const;
 
+/** A resource or hook that isn't in effect because of an error, as far as it can be read. */
+export interface Draft extends Pick<Hook, 'subtrees' | 'patterns'> {
+  /** The file of conf.d. */
+  readonly file: string;
+  readonly isHook: boolean;
+  /** If false, `subtrees` has all keys of the prefix. */
+  readonly declaresKeys: boolean;
+  /** Undefined if it is missing or invalid, or stands for the files of a `for_each`. */
+  readonly dest?: string | undefined;
+}
+
 /** The current files of conf.d. */
 export interface ConfdFiles {
   /** The files without an error. */
   readonly files: readonly ConfdFile[];
   readonly problems: readonly Problem[];
+  readonly drafts?: readonly Draft[];
   /** See {@link Configuration.isEmpty}. */
   readonly isEmpty: boolean;
 }
@@ -321,6 +333,8 @@ export interface Configuration {
    * directory, or because another resource of the same file has such an error.
    */
   readonly rejected?: readonly Resource[];
+  /** What else the files with an error were meant to define. */
+  readonly drafts?: readonly Draft[];
   /** The valid files in effect. A file that now has an error is listed in its previous version. */
   readonly files?: readonly ConfdFile[];
   /**

@@ -18,7 +18,8 @@ export function scheduleKeysTimeout(parts: DaemonParts, timeoutMs: number, idle:
     const problem =
       loader.configuration === undefined
         ? "conf.d hasn't been loaded"
-        : await problemOfFilesInPlace(controller, expansion.parents, parts);
+        : (loader.errorDelayingStart?.message ??
+          (await problemOfFilesInPlace(controller, expansion.parents, parts)));
     if (!isNeeded()) return;
     const { source } = feed.state.fields;
     const cause = `no keys have arrived from the source (${source}) within --timeout`;

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs } from '../../lib/index.js';
 import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
+import type { RenderWaitResponse } from '../../proto/generated/render.js';
 import type { Hook } from '../confdir/index.js';
 import { explain, type Reason } from '../model/index.js';
 import type { Checkpoint } from './checkpoints.js';
@@ -15,10 +16,17 @@ import { situationOf } from './reasons.js';
 const POLL_BACKOFF: Backoff = { initialMs: 10, maxMs: 1_000 };
 const HOSTS_POLL_BACKOFF: Backoff = { initialMs: 5, maxMs: 200 };
 
+export interface VerdictOptions {
+  /** The caller judges the keys that no file reads, together with other hosts' answers, and gets `reads` for that. */
+  readonly leavesUnread?: boolean;
+}
+
+export type KeyReads = Pick<RenderWaitResponse, 'unread' | 'unreadKeys' | 'possibleReads'>;
+
 /** What has become of the files that read a change. */
 export type FilesVerdict =
   /** `revision` is the newest one that any of them has been applied with, which may be later than the change. */
-  | { readonly is: 'applied'; readonly revision: number }
+  | { readonly is: 'applied'; readonly revision: number; readonly reads?: KeyReads }
   /** The file `by` has failed, or is blocked or paused, or skips `keys` as invalid. '' stands for conf.d or a template. */
   | { readonly is: 'rejected'; readonly by: string; readonly keys?: readonly string[] }
   | { readonly is: 'pending' };
@@ -32,6 +40,7 @@ export interface HookFiles {
   verdict(
     keys: readonly string[] | undefined,
     revisions: { readonly from: number; readonly to: number } | undefined,
+    options?: VerdictOptions,
   ): Promise<FilesVerdict>;
   /** Whether the keys of the files are as this event has left them, or no file can read its key. */
   hasReceived(event: Pick<HookEvent, 'type' | 'key' | 'value'>): boolean;

@@ -28,7 +28,7 @@ export {
   type SharedPosition,
 } from './coordinator.js';
 export { changeOfPut, type HookEvent } from './event.js';
-export type { FilesVerdict, HookFiles } from './file-gate.js';
+export type { FilesVerdict, HookFiles, KeyReads, VerdictOptions } from './file-gate.js';
 export { type HookOutcome, HookSet, type HookSetDeps } from './hook-set.js';
 export { hookEnvironment } from './input.js';
 export { isHookKey } from './keys.js';

@@ -104,6 +104,7 @@ export function withHookOutcomes(
   files: RenderWaitResponse,
   outcomes: readonly HookOutcome[],
   { skipsHooks = false, includesEarlier = false }: Pick<WaitOptions, 'skipsHooks' | 'includesEarlier'>,
+  errors: readonly ConfigError[] = [],
 ): RenderWaitResponse {
   const problemsWith = (wanted: HookOutcome['outcome']) =>
     outcomes.flatMap(({ outcome, report }) => {
@@ -125,7 +126,13 @@ export function withHookOutcomes(
   const readers = outcomes
     .filter(({ outcome }) => outcome !== 'failedEarlier')
     .map(({ report }) => report.hook);
-  const failures = [...problemsWith('failed'), ...missed];
+  // A drain only warns of these errors, and a wait for all hooks finds them in the status.
+  const outdated = (skipsHooks || includesEarlier ? [] : readers).flatMap((hook) => {
+    const failure = configFailureOfHook(hook, errors);
+    return failure === undefined ? [] : { dest: hook.name, ...failure };
+  });
+  const told = toldBy(outdated);
+  const failures = [...problemsWith('failed'), ...missed, ...outdated.map(encodeHookProblem)];
   const skipped = skipsHooks ? [...failures, ...problemsWith('aborted')] : [];
   return {
     ...files,
@@ -134,7 +141,7 @@ export function withHookOutcomes(
     timedOut: files.timedOut || (!skipsHooks && outcomes.some(({ outcome }) => outcome === 'aborted')),
     problems: [...files.problems, ...(skipsHooks ? [] : failures)],
     notices: [
-      ...files.notices,
+      ...files.notices.filter(({ reason }) => !told.has(reason?.message ?? '')),
       ...skipped,
       ...(includesEarlier ? problemsWith('failedEarlier') : []),
       ...omissions,

@@ -1,8 +1,8 @@
-import type { FileSet, ManagedFile } from '../desired/index.js';
+import type { ConfigError, FileSet, ManagedFile } from '../desired/index.js';
 import { type StateName, stateOf } from '../model/index.js';
 import type { Reporter } from './reporter.js';
 
-type MilestoneReporter = Pick<Reporter, 'emit' | 'onStartDelayed'>;
+type MilestoneReporter = Pick<Reporter, 'emit' | 'onStartDelayed' | 'onStartDelayedByError'>;
 
 /** Events that are emitted once per process: every file was tried, and every file is there. */
 export class Milestones {
@@ -20,15 +20,16 @@ export class Milestones {
     if (this.#next === 'ready') this.#written++;
   }
 
-  /** Must only be called when the set has the files of all resources. */
-  update(files: FileSet, revision: number): void {
+  /** Must only be called when the set has the files of all resources, except those that `error` keeps out of effect. */
+  update(files: FileSet, revision: number, error: ConfigError | undefined): void {
     if (this.#next === 'ready' && this.#all(files, wasTried)) {
       this.#next = 'complete';
       this.#emitReady([...files], revision);
       const unusable = [...files].find(({ isUsable }) => !isUsable);
-      if (unusable !== undefined) this.#reporter.onStartDelayed(unusable);
+      if (error !== undefined) this.#reporter.onStartDelayedByError(error);
+      else if (unusable !== undefined) this.#reporter.onStartDelayed(unusable);
     }
-    if (this.#next === 'complete' && this.#all(files, ({ isUsable }) => isUsable)) {
+    if (this.#next === 'complete' && error === undefined && this.#all(files, ({ isUsable }) => isUsable)) {
       this.#next = undefined;
       this.#reporter.emit({ type: 'complete', revision });
     }

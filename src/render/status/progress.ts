@@ -1,3 +1,4 @@
+import { groupsOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type {
   RenderStatusResponse,
@@ -5,6 +6,7 @@ import type {
   ResourceStatus,
 } from '../../proto/generated/render.js';
 import { type BriefStatus, type FileSelection, MAX_LISTED_PENDING } from '../../proto/index.js';
+import { keysMeantForUnloadable } from '../../success/index.js';
 import type { Mirror } from '../backends/index.js';
 import {
   type ConfigError,
@@ -22,7 +24,7 @@ import {
   skippedOfChange,
   soughtPaths,
 } from '../desired/index.js';
-import type { FilesVerdict } from '../hooks/index.js';
+import type { FilesVerdict, VerdictOptions } from '../hooks/index.js';
 import {
   mayHaveCaused,
   REASONS,
@@ -36,6 +38,7 @@ import {
 import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { changeWarnings } from './change-warnings.js';
 import { type ConfigFailure, configFailureOfFile, isLoadError, toldBy } from './config-failure.js';
+import { ErrorConcern } from './error-concern.js';
 import { isNotable, lastAppliedRevision, needsAttention, newsOf, statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
 import { previousFileOf } from './previous-file.js';
@@ -49,10 +52,17 @@ const TEMPLATE_DIGEST_LENGTH = 8;
 export interface RenderProgressDeps {
   readonly clock: Clock;
   readonly mirror: Pick<Mirror, 'revision' | 'get'>;
-  readonly feed: Pick<KeyFeed, 'loaded' | 'state'>;
+  readonly feed: Pick<KeyFeed, 'loaded' | 'state' | 'covers'>;
   readonly loader: Pick<
     Loader,
-    'configuration' | 'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
+    | 'configuration'
+    | 'errors'
+    | 'errorDelayingStart'
+    | 'warnings'
+    | 'parents'
+    | 'pendingRevision'
+    | 'isEmpty'
+    | 'isCurrent'
   >;
   readonly controller: WaitedFiles & {
     retryAtMs(file: ManagedFile): number | undefined;
@@ -60,7 +70,7 @@ export interface RenderProgressDeps {
     readonly serviceGroups: Iterable<Pick<ReloadGroup, 'health' | 'managedFiles'>>;
   };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
-  readonly reporter: Pick<Reporter, 'emit' | 'meters' | 'onStartDelayed'>;
+  readonly reporter: Pick<Reporter, 'emit' | 'meters' | 'onStartDelayed' | 'onStartDelayedByError'>;
   readonly options: Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable' | 'storeFlags' | 'resyncIntervalMs'>;
 }
 
@@ -173,14 +183,16 @@ export class RenderProgress {
 
   /** Called when something may have been processed. Notifies callers that wait for a revision, or for all files. */
   update(): void {
-    const { controller, reporter, mirror } = this.#deps;
+    const { controller, feed, loader, reporter, mirror } = this.#deps;
     this.#waits.update();
     const revision = Math.min(this.#expandedRevision(), controller.files.oldestPendingRevision - 1);
     if (this.#pendingRevision !== undefined && this.#pendingRevision <= revision) {
       this.#pendingRevision = undefined;
       reporter.emit({ type: 'processed', revision });
     }
-    if (this.#areFilesKnown) this.#milestones.update(controller.files, mirror.revision);
+    // A `for_each` that has just been added or corrected has no items until its keys have arrived.
+    if (this.#areFilesKnown && loader.parents.every(({ subtrees }) => feed.covers(subtrees)))
+      this.#milestones.update(controller.files, mirror.revision, loader.errorDelayingStart);
   }
 
   /** All files of a `for_each` have the same template, so one entry stands for any number of them. */
@@ -328,7 +340,11 @@ export class RenderProgress {
   }
 
   /** Tells a hook with `after_files` what has become of the files that read its changes. See `HookFiles.verdict`. */
-  async verdict(keys: readonly string[] | undefined, revisions: Range | undefined): Promise<FilesVerdict> {
+  async verdict(
+    keys: readonly string[] | undefined,
+    revisions: Range | undefined,
+    { leavesUnread = false }: VerdictOptions = {},
+  ): Promise<FilesVerdict> {
     if (!this.#areFilesKnown) return { is: 'pending' };
     const revision = revisions?.to ?? this.#deps.mirror.revision;
     const concern = keys === undefined ? { includesEarlier: true } : { keys };
@@ -336,6 +352,7 @@ export class RenderProgress {
       ...concern,
       revision,
       since: revisions?.from ?? revision,
+      skipsHooks: true,
       timeoutMs: VERDICT_TIMEOUT_MS,
     };
     const report = await this.#waits.wait(request).catch(() => undefined);
@@ -348,7 +365,9 @@ export class RenderProgress {
       affected.flatMap((file) => (this.#deps.controller.files.has(file) ? [] : file.dest)),
     );
     const problems = report.problems.filter(({ dest }) => !forgotten.has(dest));
-    const [first] = this.#respond({ ...report, problems }, request).problems;
+    const response = this.#respond({ ...report, problems }, request);
+    const { unread, unreadKeys, possibleReads } = response;
+    const [first] = response.problems;
     if (first?.reason?.code === 'KeysSkipped')
       return { is: 'rejected', by: first.dest, keys: first.reason.keys };
     // A change without a revision, as in a local file of keys, may share the mirror's revision with changes that were
@@ -357,8 +376,11 @@ export class RenderProgress {
     const problem = first ?? (revisions === undefined ? affected.find(isBehind) : undefined);
     if (problem !== undefined) return { is: 'rejected', by: problem.dest };
     if (report.timedOut) return { is: 'pending' };
+    if (!leavesUnread && keysMeantForUnloadable(possibleReads, response) !== undefined)
+      return { is: 'rejected', by: '' };
     return {
       is: 'applied',
+      ...(leavesUnread && { reads: { unread, unreadKeys, possibleReads } }),
       revision: affected.reduce((newest, file) => Math.max(newest, file.matchedRevision), 0),
     };
   }
@@ -369,14 +391,13 @@ export class RenderProgress {
   }
 
   #respond(report: RevisionReport, request: WaitRequest): RenderWaitResponse {
-    const { loader } = this.#deps;
+    const { loader, feed } = this.#deps;
     const { problems, affected, change, ...progress } = report;
     const isForAllFiles = request.includesEarlier === true;
     const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean =>
       isForAllFiles || subtrees.some(change.hasKeyIn);
-    // A template that can't be loaded concerns a change only through the files that it holds back.
-    const fails = (error: ConfigError): boolean =>
-      isForAllFiles || (error.templates === undefined && mayRead(error));
+    const errorConcern = new ErrorConcern(change, request, (subtrees) => feed.covers(subtrees));
+    const fails = (error: ConfigError): boolean => isForAllFiles || errorConcern.fails(error);
     const invalid = ({ message }: ConfigError): Notice => ({
       dest: '',
       reason: { code: 'ConfigInvalid', detail: message },
@@ -388,10 +409,7 @@ export class RenderProgress {
     const files = isForAllFiles ? [...this.#deps.controller.files] : this.#noteworthy(affected);
     const skipped = isForAllFiles ? [] : this.#skippedOf(report, request.revision);
     const skipping = new Set(skipped.map(({ dest }) => dest));
-    const held = this.#heldBack(
-      report.unread ? this.#likelyReaders(change) : affected,
-      loader.errors.filter((error) => error.templates !== undefined || mayRead(error)),
-    );
+    const held = this.#heldBack(affected, loader.errors);
     const told = toldBy([...held.values()]);
     const errors = loader.errors.filter(({ message }) => !told.has(message));
     const failures = [
@@ -403,12 +421,12 @@ export class RenderProgress {
     const { revision, since = revision } = request;
     const isOfChange = (warning: ShownWarning): boolean =>
       isForAllFiles || mayHaveCaused(warning, change.names, since <= revision);
-    const ofOtherFile = (error: ConfigError): Notice => {
-      const [first] = error.templates === undefined ? [] : this.#heldBack(files, [error]);
-      return first === undefined ? invalid(error) : { dest: first[0], reason: first[1].reason };
-    };
+    const unloadable = errors.filter(
+      (error) => (error.file ?? error.templates) !== undefined && !fails(error),
+    );
+    // One line is enough for all errors in a file.
+    const mentioned = groupsOf(unloadable, (error) => error.file ?? error).map(([first]) => invalid(first));
     const notices = [
-      ...errors.filter((error) => !fails(error)).map(ofOtherFile),
       ...loader.warnings.filter(mayRead).map(ignored),
       ...(isForAllFiles ? [] : [...deletionsOf(report), ...eventsOf(report)]),
       ...files.flatMap((file) =>
@@ -431,33 +449,21 @@ export class RenderProgress {
         file?.reason?.code === 'TemplateFailed' && unreadKeys.some((name) => mayContain(file.resource, name))
       );
     };
+    const unread = report.unread && failures.length === 0;
+    const possibleReads = errorConcern.possibleReads(unloadable, { unread, unreadKeys });
     return {
       ...progress,
-      unread: report.unread && failures.length === 0,
+      unread,
       unreadKeys,
+      ...(possibleReads && { possibleReads }),
       nearMisses: nearMisses(unreadKeys, this.#soughtPaths()),
       hooks: [],
       ...encodeProblems(
         failures,
-        notices.filter((notice) => isRelated(notice) || mayHideReader(notice)),
+        [...notices.filter((notice) => isRelated(notice) || mayHideReader(notice)), ...mentioned],
         (notice) => this.#encode(notice, mayHideReader(notice)),
       ),
     };
-  }
-
-  /**
-   * For a change that no file reads: the new files that it may be meant for, because their templates can't be loaded, and
-   * so have never shown what they read. They fail the wait, which would otherwise succeed without any effect. There are
-   * none if the change is for a hook, unless that hook expects a file (`after_files`).
-   */
-  #likelyReaders({ hasKeyIn }: RevisionReport['change']): readonly ManagedFile[] {
-    const { controller, loader } = this.#deps;
-    const hooks = (loader.configuration?.hooks ?? []).filter(({ subtrees }) => subtrees.some(hasKeyIn));
-    if (hooks.length > 0 && !hooks.some(({ afterFiles }) => afterFiles)) return [];
-    return [...controller.files.behind].filter(
-      ({ definition, hasNeverExisted, resource }) =>
-        definition.template === undefined && hasNeverExisted && resource.subtrees.some(hasKeyIn),
-    );
   }
 
   /** Where the files look for keys. One file stands for all items of a `for_each`. */

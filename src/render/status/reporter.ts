@@ -3,6 +3,7 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import type { Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import {
+  type ConfigError,
   type Evaluation,
   endingOf,
   isForeign,
@@ -90,6 +91,14 @@ export class Reporter implements ReconcileListener {
   onStartDelayed({ dest }: ManagedFile): void {
     if (this.#awaitsCommand)
       this.#deps.log.warn({ dest }, `the supervised command doesn't start until ${dest} is up to date`);
+  }
+
+  onStartDelayedByError({ file }: ConfigError): void {
+    if (this.#awaitsCommand)
+      this.#deps.log.warn(
+        { file },
+        `the supervised command doesn't start until ${file} is corrected or removed`,
+      );
   }
 
   activity(activity: Activity): void {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/report.js';
 import { Status_State } from '../../../src/proto/generated/render.js';
 import type { FileSelection } from '../../../src/proto/index.js';
@@ -13,6 +13,7 @@ import {
 } from '../../../src/render/session.js';
 import type { WaitOptions } from '../../../src/render/status/index.js';
 import { formatRenderReadiness } from '../../../src/server/http/render-readiness.js';
+import { keysMeantForUnloadable } from '../../../src/success/index.js';
 import { briefOf } from '../../support/brief-status.js';
 import { hook } from './hooks/rig.js';
 import { Rig, resource, sourceOf } from './scenarios/support/rig.js';
@@ -72,6 +73,43 @@ test('no hook starts after a shutdown', async () => {
 test("a wait doesn't succeed if a shutdown keeps a changed conf.d from being loaded", async () => {
   const { waited } = await shutDownDuringLoad();
   expect(await waited).toMatchObject({ timedOut: true });
+});
+
+describe('a wait for a key that only a hook reads', () => {
+  const jobs = hook('jobs', ['/jobs']);
+
+  async function waitWith(configuration: Partial<Configuration>, options: SessionWaitOptions = {}) {
+    const rig = new Rig({ source: sourceOf({ '/jobs/1': '' }) }).template('x', 'BROKEN');
+    const session = await startSession(rig, async () => ({ hooks: [jobs], ...configuration }));
+    rig.source.sendSnapshot();
+    await settle(rig);
+    const waited = session.wait(rig.source.put({ '/jobs/1': 'new' }), 5_000, {
+      keys: ['/jobs/1'],
+      ...options,
+    });
+    await settle(rig);
+    return await waited;
+  }
+
+  test("succeeds beside a template that can't be loaded", async () => {
+    const answer = await waitWith({ resources: [resource('x')] });
+    expect(answer).toMatchObject({ verdict: { findings: [] }, possibleReads: { keys: ['/jobs/1'] } });
+    expect(keysMeantForUnloadable(answer.possibleReads, answer)).toBeUndefined();
+  });
+
+  test('fails if the hook runs in its last valid version, except in a drain', async () => {
+    const { file } = jobs.position;
+    const broken = {
+      problems: [{ ...jobs.position, severity: 'error' as const, message: 'unknown key' }],
+      files: [{ file, name: 'jobs.toml', text: '', env: {}, resources: [], hooks: [jobs] }],
+      drafts: [{ file, isHook: true, subtrees: ['/jobs'], declaresKeys: true }],
+    };
+    expect(await waitWith(broken)).toMatchObject({ problems: [{ dest: 'jobs' }], notices: [] });
+    expect(await waitWith(broken, { skipsHooks: true })).toMatchObject({
+      problems: [],
+      notices: [{ dest: '' }],
+    });
+  });
 });
 
 test('the brief status only counts the files that are up to date, and leaves the disk to the whole status', async () => {

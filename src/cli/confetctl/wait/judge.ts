@@ -1,15 +1,21 @@
 // Decides the exit code of every wait and drain. Each host has judged itself, so only what takes all answers is left.
 
-import { nearlyReadByAny, unreadByAll } from '../../../fleet/index.js';
+import { nearlyReadByAny, possibleReadsOf, unreadByAll } from '../../../fleet/index.js';
 import { byteText, printable } from '../../../lib/text/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
-import { FINDINGS, type Finding, isFailure, type Strictness } from '../../../success/index.js';
+import {
+  FINDINGS,
+  type Finding,
+  isFailure,
+  keysMeantForUnloadable,
+  type Strictness,
+} from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../invocation/command.js';
 import type { Report } from '../invocation/report.js';
 import { suggest } from '../invocation/suggestions.js';
-import { describeUnread, type Unread, waitRequestOf } from './change.js';
+import { describeUnread, type Unread, unreadText, waitRequestOf } from './change.js';
 import { type HostResult, printWait, type WaitResult } from './report.js';
 
 /** Prints the result, and fails unless every host is done, and nothing that was found is a failure. */
@@ -19,9 +25,9 @@ export async function judgeWait(
   result: WaitResult,
   strictness: Strictness,
 ): Promise<void> {
-  const { hosts, daemon, isInconclusive, isUnverified } = result;
-  const unread = findUnread(result);
-  await printWait(invocation, report, result, unread);
+  const { daemon, isInconclusive, isUnverified } = result;
+  const { hosts, unread } = judgeUnread(result);
+  await printWait(invocation, report, { ...result, hosts }, unread);
 
   if (isInconclusive || hosts.length === 0 || !hosts.every(isDone)) throw failure(await result.whyFailed());
   if (isUnverified && isFailure('unconfirmed', strictness))
@@ -31,7 +37,9 @@ export async function judgeWait(
   enforceContract(findings, strictness, (clause, finding) => {
     if (finding === 'unread') return `${clause}: check the name of the key`;
     const names = hosts.filter(({ answer }) => answer?.findings?.includes(finding)).map(({ name }) => name);
-    if (daemon === undefined) return `${clause} on ${printable(abbreviateList(names))}`;
+    const where = daemon === undefined ? ` on ${printable(abbreviateList(names))}` : '';
+    if (finding === 'unloadable') return `${clause}${where}: correct its error, or the name of the key`;
+    if (daemon === undefined) return clause + where;
     // The status doesn't show the health of servers.
     return finding === 'unhealthy' ? clause : `${clause}: see ${suggest(daemon, 'status')}`;
   });
@@ -44,25 +52,46 @@ export function isDone({ state, answer }: HostResult): boolean {
   );
 }
 
-/** A key is unread only if every host has answered, and none reads it. */
-function findUnread({ change, hosts, daemon, uncounted = [] }: WaitResult): Unread | undefined {
+/**
+ * A key is unread only if every host has answered, and none reads it. Adds the finding `unloadable` to the hosts on which
+ * such a key may be meant for a template or resource that can't be loaded.
+ */
+function judgeUnread({ change, hosts, daemon, uncounted = [] }: WaitResult): {
+  readonly hosts: readonly HostResult[];
+  readonly unread?: Unread | undefined;
+} {
   const answers = hosts.flatMap(({ answer }) => answer ?? []);
-  if (change === undefined || answers.length === 0 || answers.length < hosts.length) return undefined;
+  if (change === undefined || answers.length === 0 || answers.length < hosts.length) return { hosts };
   const keys = waitRequestOf(change).keys.map((key) => byteText(key));
-  const unreadKeys = answers[0]?.unreadKeys ?? [...new Set(unreadByAll(keys, answers).map(cleanKey))];
-  const nearMisses = answers[0]?.nearMisses ?? nearlyReadByAny(keys, answers).map(cleanKey);
+  const reads = {
+    unread: answers.every(({ unread }) => unread === true),
+    unreadKeys: answers[0]?.unreadKeys ?? [...new Set(unreadByAll(keys, answers).map(cleanKey))],
+    nearMisses: answers[0]?.nearMisses ?? nearlyReadByAny(keys, answers).map(cleanKey),
+  };
   const everywhere = uncounted.length === 0 ? 'on any host' : 'on any host that was counted';
-  return describeUnread(
-    change,
-    { unread: answers.every(({ unread }) => unread === true), unreadKeys, nearMisses },
-    daemon === undefined ? everywhere : 'on this host',
-    answers.flatMap(({ warnings = [] }) => warnings),
+  const where = daemon === undefined ? everywhere : 'on this host';
+  const meant = answers.map((answer) =>
+    keysMeantForUnloadable(answer.possibleReads ?? possibleReadsOf(keys, answer), reads),
   );
+  if (!meant.some(Boolean)) {
+    const notices = answers.flatMap(({ warnings = [] }) => warnings);
+    return { hosts, unread: describeUnread(change, reads, where, notices) };
+  }
+  const names = [...new Set(meant.flatMap((some) => some ?? []))];
+  return {
+    hosts: hosts.map((host, index) => (meant[index] === undefined ? host : withFinding(host, 'unloadable'))),
+    unread: { label: 'warning', text: unreadText(names, where, []) },
+  };
+}
+
+function withFinding({ answer, ...host }: HostResult, finding: Finding): HostResult {
+  return { ...host, answer: answer && { ...answer, findings: [...(answer.findings ?? []), finding] } };
 }
 
 export const CLAUSES: Readonly<Record<Finding, string>> = {
   failed: 'there are errors',
   skipped: 'a value is skipped',
+  unloadable: "a key that nothing reads may be meant for a template or resource that can't be loaded",
   stale: 'a list is stale',
   undone: 'a list sync would undo the change',
   unchecked: 'a check could not run',

@@ -103,6 +103,7 @@ function answerOf(response: RenderWaitResponse, isUnread = false): Answer {
     ...(isUnread && { unread: true }),
     unreadKeys,
     nearMisses,
+    possibleReads: response.possibleReads,
     files,
     hooks,
     latencyMs,

@@ -10,7 +10,7 @@ import {
   type Replies,
 } from '../../../fleet/index.js';
 import { type GoJsonObject, printableLine, truncatedList } from '../../../lib/text/index.js';
-import type { RenderProblem } from '../../../proto/generated/render.js';
+import type { PossibleReads, RenderProblem } from '../../../proto/generated/render.js';
 import { mainSteps, type PreviousFile, warningLabel } from '../../../proto/index.js';
 import { omitEmpty } from '../../output/json-line.js';
 import { INDENT, wrap } from '../../output/layout.js';
@@ -49,6 +49,7 @@ export type Answer = Omit<FleetAnswer<'wait'>, 'problems' | 'warnings'> & {
   /** A daemon that is asked directly names its unread keys, instead of a bitmap. */
   readonly unreadKeys?: readonly string[];
   readonly nearMisses?: readonly string[];
+  readonly possibleReads?: PossibleReads | undefined;
 };
 
 export interface HostResult {

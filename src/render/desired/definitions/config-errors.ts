@@ -1,6 +1,14 @@
-import type { ErrorPosition } from '../../../lib/index.js';
+import { type ErrorPosition, groupBy, isWithin } from '../../../lib/index.js';
 import { outermostSubtrees, type Subtree } from '../../backends/index.js';
-import { type Configuration, formatProblem, type Resource, templateId } from '../../confdir/index.js';
+import {
+  type Configuration,
+  type Draft,
+  draftOfResource,
+  formatProblem,
+  type Resource,
+  templateId,
+  unknownDraft,
+} from '../../confdir/index.js';
 
 /** An error in conf.d, a template or a `for_each` item. */
 export interface ConfigError {
@@ -12,8 +20,28 @@ export interface ConfigError {
   readonly templates?: ReadonlySet<string>;
   /** For an error of a `for_each`: where its resource is declared. */
   readonly position?: ErrorPosition;
-  /** The keys that the affected files may depend on. */
+  /** The keys that may be read by what the error keeps from being loaded. */
   readonly subtrees: readonly Subtree[];
+  /** For an error in conf.d or a recipe: the resources and hooks that it keeps from being loaded. */
+  readonly readers?: readonly IntendedReader[];
+  /** For an error in conf.d: no version of the file is in effect, and it may declare a resource. */
+  readonly lacksResources?: boolean;
+}
+
+/** A resource or hook that can't be loaded, with the keys that it may read. */
+export interface IntendedReader extends Pick<Draft, 'subtrees' | 'patterns' | 'isHook'> {
+  /** It counts as reading all of them. Otherwise, it counts only for those that nothing else reads. */
+  readonly isCertain: boolean;
+  /** A file that was rendered from these keys may exist, and no longer follows them. */
+  readonly mayHaveFile?: boolean;
+}
+
+/** Tells whether a resource without a last valid version may already manage a file. */
+export interface EarlierFiles {
+  /** Whether something is at a destination that no other resource manages. */
+  isOccupied(dest: string): Promise<boolean>;
+  /** Whether a file of conf.d has had an error ever since confetd's memory begins, and so may have been valid before. */
+  isInvalidFromStart(file: string): boolean;
 }
 
 /** Collects the errors of templates by message: an error that several resources share is listed once. */
@@ -36,25 +64,33 @@ export class ConfigErrorList {
   }
 }
 
-/**
- * Returns the errors in conf.d and services. If the keys of a broken file of conf.d are unknown, it may depend on any.
- */
-export function errorsOf({ problems, resources, rejected = [] }: Configuration): readonly ConfigError[] {
-  const subtrees = new Map<string, Subtree[]>();
-  for (const resource of [...resources, ...rejected]) {
-    const { file } = resource.position;
-    subtrees.set(file, [...(subtrees.get(file) ?? []), ...resource.subtrees]);
+/** Returns the errors in conf.d and services. */
+export async function errorsOf(
+  { problems, rejected = [], drafts = [], files = [] }: Configuration,
+  earlier: EarlierFiles,
+): Promise<readonly ConfigError[]> {
+  const draftsByFile = groupBy([...drafts, ...rejected.map(draftOfResource)], ({ file }) => file);
+  const errors = problems.filter(({ severity }) => severity === 'error');
+  const found: ConfigError[] = [];
+  for (const [file, ofFile] of groupBy(errors, (error) => error.file)) {
+    const { service } = ofFile[0] ?? {};
+    // A recipe doesn't decide which keys are read. Without a valid version, its resources have errors of their own.
+    const meant = service === undefined ? (draftsByFile.get(file) ?? [unknownDraft(file)]) : [];
+    const hasValidVersion = files.some((version) => isWithin(file, version.file));
+    const readers = await Promise.all(
+      meant.map((draft) => (hasValidVersion ? { ...draft, isCertain: false } : readerOf(draft, earlier))),
+    );
+    const subtrees = outermostSubtrees(meant.flatMap((draft) => draft.subtrees));
+    const lacksResources = !hasValidVersion && meant.some(({ isHook }) => !isHook);
+    for (const problem of ofFile)
+      found.push({ message: formatProblem(problem), file, service, subtrees, readers, lacksResources });
   }
-  const ofService = (name: string): readonly Subtree[] =>
-    resources.filter(({ service }) => service?.name === name).flatMap((resource) => resource.subtrees);
-  return problems
-    .filter(({ severity }) => severity === 'error')
-    .map((problem) => ({
-      message: formatProblem(problem),
-      file: problem.file,
-      service: problem.service,
-      subtrees: outermostSubtrees(
-        problem.service === undefined ? (subtrees.get(problem.file) ?? ['']) : ofService(problem.service),
-      ),
-    }));
+  return found;
+}
+
+async function readerOf(draft: Draft, earlier: EarlierFiles): Promise<IntendedReader> {
+  const { file, dest, isHook, declaresKeys } = draft;
+  const mayHaveFile =
+    !isHook && (dest === undefined ? earlier.isInvalidFromStart(file) : await earlier.isOccupied(dest));
+  return { ...draft, isCertain: declaresKeys || mayHaveFile, mayHaveFile };
 }

@@ -1,14 +1,14 @@
-import { Mutex, messageOf } from '../../../lib/index.js';
+import { isWithin, Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
 import { type Configuration, formatProblem, type Resource, templateId } from '../../confdir/index.js';
-import type { Journals } from '../../disk/index.js';
+import { type Journals, type RenderFiles, readDestination } from '../../disk/index.js';
 import type { RenderEvent } from '../../model/index.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import { type ConfigError, errorsOf } from './config-errors.js';
 import type { Definitions, DefinitionUpdate } from './definitions.js';
 import type { Expanded, Expansion } from './expansion.js';
-import type { SavedConfiguration } from './saved-configuration.js';
+import type { ConfigurationCopy, SavedConfiguration } from './saved-configuration.js';
 import type { Templates } from './templates.js';
 
 /** In a longer burst, the oldest new items are shown without their cause. */
@@ -19,6 +19,7 @@ export interface LoaderDeps {
   readonly expansion: Expansion;
   readonly templates: Templates;
   readonly journals: Pick<Journals, 'deleteUnclaimed'>;
+  readonly files: RenderFiles;
   /** Undefined without a state directory. */
   readonly saved: SavedConfiguration | undefined;
   readonly mirror: Pick<Mirror, 'revision'>;
@@ -48,6 +49,8 @@ export class Loader {
   #tasks = 0;
   #configuration: Configuration | undefined;
   #confdErrors: readonly ConfigError[] = [];
+  /** See `ConfigurationCopy.invalidFromStart`. */
+  #invalidFromStart: readonly string[] | undefined;
   #templateErrors: readonly ConfigError[] = [];
   #itemErrors: readonly ConfigError[] = [];
   #warnings: Expanded['warnings'] = [];
@@ -72,6 +75,11 @@ export class Loader {
   /** The current errors in conf.d, templates and items. */
   get errors(): readonly ConfigError[] {
     return [...this.#confdErrors, ...this.#templateErrors, ...this.#itemErrors];
+  }
+
+  /** An error that keeps a resource out of effect, so that a supervised command may lack one of its files. */
+  get errorDelayingStart(): ConfigError | undefined {
+    return this.#confdErrors.find(({ lacksResources }) => lacksResources);
   }
 
   /** The current warnings about keys that a `for_each` skips. */
@@ -116,6 +124,11 @@ export class Loader {
     return new Set(
       [...dests].filter((dest) => definitions.get(dest) === undefined && !expansion.isOrphan(dest)),
     );
+  }
+
+  /** Sets what was saved before a restart. */
+  restore({ invalidFromStart }: ConfigurationCopy): void {
+    this.#invalidFromStart = invalidFromStart;
   }
 
   /** Applies a configuration, reports its errors, and saves it for the next start, which may find errors in conf.d. */
@@ -204,6 +217,7 @@ export class Loader {
     } = this.#deps;
     if (stopping.aborted) return;
     const { resources, problems, files, isEmpty = false } = configuration;
+    const confdErrors = await this.#errorsOf(configuration);
     expansion.declare(resources);
     definitions.unloadTemplates();
     const update = await this.#expandAll([]);
@@ -212,7 +226,7 @@ export class Loader {
     if (!isEmpty) templates.keepOnly(new Set(resources.map(templateId)));
     for (const problem of problems)
       log[problem.severity === 'error' ? 'error' : 'warn']({ file: problem.file }, formatProblem(problem));
-    this.#confdErrors = errorsOf(configuration);
+    this.#confdErrors = confdErrors;
     const messages = [...this.#confdErrors, ...this.#templateErrors].map(({ message }) => message);
     emit({ type: 'configuration', resources: resources.length, problems: messages });
     // The expansion above may already have found the items for which an update is queued. That update would then find
@@ -220,7 +234,23 @@ export class Loader {
     onUpdate(update, { from: this.#queued?.from ?? mirror.revision, to: mirror.revision }, this.#changes);
     // Rendering needn't wait for the copy.
     onLoaded();
-    if (files !== undefined) await saved?.save({ files, isEmpty, templates: await templates.copies(clock) });
+    const invalidFromStart = this.#invalidFromStart;
+    if (files !== undefined)
+      await saved?.save({ files, isEmpty, invalidFromStart, templates: await templates.copies(clock) });
+  }
+
+  async #errorsOf(configuration: Configuration): Promise<readonly ConfigError[]> {
+    const { files } = this.#deps;
+    const before = this.#invalidFromStart;
+    const isInvalidFromStart = (file: string): boolean =>
+      before?.some((path) => isWithin(path, file)) ?? true;
+    const isOccupied = async (dest: string): Promise<boolean> =>
+      !configuration.resources.some((resource) => resource.dest === dest) &&
+      (await readDestination(dest, files).then(Boolean, () => true));
+    const errors = await errorsOf(configuration, { isInvalidFromStart, isOccupied });
+    const invalid = errors.flatMap(({ file, lacksResources }) => (lacksResources ? (file ?? []) : []));
+    this.#invalidFromStart = [...new Set(invalid)].filter(isInvalidFromStart);
+    return errors;
   }
 
   async #updateItems(): Promise<void> {
@@ -259,7 +289,7 @@ export class Loader {
     const listed = new Set(update.errors.map(({ message }) => message));
     const ofHelpers = ((await templates.helpers())?.errors ?? [])
       .filter(({ message }) => !listed.has(message))
-      .map(({ message }) => ({ message, subtrees: [] }));
+      .map(({ message }) => ({ message, templates: new Set<string>(), subtrees: [] }));
     this.#templateErrors = [...update.errors, ...ofHelpers];
     this.#recordProblems(expanded, known);
     return update;

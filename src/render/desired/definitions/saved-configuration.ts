@@ -15,6 +15,11 @@ export interface ConfigurationCopy {
   readonly files: readonly ConfdCopy[];
   /** See `Configuration.isEmpty`. */
   readonly isEmpty: boolean;
+  /**
+   * The paths in conf.d that have had an error ever since confetd first read conf.d with this state. Undefined if it
+   * hasn't read conf.d yet.
+   */
+  readonly invalidFromStart?: readonly string[] | undefined;
   /** By `templateId`. */
   readonly templates: ReadonlyMap<string, TemplateTexts>;
 }
@@ -24,11 +29,12 @@ const STATE_FILE = 'configuration';
 /** Maximum length of all texts together, in characters. */
 const MAX_LENGTH = 32 * 1024 * 1024;
 
-/** Version 1. Template paths are relative to the template directory, and each text is stored once. */
+/** Version 1. Paths are relative to the template directory, and each text is stored once. */
 const DocumentSchema = v.object({
   version: v.literal(1),
   files: v.array(v.object({ name: v.string(), text: v.string(), env: v.custom<ConfdCopy['env']>(isRecord) })),
   isEmpty: v.boolean(),
+  invalidFromStart: v.array(v.string()),
   texts: v.array(v.string()),
   /** Template → its files → index in `texts`. */
   templates: v.record(v.string(), v.record(v.string(), v.number())),
@@ -68,7 +74,7 @@ export class SavedConfiguration {
   }
 
   /** Never fails, since the running configuration doesn't depend on it. */
-  async save({ files, isEmpty, templates }: ConfigurationCopy): Promise<void> {
+  async save({ files, isEmpty, invalidFromStart = [], templates }: ConfigurationCopy): Promise<void> {
     const texts = new Map<string, number>();
     const indexOf = (text: string): number => {
       const index = texts.get(text) ?? texts.size;
@@ -80,6 +86,7 @@ export class SavedConfiguration {
       version: 1,
       files: files.map(({ name, text, env }) => ({ name, text, env })),
       isEmpty,
+      invalidFromStart: invalidFromStart.map(below),
       templates: Object.fromEntries(
         [...templates].map(([template, parts]) => [
           below(template),
@@ -119,6 +126,7 @@ export class SavedConfiguration {
       );
       return [join(this.#directory, template), new Map(found)] as const;
     });
-    return { files, isEmpty, templates: new Map(read) };
+    const invalidFromStart = document.invalidFromStart.map((path) => join(this.#directory, path));
+    return { files, isEmpty, invalidFromStart, templates: new Map(read) };
   }
 }

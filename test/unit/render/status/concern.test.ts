@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Template } from '../../../../src/render/template/types.js';
-import { hook } from '../hooks/rig.js';
+import { keysMeantForUnloadable } from '../../../../src/success/index.js';
 import { systemError } from '../scenarios/support/memory-files.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 import { started } from '../scenarios/support/service-pair.js';
@@ -96,7 +96,10 @@ async function failingKeys(rig: Rig, ...keys: readonly string[]): Promise<readon
   const failing: string[] = [];
   for (const key of keys) {
     const to = await rig.put({ [key]: `${rig.source.revision}` });
-    const hasFailed = (await failures(rig, to, 1, { keys: [key] })).length > 0;
+    const answer = await rig.wait(to, 1, { keys: [key] });
+    expect(answer.timedOut).toBe(false);
+    const hasFailed =
+      answer.problems.length > 0 || keysMeantForUnloadable(answer.possibleReads, answer) !== undefined;
     const verdict = await rig.renderer.forHooks.verdict([key], { from: to, to });
     expect(verdict.is).toBe(hasFailed ? 'rejected' : 'applied');
     if (hasFailed) failing.push(key);
@@ -118,20 +121,23 @@ describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (
     expect(await failures(rig, rig.source.revision, 1, { includesEarlier: true })).toEqual(['/out/x']);
   });
 
-  test.each(['$/missing $/new', 'BROKEN'])(
-    'fails those for the keys of the file on disk after an edit to %s',
-    async (edited) => {
+  test.each([
+    ['$/missing $/new', ['/old']],
+    ['BROKEN', ['/old', '/new']],
+  ])(
+    'fails those for the keys of the file on disk after an edit to %s, and for unread keys if it can’t be loaded',
+    async (edited, failing) => {
       const first = await besideWeb('$/old', { '/old': '1' }).start(...BESIDE);
       await first.template('x', edited).configure(...BESIDE);
       await first.renderer.idle();
-      expect(await failingKeys(await ready(first), '/web', '/old', '/new')).toEqual(['/old']);
+      expect(await failingKeys(await ready(first), '/web', '/old', '/new')).toEqual(failing);
     },
   );
 
   test('fails the waits that no other file answers if its template has never been valid', async () => {
     const rig = await ready(await besideWeb('BROKEN').start(...BESIDE));
     expect(await failingKeys(rig, '/other', '/web')).toEqual(['/other']);
-    expect((await rig.wait(rig.source.revision, 1)).warnings).toEqual([]);
+    expect((await rig.wait(rig.source.revision, 1)).warnings).toEqual([expect.stringContaining('x.hbs')]);
     await rig.template('x', '$/web').configure(...BESIDE);
     expect(await failingKeys(rig, '/other')).toEqual([]);
   });
@@ -159,14 +165,15 @@ describe("a file that couldn't be rendered", () => {
     expect(await failingKeys(rig, '/web', '/a', '/other')).toEqual(['/web', '/a']);
   });
 
-  test("fails no wait for a hook's key if its template has never been valid, unless the hook awaits files", async () => {
+  test('may be meant by each unread key of a change, also beside one that is read, and when repeated', async () => {
     const rig = await besideWeb('BROKEN').start(...BESIDE);
-    const hooks = [
-      hook('plain', ['/jobs', '/both']),
-      hook('after', ['/later', '/both'], { afterFiles: true }),
-    ];
-    await rig.renderer.setConfiguration({ resources: BESIDE, hooks, problems: [] });
-    expect(await failingKeys(rig, '/jobs/a', '/later/a', '/both/a')).toEqual(['/later/a', '/both/a']);
+    const to = await rig.put({ '/web': '2', '/other': '1' });
+    const keys = ['/web', '/other'];
+    for (const since of [to, to + 1])
+      expect(await rig.wait(to, 1, { keys, since })).toMatchObject({
+        problems: [],
+        possibleReads: { keys: ['/other'] },
+      });
   });
 
   test('fails the wait for a key of the file on disk that an edit of `keys` hides', async () => {

@@ -15,7 +15,7 @@ test('an error in a template that was never valid is reported once, and keys are
   expect(problems).toMatchObject([
     { dest: '/out/a', reason: { usesLastValid: false, steps: [{ command: '' }, { command: '' }] } },
   ]);
-  expect(notices).toEqual([]);
+  expect(notices).toMatchObject([{ dest: '', reason: { message: expect.stringContaining('b.hbs') } }]);
   expect(rig.renderer.status()).toMatchObject({
     configErrors: [],
     configErrorCount: 2,

@@ -12,25 +12,19 @@ const resource = (file: string, service: string | undefined, subtree: string) =>
 const problem = (file: string, service?: string) =>
   ({ severity: 'error', file, line: 1, column: 1, message: 'wrong', ...(service && { service }) }) as const;
 
-test('an error concerns the keys of its file, or of the services that use the recipe', () => {
+test('an error concerns the keys that its file declares, all keys if those are unknown, and none for a recipe', async () => {
   const configuration: Configuration = {
-    resources: [resource('/c/a.toml', 'web', '/a'), resource('/c/b.toml', undefined, '/b')],
+    resources: [resource('/c/a.toml', 'web', '/a')],
+    rejected: [resource('/c/b.toml', undefined, '/b')],
     hooks: [],
-    problems: [
-      problem('/c/b.toml'),
-      problem('/c/never-valid.toml'),
-      problem('/s/web.toml', 'web'),
-      problem('/s/unused.toml', 'unused'),
-    ],
+    problems: [problem('/c/b.toml'), problem('/c/never-valid.toml'), problem('/s/web.toml', 'web')],
   };
-  const read = ['/a/1', '/b/1', '/c/1'].map((key) =>
-    errorsOf(configuration)
-      .filter(({ subtrees }) => inSubtrees(subtrees, key))
-      .map(({ file }) => file),
+  const errors = await errorsOf(configuration, {
+    isOccupied: async () => false,
+    isInvalidFromStart: () => false,
+  });
+  const read = ['/a/1', '/b/1'].map((key) =>
+    errors.filter(({ subtrees }) => inSubtrees(subtrees, key)).map(({ file }) => file),
   );
-  expect(read).toEqual([
-    ['/c/never-valid.toml', '/s/web.toml'],
-    ['/c/b.toml', '/c/never-valid.toml'],
-    ['/c/never-valid.toml'],
-  ]);
+  expect(read).toEqual([['/c/never-valid.toml'], ['/c/b.toml', '/c/never-valid.toml']]);
 });

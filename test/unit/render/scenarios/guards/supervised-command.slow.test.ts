@@ -41,6 +41,14 @@ describe('a supervised command whose keys don’t arrive', () => {
     expect(rig.out('x')).toBe('2');
   });
 
+  test('waits while conf.d has an error', async () => {
+    const rig = await withoutKeys(await rendered(resource('x')), resource('x'));
+    const problem = { ...resource('y').position, severity: 'error', message: 'unknown key' } as const;
+    await rig.renderer.setConfiguration({ resources: [resource('x')], hooks: [], problems: [problem] });
+    expect(await verdictOf(rig)).toContain('y.toml:1:1: unknown key');
+    expect(isComplete(rig)).toBe(false);
+  });
+
   test('waits while a file is missing', async () => {
     const rig = await withoutKeys(await rendered(resource('x')), resource('x'));
     await rig.files.remove('/out/x');

@@ -1,0 +1,81 @@
+// What a file of conf.d that has an error was meant to define. Waits use that to tell which changes the error may concern.
+
+import { resolve } from 'node:path';
+import { expandVariables } from './environment.js';
+import { readForEach, watchedSubtrees } from './for-each.js';
+import { readHookKeys, readSubtrees } from './keys.js';
+import type { FileContext } from './resource.js';
+import { type Fields, openDocument } from './toml/fields.js';
+import type { Draft, Hook, Problem, Resource } from './types.js';
+
+/** The draft of a table, or of a whole file, that can't be understood. */
+export function unknownDraft(file: string, isHook = false): Draft {
+  return { file, isHook, subtrees: [''], declaresKeys: false };
+}
+
+export function draftOfResource({ position, prefix, subtrees, forEach, dest }: Resource): Draft {
+  return {
+    file: position.file,
+    isHook: false,
+    subtrees,
+    declaresKeys: !subtrees.includes(prefix),
+    dest: forEach === undefined ? dest : undefined,
+  };
+}
+
+export function draftOfHook({ position, subtrees, patterns }: Hook): Draft {
+  return { file: position.file, isHook: true, subtrees, patterns, declaresKeys: true };
+}
+
+/** Reads only the keys and destinations of a file, and ignores the errors in all other settings. */
+export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[] {
+  const { file, env, cwd } = context;
+  const problems: Problem[] = [];
+  const document = openDocument(bytes, file, problems);
+  const unknown = unknownDraft(file, hasOnlyHookHeaders(bytes.toString()));
+  if (document === undefined) return [unknown];
+
+  /** Undefined if `read` has found an error. */
+  function ifValid<T>(read: () => T): T | undefined {
+    const known = problems.length;
+    const value = read();
+    return problems.slice(known).some(({ severity }) => severity === 'error') ? undefined : value;
+  }
+
+  function ofTemplate(fields: Fields): Draft {
+    const dest = expandVariables(fields, 'dest', fields.nonEmptyString('dest'), env);
+    const keys = ifValid(() => {
+      const selection = readSubtrees(fields, context);
+      const forEach = readForEach(fields, selection, undefined, env);
+      const subtrees = forEach === undefined ? selection.subtrees : watchedSubtrees(forEach);
+      return { subtrees, declaresKeys: !subtrees.includes(selection.prefix) };
+    });
+    const isOneFile = dest !== undefined && !fields.has('for_each');
+    return { ...unknownDraft(file), ...keys, dest: isOneFile ? resolve(cwd, dest) : undefined };
+  }
+
+  function ofHook(fields: Fields): Draft {
+    const { subtrees, patterns } = ifValid(() => readHookKeys(fields, context)) ?? {};
+    return subtrees === undefined
+      ? unknownDraft(file, true)
+      : { file, isHook: true, subtrees, patterns, declaresKeys: fields.has('keys') };
+  }
+
+  const { root, table } = document;
+  const tables = ifValid(() => {
+    const own = Array.isArray(table.template) ? root.tables('template') : (root.table('template', '') ?? []);
+    const ofGroups = root.tables('group').flatMap((group) => group.tables('template'));
+    const hooks = root.tables('hook');
+    root.rejectUnknown();
+    return { templates: [own, ofGroups].flat(), hooks };
+  });
+  if (tables === undefined) return [unknown];
+  return [...tables.templates.map(ofTemplate), ...tables.hooks.map(ofHook)];
+}
+
+/** Whether the text begins with a hook's table, and has no other tables. That can be told in spite of a syntax error. */
+function hasOnlyHookHeaders(text: string): boolean {
+  const lines = text.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line));
+  const headers = lines.filter((line, index) => index === 0 || /^\s*\[/.test(line));
+  return headers.length > 0 && headers.every((line) => /^\s*\[+\s*hook\b/i.test(line));
+}
