@@ -31,7 +31,8 @@ export function draftOfHook({ position, subtrees, patterns }: Hook): Draft {
 export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[] {
   const { file, env, cwd } = context;
   const problems: Problem[] = [];
-  const document = openDocument(bytes, file, problems);
+  const document =
+    openDocument(bytes, file, problems) ?? openDocument(withoutSetting(bytes, problems[0]?.line), file, problems);
   const unknown = unknownDraft(file, hasOnlyHookHeaders(bytes.toString()));
   if (document === undefined) return [unknown];
 
@@ -71,6 +72,13 @@ export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[
   });
   if (tables === undefined) return [unknown];
   return [...tables.templates.map(ofTemplate), ...tables.hooks.map(ofHook)];
+}
+
+/** Removes the line of a syntax error, such as `mode = 0644`, if it has a setting that doesn't select keys. */
+function withoutSetting(bytes: Buffer, line = 0): Buffer {
+  const lines = bytes.toString().split('\n');
+  const isDispensable = /^\s*(?!keys|prefix|for_each|template|group|hook)\w+\s*=/i.test(lines[line - 1] ?? '');
+  return isDispensable ? Buffer.from(lines.with(line - 1, '').join('\n')) : bytes;
 }
 
 /** Whether the text begins with a hook's table, and has no other tables. That can be told in spite of a syntax error. */

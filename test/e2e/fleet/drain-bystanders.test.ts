@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { RunningCommand } from '../../support/confetctl.js';
-import { Daemon, eventually, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
 import { Backend, Balancer } from './balancers.js';
 
@@ -83,3 +83,33 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a blocked file and stuck hooks are 
     expect(stderr).not.toContain('stored, but');
   });
 });
+
+test.skipIf(!peers('nginx'))(
+  "a new template that can't be loaded on another host is a warning in a drain",
+  { timeout: 120_000 },
+  async () => {
+    const balancer = await Balancer.create('nginx');
+    const daemon = await Daemon.start({ cwd: balancer.directory, args: ['--confdir', balancer.directory] });
+    const cwd = scratch();
+    writeFiles(cwd, {
+      'conf.d/new.toml': '[template]\nsrc = "new.hbs"\ndest = "new.conf"\n',
+      'templates/new.hbs': '{{#if shop}}',
+    });
+    const source = ['--backend=etcdv3', `--node=${daemon.url}`, '--watch'];
+    const app = spawnConfetd([...source, '--name', 'app', '--confdir', cwd], { cwd });
+    onTestFinished(async () => {
+      await app.end('SIGKILL');
+      await daemon.stop();
+    });
+    await eventually(async () => expect((await daemon.confetctl('status')).stdout).toContain('new.conf'));
+    for (const key of ['/web/a', '/web/b']) {
+      const { address } = await Backend.start();
+      expect(await daemon.confetctl('put', '--wait', key, server(address))).toMatchObject({ code: 0 });
+    }
+    await balancer.start();
+    expect(await daemon.confetctl('del', '--drain', '--strict', '/web/b')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('new.hbs:1'),
+    });
+  },
+);

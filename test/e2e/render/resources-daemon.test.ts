@@ -104,9 +104,9 @@ describe('errors in conf.d and in a template', () => {
       response.status,
       (await response.text()).match(/^config error\t|\tfailed\t(ConfigInvalid|TemplateFailed)$/gm)?.length,
     ]).toEqual([503, 3]);
-    // None of the invalid resources can read this key, so their errors aren't mentioned.
+    // None of the invalid resources can read this key, so each error is only one line of warning.
     const elsewhere = await daemon.confetctl('put', '--wait', '/elsewhere', '1');
-    expect([elsewhere.code, elsewhere.stderr]).toEqual([0, expect.stringMatching(/^note: no file .*\n$/)]);
+    expect([elsewhere.code, elsewhere.stderr]).toEqual([0, expect.stringMatching(/^(warning: .*\n){3}note: no file .*\n$/)]);
     await daemon.stop();
   });
 });

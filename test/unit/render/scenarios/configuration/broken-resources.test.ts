@@ -101,6 +101,7 @@ describe('a new resource with an error', () => {
 
   test.each([
     `${NO_DEST}keys = ["/web", "/x"]`,
+    toml('x', 'mode = 0644\nkeys = ["/web", "/x"]'),
     `[[group]]\n[[group.template]]\nsrc = "x.hbs"\nkeys = ["/web", "/x"]`,
   ])('fails the waits for its `keys`, and no others: %j', async (text) => {
     expect(await (await added(text)).failingKeys()).toEqual(['/web', '/x']);
@@ -186,7 +187,7 @@ describe('a supervised command', () => {
     expect((await host.restart(SYNTAX_ERROR)).startsCommand).toBe(true);
   });
 
-  test.each([`${HOOK}bach = true`, `# Jobs\n${HOOK}timeout = "1s`])(
+  test.each([`${HOOK}bach = true`, `# Jobs\n${HOOK}timeout "1s"`])(
     'starts although a file of hooks has an error: %j',
     async (text) => {
       expect((await new Host().start(text)).startsCommand).toBe(true);
