@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs } from '../../lib/index.js';
 import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
-import type { RenderWaitResponse } from '../../proto/generated/render.js';
 import type { Hook } from '../confdir/index.js';
 import { explain, type Reason } from '../model/index.js';
 import type { Checkpoint } from './checkpoints.js';
@@ -21,7 +20,12 @@ export interface VerdictOptions {
   readonly leavesUnread?: boolean;
 }
 
-export type KeyReads = Pick<RenderWaitResponse, 'unread' | 'unreadKeys' | 'possibleReads'>;
+/** Which keys of a change no file reads. The fields are those of `RenderWaitResponse`. */
+export interface KeyReads {
+  readonly unread: boolean;
+  readonly unreadKeys: readonly string[];
+  readonly possibleReads?: { readonly keys: readonly string[] } | undefined;
+}
 
 /** What has become of the files that read a change. */
 export type FilesVerdict =

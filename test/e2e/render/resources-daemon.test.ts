@@ -106,7 +106,10 @@ describe('errors in conf.d and in a template', () => {
     ]).toEqual([503, 3]);
     // None of the invalid resources can read this key, so each error is only one line of warning.
     const elsewhere = await daemon.confetctl('put', '--wait', '/elsewhere', '1');
-    expect([elsewhere.code, elsewhere.stderr]).toEqual([0, expect.stringMatching(/^(warning: .*\n){3}note: no file .*\n$/)]);
+    expect([elsewhere.code, elsewhere.stderr]).toEqual([
+      0,
+      expect.stringMatching(/^(warning: .*\n){3}note: no file .*\n$/),
+    ]);
     await daemon.stop();
   });
 });
