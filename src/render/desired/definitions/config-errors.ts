@@ -77,9 +77,9 @@ export async function errorsOf(
     // A recipe doesn't decide which keys are read. Without a valid version, its resources have errors of their own.
     const meant = service === undefined ? (draftsByFile.get(file) ?? [unknownDraft(file)]) : [];
     const hasValidVersion = files.some((version) => isWithin(file, version.file));
-    const readers = await Promise.all(
-      meant.map((draft) => (hasValidVersion ? { ...draft, isCertain: false } : readerOf(draft, earlier))),
-    );
+    const readers = hasValidVersion
+      ? meant.map((draft) => ({ ...draft, isCertain: false }))
+      : await Promise.all(meant.map((draft) => readerOf(draft, earlier)));
     const subtrees = outermostSubtrees(meant.flatMap((draft) => draft.subtrees));
     const lacksResources = !hasValidVersion && meant.some(({ isHook }) => !isHook);
     for (const problem of ofFile)
