@@ -21,7 +21,6 @@ import {
   judgeChange,
   judgeRevision,
   type RenderSummary,
-  type RevisionOptions,
   type WaitOptions,
   withHookOutcomes,
   withHooks,
@@ -47,7 +46,7 @@ export interface SessionDeps
   readonly staleLists?: () => Promise<RenderStatusResponse['staleLists']>;
 }
 
-export interface SessionWaitOptions extends WaitOptions, RevisionOptions {
+export interface SessionWaitOptions extends WaitOptions {
   /** See `RenderWaitRequest`. */
   readonly digest?: string | undefined;
   /**
@@ -71,8 +70,6 @@ export class RendererSession {
   readonly #settings: SessionSettings;
   readonly #reloader: ConfigReloader;
   readonly #closing = new AbortController();
-  /** The running scans for edits and crashes with which waits for all files end. A shutdown lets them finish. */
-  readonly #examinations = new Set<Promise<void>>();
   /** The configuration as it was last loaded from conf.d. */
   #configuration: Configuration = { ...NO_DEFINITIONS, problems: [] };
   #hasLoaded = false;
@@ -121,7 +118,7 @@ export class RendererSession {
   async wait(
     revision: number,
     timeoutMs: number,
-    { digest, refreshes, listsSince, ...options }: SessionWaitOptions = {},
+    { digest, refreshes, ...options }: SessionWaitOptions = {},
     reveal = false,
   ): Promise<RenderWaitResponse> {
     if (!options.includesEarlier)
@@ -131,16 +128,10 @@ export class RendererSession {
     // The wait covers only a configuration that was loaded before it.
     const digestBefore = this.#reloader.digest;
     const waited = await this.#waitForFilesAndHooks(revision, timeoutMs, options, reveal);
-    if (!this.#closing.signal.aborted) {
-      const examination = this.#examine();
-      this.#examinations.add(examination);
-      await examination.finally(() => this.#examinations.delete(examination));
-    }
-    const staleLists = (await this.#deps.staleLists?.()) ?? [];
-    const status = { ...this.#completed(this.renderer.status()), staleLists };
-    const otherDigest = [status.configDigest, digestBefore].find((loaded) => loaded !== (digest ?? loaded));
+    const staleLists = await this.#deps.staleLists?.();
+    const otherDigest = [this.#reloader.digest, digestBefore].find((loaded) => loaded !== (digest ?? loaded));
     const timedOut = waited.timedOut || otherDigest !== undefined;
-    return judgeRevision(revision, { ...waited, timedOut, otherDigest }, status, { ...options, listsSince });
+    return judgeRevision({ ...waited, timedOut, otherDigest }, staleLists);
   }
 
   /** Like {@link Renderer.wait}, but also waits for a changed configuration before the files, and for the hooks beside them. */
@@ -159,17 +150,16 @@ export class RendererSession {
         : this.#reloader.loadNoticedChange(signal),
     );
     const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
-    const rendered = this.renderer.wait(
+    const awaitHooks = (limitMs: number) => this.#waitForHooks(revision, options, limitMs);
+    const delivered = options.skipsHooks ? undefined : awaitHooks(remainingMs);
+    const files = await this.renderer.wait(
       Math.max(revision, loadedAt ?? 0),
       remainingMs,
       { since: revision, ...options },
       reveal,
+      options.includesEarlier ? delivered : undefined,
     );
-    const awaitHooks = (limitMs: number) => this.#waitForHooks(revision, options, limitMs);
-    const [files, outcomes] = await Promise.all([
-      rendered,
-      options.skipsHooks ? rendered.then(() => awaitHooks(HOOK_GRACE_MS)) : awaitHooks(remainingMs),
-    ]);
+    const outcomes = await (delivered ?? awaitHooks(HOOK_GRACE_MS));
     const timedOut = files.timedOut || loadedAt === undefined;
     if (outcomes !== undefined) {
       const waited = withHookOutcomes({ ...files, timedOut }, outcomes, options, this.renderer.configErrors);
@@ -298,7 +288,6 @@ export class RendererSession {
     this.#closing.abort();
     await this.#reloader.close();
     await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.hooks.close(reloadTimeoutMs)]);
-    await Promise.allSettled(this.#examinations);
     await this.#source.close();
   }
 

@@ -6,8 +6,6 @@ import { judgeChange, judgeRevision } from '../../src/render/status/index.js';
 export function judgedWait(renderer: () => Renderer): RequestedRenderer['wait'] {
   return async (revision, timeoutMs, options) => {
     const waited = await renderer().wait(revision, timeoutMs, options);
-    return options.includesEarlier
-      ? judgeRevision(revision, waited, renderer().status(), options)
-      : judgeChange(waited);
+    return options.includesEarlier ? judgeRevision(waited) : judgeChange(waited);
   };
 }

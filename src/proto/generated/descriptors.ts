@@ -899,6 +899,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"running","number":29,"type":"message","typeName":"confetdpb.RunningCommand"},
     {"name":"reload_due","jsonName":"reloadDue","number":30,"type":"bool"},
     {"name":"certificate_expires_at","jsonName":"certificateExpiresAt","number":35,"type":"int64","oneof":"_certificate_expires_at"},
+    {"name":"loaded","number":36,"type":"bool","oneof":"_loaded"},
   ],
   "confetdpb.RunningCommand": [
     {"name":"kind","number":1,"type":"enum","typeName":"confetdpb.RunningCommand.Kind"},

@@ -722,7 +722,11 @@ export interface ResourceStatus {
   /** The file in place has yet to be reloaded. */
   reloadDue: boolean;
   /** When the certificate in the file expires, in Unix milliseconds; absent: it has none. */
-  certificateExpiresAt?: number | undefined;
+  certificateExpiresAt?:
+    | number
+    | undefined;
+  /** The file is up to date, its service runs, and has proved that it has loaded the file. */
+  loaded?: boolean | undefined;
 }
 
 export interface RunningCommand {
@@ -5195,6 +5199,7 @@ function createBaseResourceStatus(): ResourceStatus {
     running: undefined,
     reloadDue: false,
     certificateExpiresAt: undefined,
+    loaded: undefined,
   };
 }
 
@@ -5271,6 +5276,9 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     }
     if (message.certificateExpiresAt !== undefined) {
       writer.uint32(280).int64(message.certificateExpiresAt);
+    }
+    if (message.loaded !== undefined) {
+      writer.uint32(288).bool(message.loaded);
     }
     return writer;
   },
@@ -5432,6 +5440,12 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             message.certificateExpiresAt = reader.int64Number();
             continue;
           }
+          case 36: {
+            if (tag !== 288) throw wrongWireType(tag);
+
+            message.loaded = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -5485,6 +5499,7 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
       : undefined;
     message.reloadDue = object.reloadDue ?? false;
     message.certificateExpiresAt = object.certificateExpiresAt ?? undefined;
+    message.loaded = object.loaded ?? undefined;
     return message;
   },
 };

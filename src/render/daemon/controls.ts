@@ -1,7 +1,7 @@
 import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
 import { type ManagedFile, refusedContent } from '../desired/index.js';
 import { describeReason, stateOf } from '../model/index.js';
-import { factsOf, type ReloadGroup } from '../reconcile/index.js';
+import { editOf, type ReloadGroup } from '../reconcile/index.js';
 import { currentRange, type DaemonParts } from './parts.js';
 
 /** Number of records that are written at the same time. */
@@ -73,8 +73,7 @@ export class FileControls {
     const isAcceptable = (file: ManagedFile): boolean => {
       if (refusedContent(file.reason) !== undefined) return isNamed;
       if (isGuarded(file) || !isNamed) return isGuarded(file);
-      const { result, edit } = factsOf(file, controller.scheduleOf(file));
-      const isEdited = [result, edit].some((reason) => reason?.code === 'Modified');
+      const isEdited = [file.reason, editOf(file)].some((reason) => reason?.code === 'Modified');
       return isEdited || controller.groupOf(file)?.isStalledOn(file) === true;
     };
     const files = this.#filesOf(dest).filter(isAcceptable);
@@ -103,8 +102,8 @@ export class FileControls {
   retry(dest: string | undefined): readonly string[] {
     const { controller } = this.#parts;
     const needsReload = (file: ManagedFile): boolean => {
-      const { crash, dueReload } = factsOf(file, controller.scheduleOf(file));
-      return dest !== undefined || (crash ?? dueReload ?? file.notInEffect) !== undefined;
+      const [{ ofService }, { dueReload }] = [controller.assess(file), controller.scheduleOf(file)];
+      return dest !== undefined || (ofService ?? dueReload ?? file.notInEffect) !== undefined;
     };
     const files = this.#filesOf(dest).filter(
       (file) => needsReload(file) || stateOf(file.reason) === 'Failed',

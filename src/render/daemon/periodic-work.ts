@@ -1,5 +1,5 @@
 import { isMissingOrReverted, LookupPoller, type ManagedFile, scan, usesDns } from '../desired/index.js';
-import { factsOf } from '../reconcile/index.js';
+import { editOf } from '../reconcile/index.js';
 import { currentRange, type DaemonParts } from './parts.js';
 import type { ServiceChecks } from './service-checks.js';
 
@@ -17,7 +17,7 @@ const DNS_INTERVAL_MS = 30_000;
 /** A resync is early by up to this part of the interval, so that hosts that started together don't resync together. */
 const JITTER = 0.1;
 
-type Task = 'scan' | 'dns' | 'poll';
+type Task = 'scan' | 'dns' | 'poll' | 'recheck';
 
 /** Looks for the changes that nothing reports: edits by hand, crashes of services, and new results of lookups. */
 export class PeriodicWork {
@@ -89,6 +89,8 @@ export class PeriodicWork {
           this.#services.checkHealth().then(() => controller.poll()),
         ]),
       );
+      // A check or a probe that hangs must not delay the next look at the services.
+      this.#runUnlessRunning('recheck', () => this.#services.pollRechecks());
     });
   }
 
@@ -141,8 +143,8 @@ export class PeriodicWork {
 
   /** Logs a new edit, and returns whether the file has to be reconciled now. */
   #onScanned(file: ManagedFile): boolean {
-    const { controller, reporter } = this.#parts;
-    const { result, edit } = factsOf(file, controller.scheduleOf(file));
+    const { reporter } = this.#parts;
+    const [result, edit] = [file.reason, editOf(file)];
     // Such a reconcile writes nothing. It logs the edit, and makes the file's result say what is on disk.
     if (file.resource.onDrift === 'report')
       return result === undefined ? edit !== undefined : result.code === 'Modified' && edit === undefined;

@@ -1,8 +1,8 @@
-import { coalesced } from '../../lib/index.js';
+import { coalesced, groupBy } from '../../lib/index.js';
 import { unlessAborted, withDeadline, withTimeout } from '../../lib/io/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import type { ReloadGroup } from '../reconcile/index.js';
-import type { DaemonParts } from './parts.js';
+import { currentRange, type DaemonParts } from './parts.js';
 
 /** A service that doesn't answer must not delay the status. Its answer counts once it arrives. */
 const HEALTH_TIMEOUT_MS = 1_000;
@@ -13,15 +13,12 @@ export class ServiceChecks {
   readonly #onInEffect: (file: ManagedFile) => void;
   readonly #checkService = coalesced(async (group: ReloadGroup) => {
     if (this.#parts.stopping.aborted) return;
-    if (await group.checkHealth()) this.#parts.reporter.onHealthChanged(group);
+    await group.look();
+    this.#parts.reporter.onLooked(group);
   });
   /** The rechecks read files. They are separate from {@link #checkService}, so that a hung mount can't delay a health check. */
   readonly #recheckInclusion = coalesced(async (group: ReloadGroup) => {
     if (!this.#parts.stopping.aborted) await group.recheckInclusion();
-  });
-  readonly #refreshInclusion = coalesced(async (group: ReloadGroup) => {
-    await group.refreshInclusion();
-    if (group.hasWork) this.#parts.controller.wake(group.key);
   });
   readonly #recheckWarnings = coalesced((group: ReloadGroup) => group.recheckWarnings());
   readonly #recheckNotInEffect = coalesced(async (group: ReloadGroup) => {
@@ -50,14 +47,7 @@ export class ServiceChecks {
 
   /** Like {@link checkHealth}, but only for some files. Returns whether their services have answered by `deadlineMs`. */
   checkServicesOf(files: readonly ManagedFile[], deadlineMs: number): Promise<boolean> {
-    const byGroup = new Map<ReloadGroup, ManagedFile[]>();
-    for (const file of files) {
-      const group = file.resource.service && this.#parts.controller.groupOf(file);
-      if (group === undefined) continue;
-      const members = byGroup.get(group) ?? [];
-      byGroup.set(group, members);
-      members.push(file);
-    }
+    const byGroup = this.#byService(files);
     return this.#check(
       byGroup.keys(),
       (group) => group.recheckInclusion(byGroup.get(group) ?? []),
@@ -66,10 +56,47 @@ export class ServiceChecks {
   }
 
   /** See `ReloadGroup.refreshInclusion`. */
-  async refreshInclusion(): Promise<void> {
+  async refreshInclusion(files: readonly ManagedFile[]): Promise<void> {
+    const refresh = async ([group, members]: [ReloadGroup, readonly ManagedFile[]]): Promise<void> => {
+      await group.refreshInclusion(members);
+      this.#startIfDue(group);
+    };
+    await Promise.all([...this.#byService(files)].map(refresh));
+  }
+
+  /** For a caller who has waited since `sinceMs`: see `ReloadGroup.recheckService`. */
+  async recheckServicesOf(files: readonly ManagedFile[], sinceMs: number, revision: number): Promise<void> {
+    const { controller, mirror } = this.#parts;
+    const recheck = async ([group, members]: [ReloadGroup, readonly ManagedFile[]]): Promise<void> => {
+      const released = await group.recheckService(members, sinceMs);
+      const range = { ...currentRange(mirror), from: Math.min(revision, mirror.revision) };
+      controller.markDirty(released, { trigger: 'retry', request: 'retry', range });
+    };
+    await Promise.all([...this.#byService(files)].map(recheck));
+  }
+
+  /** Repeats the failed checks and probes of the services for which it is time. */
+  async pollRechecks(): Promise<void> {
+    const { controller } = this.#parts;
+    const poll = async (group: ReloadGroup): Promise<void> =>
+      controller.markDirty(await group.pollService(), { trigger: 'retry', request: 'retry' });
+    await Promise.all([...controller.serviceGroups].map(poll));
+  }
+
+  #byService(files: readonly ManagedFile[]): ReadonlyMap<ReloadGroup, readonly ManagedFile[]> {
     const { controller, policy } = this.#parts;
-    if (!policy.runsCommands) return;
-    await Promise.all([...controller.serviceGroups].map((group) => this.#refreshInclusion(group)));
+    const byGroup = groupBy(
+      policy.runsCommands ? files : [],
+      (file) => file.resource.service && controller.groupOf(file),
+    );
+    return new Map(
+      [...byGroup].flatMap(([group, members]) => (group === undefined ? [] : [[group, members]])),
+    );
+  }
+
+  /** A look may have shown that a reload is due. */
+  #startIfDue(group: ReloadGroup): void {
+    if (group.hasWork) this.#parts.controller.wake(group.key);
   }
 
   /** Waits briefly for all checks, and until `deadlineMs` for the services' health. Returns whether that is known. */
@@ -85,6 +112,7 @@ export class ServiceChecks {
       await answer;
       unanswered.delete(group);
       await recheckInclusion(group);
+      this.#startIfDue(group);
       await this.#recheckNotInEffect(group);
       await this.#recheckWarnings(group);
     });

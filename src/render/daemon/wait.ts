@@ -17,22 +17,27 @@ interface WaitParts extends DaemonParts {
 /**
  * Resolves when the files that a change affects, or with `includesEarlier` all files up to `revision`, have been applied
  * or have failed, or after `timeoutMs`. Configuration errors count as failures if their files may read one of its keys.
- * Only these files and their services are examined for edits, crashes and other people's reloads.
+ * Only these files and their services are examined for edits, crashes and other people's reloads. A wait for all files
+ * examines them once more at its end, after the caller's `otherWork`, such as a wait for hooks.
  */
 export async function waitForFiles(
   revision: number,
   timeoutMs: number,
   options: WaitOptions,
   parts: WaitParts,
+  otherWork?: Promise<unknown>,
 ): Promise<RenderWaitResponse> {
-  const { clock, controller, feed, mirror, periodicWork, serviceChecks } = parts;
+  const { clock, controller, feed, mirror, periodicWork, progress, serviceChecks, stopping } = parts;
   const done = new AbortController();
   void feed.catchUp(revision, done.signal);
-  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  const beganAtMs = clock.monotonicMs();
+  const deadlineMs = beganAtMs + timeoutMs;
   // Polled inputs have no revisions, so their changes are pending for whichever revision the keys had at that time.
   const polledAt = Math.min(Math.max(periodicWork.lookupsChangedAt, feed.layersChangedAt), mirror.revision);
   const last = options.includesEarlier ? Math.max(revision, polledAt) : revision;
+  const examined = new Set<ManagedFile>();
   const examine = async (files: readonly ManagedFile[]): Promise<boolean> => {
+    for (const file of files) examined.add(file);
     if (options.isForDrain) controller.expedite(files, last, done.signal);
     const [, haveAnswered] = await Promise.all([
       scan(files, parts),
@@ -46,7 +51,22 @@ export async function waitForFiles(
     service !== undefined &&
     parts.services(service).loadBalancer !== undefined;
   const request = { since: revision, ...options, revision: last, timeoutMs, examine, mentions };
-  const applied = await awaitFiles(request, deadlineMs, parts).finally(() => done.abort());
+  const awaitFiles = async (): Promise<RenderWaitResponse> => {
+    const first = await progress.wait(request);
+    if (first.timedOut || stopping.aborted) return first;
+    const remainingMs = (): number => Math.max(1, deadlineMs - clock.monotonicMs());
+    const files = [...examined].filter((file) => controller.files.has(file));
+    const mayDiffer = await withDeadline(
+      clock,
+      Math.min(remainingMs(), RECHECK_TIMEOUT_MS),
+      stopping,
+      (signal) => unlessAborted(lookAgain(files, request, beganAtMs, parts), signal),
+    );
+    await otherWork;
+    if (stopping.aborted || (mayDiffer === false && !options.includesEarlier)) return first;
+    return await progress.wait({ ...request, timeoutMs: remainingMs() });
+  };
+  const applied = await awaitFiles().finally(() => done.abort());
   const { since = revision, keys = [], serversTimeoutMs } = options;
   if (serversTimeoutMs === undefined || !parts.policy.runsCommands) return applied;
   const endMs = Math.min(deadlineMs, clock.monotonicMs() + serversTimeoutMs);
@@ -58,31 +78,39 @@ export async function waitForFiles(
 }
 
 /**
- * A wait for all files reports no failure whose cause may have ended: such files get one more attempt first. It also reads
- * again which files the services include.
+ * A wait reports nothing whose cause may have ended, because somebody who has repaired the host and repeats a command
+ * expects it to succeed. So this looks again at whatever is known about the wait's own `files` only from before its
+ * change: failures, failed checks and probes, and whether the services include the files. Resolves with whether the
+ * answer may have changed.
  */
-async function awaitFiles(
-  request: WaitRequest,
-  deadlineMs: number,
-  { clock, controller, mirror, progress, serviceChecks, stopping }: WaitParts,
-): Promise<RenderWaitResponse> {
-  const first = await progress.wait(request);
-  if (!request.includesEarlier || first.timedOut || stopping.aborted) return first;
-  const remainingMs = (): number => Math.max(1, deadlineMs - clock.monotonicMs());
-  const files = [...controller.files];
-  const failed = files.filter(
-    ({ finished }) => finished?.result.type === 'failed' || finished?.result.type === 'failedInBatch',
-  );
-  const unused = new Set(files.filter(({ isUnused }) => isUnused));
-  const rechecks = [
-    serviceChecks.refreshInclusion(),
-    controller.recheckFailures(failed, { from: request.revision, to: mirror.revision }),
-  ];
-  await withDeadline(clock, Math.min(remainingMs(), RECHECK_TIMEOUT_MS), stopping, (signal) =>
-    unlessAborted(Promise.all(rechecks), signal),
-  );
-  const mayDiffer = failed.length > 0 || files.some((file) => file.isUnused !== unused.has(file));
-  return mayDiffer && !stopping.aborted
-    ? await progress.wait({ ...request, timeoutMs: remainingMs() })
-    : first;
+async function lookAgain(
+  files: readonly ManagedFile[],
+  { revision, since = revision, includesEarlier }: WaitRequest,
+  beganAtMs: number,
+  { controller, mirror, serviceChecks }: WaitParts,
+): Promise<boolean> {
+  const failed = files.filter(({ finished, matchedRevision }) => {
+    if (finished?.result.type !== 'failed' && finished?.result.type !== 'failedInBatch') return false;
+    const { result, dirty } = finished;
+    const triedFor = Math.max(finished.revision, dirty?.range?.to ?? 0);
+    const wasTried = triedFor >= since && (result.type === 'failed' || result.wasTried);
+    return includesEarlier || (matchedRevision < revision && !wasTried);
+  });
+  // A change that has written a file has just read the configuration, which among many sites is costly.
+  const unwritten = files.filter(({ written }) => includesEarlier || (written?.revision ?? 0) < since);
+  const reread = unwritten.length === files.length ? files : unwritten.filter(({ isExcluded }) => isExcluded);
+
+  const findings = (): readonly unknown[] =>
+    files.flatMap((file) => [
+      file.isExcluded,
+      file.probeDoubt,
+      controller.groupOf(file)?.condition.failedCheck,
+    ]);
+  const before = findings();
+  await Promise.all([
+    serviceChecks.refreshInclusion(reread),
+    serviceChecks.recheckServicesOf(files, beganAtMs, revision),
+    controller.recheckFailures(failed, { from: revision, to: mirror.revision }),
+  ]);
+  return failed.length > 0 || findings().some((finding, index) => finding !== before[index]);
 }

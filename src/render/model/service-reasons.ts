@@ -1,15 +1,45 @@
 import type { Health, Master } from '../service/index.js';
 import type { Reason, Warning } from './reasons/table.js';
-import type { FileRecord, ServiceAnswer, ServiceRecord } from './record.js';
+import type { FileRecord, ServiceAnswer } from './record.js';
 import type { ChangeFacts } from './types.js';
+
+type Outcome = Pick<ServiceAnswer, 'status' | 'reason'>;
+
+/** A reload that has succeeded counts as unverified for as long as a probe leaves a `doubt`. */
+export function withProbeDoubt<Answer extends Outcome>(answer: Answer, doubt: string | undefined): Answer {
+  const isLoaded = answer.status === 'active' || answer.status === 'unverified';
+  return isLoaded && doubt !== undefined
+    ? { ...answer, status: 'unverified', reason: `${answer.reason}, but ${doubt}` }
+    : answer;
+}
 
 /** Undefined if the service has loaded its files, or is known not to have. */
 export function activationWarning(
   service: string,
-  { status, reason: detail }: Pick<ServiceAnswer, 'status' | 'reason'>,
+  outcome: Outcome,
+  probeDoubt: string | undefined,
 ): Warning | undefined {
+  const { status, reason: detail } = withProbeDoubt(outcome, probeDoubt);
   if (status === 'stopped') return { code: 'NotRunning', service, detail };
   return status === 'unverified' ? { code: 'Unverified', service, detail } : undefined;
+}
+
+/** How the absence of a service is to be understood. */
+export interface AbsenceHints {
+  /** The service's main file, if confetd has chosen it. A service that seems stopped may run with another one. */
+  readonly assumedConfig: string | undefined;
+  /** Whether the files are meant to be tried without the service, as the samples of `--demo` are. */
+  readonly isOptional: boolean;
+}
+
+export function notRunning(
+  service: string,
+  detail: string,
+  { assumedConfig, isOptional }: AbsenceHints,
+): Extract<Warning, { code: 'NotRunning' }> {
+  const warning = { code: 'NotRunning', service, detail } as const;
+  if (isOptional) return { ...warning, isExpected: true };
+  return assumedConfig === undefined ? warning : { ...warning, assumedConfig };
 }
 
 /** For a change that a stopped service gets although it has rejected the one before. */
@@ -27,31 +57,6 @@ export function crashOf(
   return status === 'crashed'
     ? { code: 'ServiceCrashed', service, detail, ...(needsOperator && { needsOperator }) }
     : undefined;
-}
-
-/**
- * What is left open about a file that is in place. The service's current health takes precedence over what it did at
- * the last change: one that was stopped then has read the file if it runs now.
- */
-export function serviceWarning(
-  service: string,
-  last: ServiceRecord | undefined,
-  health: Health | undefined,
-): Warning | undefined {
-  const atChange = last && activationWarning(service, last.restored ?? last);
-  switch (health?.status) {
-    case undefined:
-      return atChange;
-    case 'running':
-      return atChange?.code === 'Unverified' ? atChange : undefined;
-    case 'stopped':
-      if (atChange?.code === 'NotRunning') return atChange;
-      return { code: 'NotRunning', service, detail: `it isn't running: ${health.reason}` };
-    case 'unknown':
-      return atChange ?? { code: 'Unverified', service, detail: health.reason };
-    case 'crashed':
-      return undefined;
-  }
 }
 
 /**

@@ -5,11 +5,12 @@
 import { APPLYING, type Reason, reasonOf } from '../model/index.js';
 import { type Batch, BatchError, type BatchFailure, failureOf } from './batch.js';
 import type { GroupParts } from './group-parts.js';
+import { diagnose } from './steps/diagnose.js';
 import { keepOrRollBack, load, reloadIfDue } from './steps/load.js';
 import { admit, prepare } from './steps/prepare.js';
 import { commit, record } from './steps/record.js';
 import { type JournalState, readJournal } from './steps/recover.js';
-import { diagnose, rollBack } from './steps/roll-back.js';
+import { rollBack } from './steps/roll-back.js';
 import { journal, stage, swap } from './steps/stage.js';
 import { verify } from './steps/verify.js';
 

@@ -41,10 +41,10 @@ export class Batch {
   /** How the service uses the changed files; undefined if it hasn't been asked. */
   uses: FileUses | undefined;
   /**
-   * The results of the probes before the swap; undefined if the service hasn't been asked. The reload after a rollback
-   * has to pass only those that passed then.
+   * The results of the probes before the swap; empty if they haven't run. The reload after a rollback has to pass only
+   * those that passed then.
    */
-  probed: ProbeBaseline | undefined;
+  probed: ProbeBaseline = new Map();
   /** Clock.monotonicMs() when deferred changes are to be tried again. */
   resumeAtMs: number | undefined;
   #settings: ReloadSettings;

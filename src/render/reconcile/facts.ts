@@ -1,38 +1,61 @@
-/** Collects the facts about a file from which its status, the answer to a wait and a one-shot's result are derived. */
+/** Collects the facts about a file and its service, which `assess` in `model/` judges. */
 
-import type { ManagedFile } from '../desired/index.js';
-import { crashOf, type FileFacts, isEdited, type Reason } from '../model/index.js';
+import { assumedConfigOf, BLIND_CHECK } from '../confdir/index.js';
+import { isRedefined, type ManagedFile } from '../desired/index.js';
+import {
+  type FileFacts,
+  isEdited,
+  type Reason,
+  type RenderOptions,
+  type ServiceFacts,
+  type Warning,
+} from '../model/index.js';
+import { skippedProgram } from './commands/output.js';
 import type { Schedule } from './reports.js';
 
-export function factsOf(
+export type FactOptions = Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>;
+
+export function factsOfFile(
   file: ManagedFile,
-  { isDebouncing, deferral, dueReload, health }: Schedule,
+  { isDebouncing, deferral, dueReload, loop }: Schedule,
+  options: FactOptions,
 ): FileFacts {
-  const { reason, reloadFailure, finished, pendingRevision, running, resource } = file;
-  // After a restart, a saved failure applies until the first attempt has ended.
-  const isSuperseded = file.isSuperseded && finished !== undefined;
+  const { reason, reloadFailure, finished, pendingRevision, running, resource, destination } = file;
+  const record = file.record.value;
   const isPending = file.isSuperseded || finished === undefined || (pendingRevision ?? running) !== undefined;
   const waiting: Reason = { code: isDebouncing ? 'Debouncing' : 'Applying' };
   return {
+    record,
     result: reason,
+    causeRevision: file.history.failedCause?.revision ?? 0,
+    matchedRevision: file.matchedRevision,
+    hasPausedEdit: reason?.code === 'Paused' && isRedefined(file.definition, record.applied),
     pending: isPending ? (deferral?.code === 'Applying' ? waiting : (deferral ?? waiting)) : undefined,
-    isSuperseded,
+    // After a restart, a saved failure applies until the first attempt has ended.
+    isSuperseded: file.isSuperseded && finished !== undefined,
+    isDirty: file.isDirty,
+    sha256: destination.isOverdue ? undefined : destination.disk?.sha256,
     edit: editOf(file),
+    hasReloadCmd: resource.service === undefined && resource.reloadCmd !== undefined,
     reloadFailure,
-    crash: health && resource.service && crashOf(resource.service.name, health),
     dueReload,
+    loop,
+    warnings: [...file.warnings, ...warningsOfChecks(file, options)],
   };
 }
 
-/**
- * The edit that keeps a file that has matched its keys from counting as applied. A `reload_cmd` that exits with 0 is a
- * success even if it moves or rewrites the file, as in confd.
- */
-export function editBeforeLoad({ resource }: ManagedFile, { edit }: FileFacts): Reason | undefined {
-  return resource.service === undefined && resource.reloadCmd !== undefined ? undefined : edit;
+export function factsOfService(
+  { resource }: ManagedFile,
+  { condition }: Schedule,
+  { syncOnly, skipsUnavailable }: FactOptions,
+): ServiceFacts | undefined {
+  if (resource.service === undefined || condition === undefined || syncOnly) return undefined;
+  const { id, name } = resource.service;
+  return { ...condition, id, name, assumedConfig: assumedConfigOf(resource), isOptional: skipsUnavailable };
 }
 
-function editOf({
+/** Says how the file on disk differs from the applied one, as of the latest look at it. */
+export function editOf({
   resource: { dest, absent, onDrift },
   record,
   destination: { last, isOverdue },
@@ -52,4 +75,19 @@ function editOf({
   const content = exists ? `${dest} has other content than it should` : `${dest} doesn't exist`;
   const differences = hasOtherContent ? [...attributes, content] : attributes;
   return { code: 'Modified', detail: differences.join(', '), awaitsRepair: onDrift === 'repair' };
+}
+
+/** The checks that haven't examined the file in place. */
+function warningsOfChecks(
+  { resource: { checkCmd, verifyCmd, blindCheckCmd }, record }: ManagedFile,
+  { syncOnly, skipsUnavailable }: FactOptions,
+): readonly Warning[] {
+  const { check, verify } = record.value;
+  const program = (checkCmd && skippedProgram(check)) || (verifyCmd && skippedProgram(verify));
+  const skipped = { code: 'CheckSkipped', ...(skipsUnavailable && { isExpected: true as const }) } as const;
+  const warnings: Warning[] = [];
+  if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.push(skipped);
+  else if (program) warnings.push({ ...skipped, program });
+  if (blindCheckCmd !== undefined) warnings.push({ code: 'CheckBlind', detail: BLIND_CHECK });
+  return warnings;
 }

@@ -1,11 +1,18 @@
+import type { Clock } from '../../lib/io/index.js';
 import { inRole, type Resource, SCRIPT_ROLE } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
-import { sha256, tryReadDestination } from '../disk/index.js';
+import { type ObserveDeps, sha256, tryReadDestination } from '../disk/index.js';
+import type { Policy } from '../model/index.js';
 import type { FileChange, FileUses } from '../service/index.js';
-import type { GroupParts } from './group-parts.js';
+import type { GroupService } from './group-service.js';
 import { SLICE } from './work-queue.js';
 
-type Deps = Pick<GroupParts, 'service' | 'disk' | 'policy' | 'stopping'>;
+export interface UsesDeps {
+  readonly service: Pick<GroupService, 'reloader'>;
+  readonly disk: ObserveDeps & { readonly clock: Clock };
+  readonly policy: Pick<Policy, 'runsCommands'>;
+  readonly stopping: AbortSignal;
+}
 
 /** The role that each resource had when its file was last read, and the digest of that content. */
 export type KnownRoles = WeakMap<Resource, { readonly sha256: string; readonly role: string | undefined }>;
@@ -13,7 +20,7 @@ export type KnownRoles = WeakMap<Resource, { readonly sha256: string; readonly r
 /** Like {@link findUses}, but reads only the files that may be unused or uncompiled. There are usually none. */
 export async function findUnused(
   managed: readonly ManagedFile[],
-  deps: Deps,
+  deps: UsesDeps,
   roles: KnownRoles,
 ): Promise<Omit<FileUses, 'readDirectly'> | undefined> {
   const configuration = deps.service.reloader?.service.configuration;
@@ -42,7 +49,7 @@ export async function findUnused(
  */
 export async function findUses(
   managed: readonly ManagedFile[],
-  deps: Deps,
+  deps: UsesDeps,
   roles?: KnownRoles,
 ): Promise<FileUses | undefined> {
   if (!canExamine(managed, deps)) return {};
@@ -68,7 +75,7 @@ export async function findUses(
 }
 
 /** The driver of a recipe doesn't know what its service includes. */
-function canExamine([first]: readonly ManagedFile[], { policy }: Deps): boolean {
+function canExamine([first]: readonly ManagedFile[], { policy }: UsesDeps): boolean {
   return first?.resource.service?.driver !== undefined && policy.runsCommands;
 }
 

@@ -30,7 +30,8 @@ export class GroupFiles {
   readonly #notInEffect = new Set<ManagedFile>();
   readonly #rejected = new Set<ManagedFile>();
   readonly #warned = new Set<ManagedFile>();
-  readonly #awaitingStart = new Set<ManagedFile>();
+  readonly #excluded = new Set<ManagedFile>();
+  readonly #doubted = new Set<ManagedFile>();
   #reloadedAt = Number.NEGATIVE_INFINITY;
 
   [Symbol.iterator](): Iterator<ManagedFile> {
@@ -85,9 +86,14 @@ export class GroupFiles {
     return this.#warned;
   }
 
-  /** The files that were written while the service was stopped, until it is seen to run. */
-  get awaitingStart(): ReadonlySet<ManagedFile> {
-    return this.#awaitingStart;
+  /** The files that the service's configuration was last seen not to include. */
+  get excluded(): ReadonlySet<ManagedFile> {
+    return this.#excluded;
+  }
+
+  /** The files about which a probe has left a doubt. */
+  get doubted(): ReadonlySet<ManagedFile> {
+    return this.#doubted;
   }
 
   /** The end of the last reload, in Unix milliseconds. It is known across restarts. */
@@ -128,7 +134,8 @@ export class GroupFiles {
       this.#notInEffect,
       this.#rejected,
       this.#warned,
-      this.#awaitingStart,
+      this.#excluded,
+      this.#doubted,
     ])
       files.delete(file);
     for (const [index, name] of this.#indexesOf(file)) {
@@ -148,9 +155,9 @@ export class GroupFiles {
     include(this.#touched, loaded?.is === 'Known' && loaded.stat !== (destination.disk ?? loaded).stat);
     include(this.#notInEffect, file.notInEffect !== undefined);
     include(this.#rejected, file.rejection !== undefined);
-    const { warnings, service } = record.value;
-    include(this.#warned, warnings.length > 0);
-    include(this.#awaitingStart, (service?.restored ?? service)?.status === 'stopped');
+    include(this.#warned, record.value.warnings.length > 0);
+    include(this.#excluded, file.isExcluded);
+    include(this.#doubted, file.probeDoubt !== undefined);
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.
     const times = [this.#reloadedAt, record.value.reload?.at ?? Number.NEGATIVE_INFINITY];
     this.#reloadedAt = Math.max(...times.filter((at) => at <= wallMs));

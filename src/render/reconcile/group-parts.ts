@@ -9,6 +9,7 @@ import type { GroupFiles } from './group-files.js';
 import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
 import type { GroupWarnings } from './group-warnings.js';
+import type { InclusionTracker } from './inclusion-tracker.js';
 import type { ReconcileListener } from './listener.js';
 import type { Pacing } from './pacing.js';
 import type { GroupRollout } from './rollout/rollout.js';
@@ -23,6 +24,7 @@ export interface GroupParts {
   readonly pacing: Pacing;
   readonly warnings: GroupWarnings;
   readonly watch: FailureWatch;
+  readonly inclusion: InclusionTracker;
   /** The parts that all groups share. */
   readonly checker: Checker;
   readonly activator: Activator;

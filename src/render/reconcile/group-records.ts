@@ -50,13 +50,24 @@ export class GroupRecords {
   /** Changes records and saves them at once, before a step that may end confetd. A failure is only logged. */
   async writeAhead(updates: readonly RecordUpdate[], journaled: Journaled = NONE): Promise<void> {
     this.write(updates);
-    for (const [dest, reason] of await this.#save(destsOf(updates), journaled))
-      this.#deps.log.warn({ dest }, `${describeReason(reason, dest)}: going on anyway`);
+    this.#warn(await this.#save(destsOf(updates), journaled));
+  }
+
+  /** Saves the records that a look has changed after a reconcile has saved its own. A failure is only logged. */
+  async saveChanged(files: Iterable<{ readonly dest: string }>): Promise<void> {
+    const dests =
+      this.#unsaved.size === 0 ? [] : destsOf([...files]).filter((dest) => this.#unsaved.has(dest));
+    if (dests.length > 0) this.#warn(await this.#save(dests, NONE));
   }
 
   /** Saves all records that have changed, and returns the failures. The next call tries those again. */
   saveAll(journaled: Journaled): Promise<ReadonlyMap<string, Reason>> {
     return this.#save([...this.#unsaved], journaled);
+  }
+
+  #warn(failures: ReadonlyMap<string, Reason>): void {
+    for (const [dest, reason] of failures)
+      this.#deps.log.warn({ dest }, `${describeReason(reason, dest)}: going on anyway`);
   }
 
   async #save(dests: readonly string[], journaled: Journaled): Promise<ReadonlyMap<string, Reason>> {

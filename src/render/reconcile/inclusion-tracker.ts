@@ -1,18 +1,22 @@
 import { assumedConfigOf, inRole, type Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
+import type { RecordUpdate } from '../model/index.js';
 import type { FileUses, ShadowedFiles } from '../service/index.js';
 import type { Batch } from './batch.js';
-import { findUnused, hasScriptRole, type KnownRoles } from './file-uses.js';
+import { findUnused, hasScriptRole, type KnownRoles, type UsesDeps } from './file-uses.js';
 import type { GroupFiles } from './group-files.js';
-import type { GroupParts } from './group-parts.js';
+import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
-import { setWarning } from './listener.js';
+import { type ReconcileListener, setWarning } from './listener.js';
 import type { FileReport } from './reports.js';
 
 const UNCOMPILED =
   "its check doesn't compile this script, so an error may show only when a request runs it. Give the resource a check_cmd that compiles the script, or a probe that runs it";
 
-type Deps = Pick<GroupParts, 'disk' | 'policy' | 'listener' | 'stopping'>;
+interface Deps extends Omit<UsesDeps, 'service'> {
+  readonly records: GroupRecords;
+  readonly listener: ReconcileListener;
+}
 
 /** How the service used the `files` in a generation. `uses` is undefined if that couldn't be found out. */
 export interface Inclusion {
@@ -25,9 +29,13 @@ export interface Inclusion {
 }
 
 /**
- * Tracks two facts about the files of a service, neither of which is saved: whether its check reads them at all, and whether
- * another certificate shadows them. Both are examined again when the service has a new generation, because somebody else
- * may have changed its configuration. No method rejects.
+ * Looks for two facts about the files of a service: whether its configuration includes them at all, and whether another
+ * certificate shadows them. Both are examined again when the service has a new generation, because somebody else may have
+ * changed its configuration. No method rejects.
+ *
+ * A file that isn't included is recorded as *excluded*. When a later look finds it, as after a link in `sites-enabled`,
+ * its reload becomes due, since nothing shows whether the last reload came before or after the link. The record outlasts
+ * a restart of confetd. The caller of each method has to save the records.
  */
 export class InclusionTracker {
   readonly #managedFiles: GroupFiles;
@@ -35,11 +43,8 @@ export class InclusionTracker {
   readonly #deps: Deps;
   /** The files that another certificate shadows. */
   readonly #shadowed = new Set<ManagedFile>();
-  /**
-   * The files that the service was found not to include, so that a reload doesn't have to visit all files to ask for them.
-   * {@link hasUnused} drops those that have been included since, or have left the group.
-   */
-  readonly #unused = new Set<ManagedFile>();
+  /** The excluded files that the log has named. */
+  readonly #logged = new WeakSet<ManagedFile>();
   /** The generation for which the inclusion is known to hold. */
   #inclusionFor: string | undefined;
   /** The {@link searchKey} with which each file was last looked for. conf.d may give a file another one. */
@@ -56,48 +61,47 @@ export class InclusionTracker {
     this.#deps = deps;
   }
 
-  /**
-   * `isScanning`: the group's many files are being evaluated a slice at a time. Returns whether the inclusion of all files
-   * should be read again now.
-   */
-  async onReconciled(batch: Batch, reports: readonly FileReport[], isScanning: boolean): Promise<boolean> {
+  /** Records how the service uses files that stay in place. `uses` is from before their reload, if it is known. */
+  onApplied(files: readonly ManagedFile[], uses: FileUses | undefined): void {
+    if (uses === undefined) for (const file of files) this.#lookedFor.delete(file);
+    this.#setUses(files, uses);
+  }
+
+  /** Before a reload: those of the excluded files that the service includes now. */
+  async findIncluded(): Promise<readonly ManagedFile[]> {
+    const files = [...this.#managedFiles.excluded];
+    const uses = files.length === 0 ? undefined : await this.#findUses(files);
+    return uses === undefined ? [] : files.filter(({ dest }) => uses.unused?.has(dest) !== true);
+  }
+
+  /** After that reload has succeeded: returns the updates for the files that {@link findIncluded} has found. */
+  onLoaded(files: readonly ManagedFile[]): readonly RecordUpdate[] {
+    return files.map((file) => this.#included(file, true));
+  }
+
+  /** `isScanning`: the group's many files are being evaluated a slice at a time. */
+  async onReconciled(batch: Batch, reports: readonly FileReport[], isScanning: boolean): Promise<void> {
     const written = reports.filter(({ swappedAtMs }) => swappedAtMs !== undefined);
     const unchanged = reports.filter(({ result }) => result.type === 'unchanged').map(({ file }) => file);
     const writtenFiles = written.map(({ file }) => file);
-    await this.#updateInclusion(batch, writtenFiles, unchanged, isScanning);
+    const inPlace = [...writtenFiles, ...unchanged];
+    await this.#updateInclusion(batch, inPlace, isScanning);
     // conf.d may have given a script a check, or taken it away.
-    for (const file of [...writtenFiles, ...unchanged]) this.#updateScriptWarning(file);
+    for (const file of inPlace) this.#updateScriptWarning(file);
     const certificates = written.filter(({ change }) => change?.resource.role === 'certificate');
     // A runtime update starts no generation, but may take a name from the certificate that has shadowed others.
     if (certificates.length > 0) {
       const files = [...certificates.map(({ file }) => file), ...this.#shadowed];
       this.#setShadowed(files, await this.#findShadowed(files));
     }
-    // Unused files are examined right after a reload. Later, somebody may have linked one into `sites-enabled`, and it
-    // would count as included although this reload hasn't read it.
-    return batch.reloads.length > 0 && this.hasUnused;
-  }
-
-  get hasUnused(): boolean {
-    for (const file of this.#unused) {
-      if (file.isUnused && this.#managedFiles.get(file.dest) === file) return true;
-      this.#unused.delete(file);
-    }
-    return false;
   }
 
   async #updateInclusion(
-    { uses, reloads }: Batch,
-    written: readonly ManagedFile[],
-    unchanged: readonly ManagedFile[],
+    { reloads }: Batch,
+    files: readonly ManagedFile[],
     isScanning: boolean,
   ): Promise<void> {
-    for (const file of written)
-      if (uses === undefined) this.#lookedFor.delete(file);
-      else this.#setUse(file, uses);
-    const unknown = [...written, ...unchanged].filter(
-      (file) => this.#lookedFor.get(file) !== searchKey(file.resource) || isLeftOver(file),
-    );
+    const unknown = files.filter((file) => this.#lookedFor.get(file) !== searchKey(file.resource));
     // During a scan, the examination is left to its end, since each slice would read the whole configuration.
     const isPostponed = unknown.length > 0 && isScanning;
     // A stopped service has no new generation that would cause an examination.
@@ -124,10 +128,10 @@ export class InclusionTracker {
     return { generation, isComplete: some === undefined, files, uses, shadowed };
   }
 
-  /** Like {@link readInclusion} for all files, but also if the generation is the same. Doesn't look at certificates. */
-  async rereadInclusion(): Promise<Inclusion> {
+  /** Like {@link readInclusion}, but also if the generation is the same. Doesn't look at certificates. */
+  async rereadInclusion(some: readonly ManagedFile[]): Promise<Inclusion> {
     const { generation } = this.#service;
-    const files = [...this.#managedFiles].filter(({ record }) => record.value.applied !== undefined);
+    const files = some.filter(({ record }) => record.value.applied !== undefined);
     return { generation, isComplete: false, files, uses: await this.#findUses(files), shadowed: undefined };
   }
 
@@ -168,23 +172,21 @@ export class InclusionTracker {
   }
 
   #setUses(files: readonly ManagedFile[], uses: FileUses | undefined): void {
-    if (uses !== undefined) for (const file of files) this.#setUse(file, uses);
+    if (uses === undefined) return;
+    // conf.d may have taken a file away during the look.
+    for (const file of files) if (this.#managedFiles.get(file.dest) === file) this.#setUse(file, uses);
   }
 
   #setUse(file: ManagedFile, { unused, unverified, uncompiled }: FileUses): void {
-    const isIncluded = unused?.has(file.dest) !== true;
     const { service, absent } = file.resource;
     this.#lookedFor.set(file, searchKey(file.resource));
     this.#lookedForIn.set(file, this.#service.generation);
-    const { listener } = this.#deps;
-    if (file.isUnused && isIncluded && service !== undefined && !absent) listener.onIncluded(file);
-    const assumedConfig = assumedConfigOf(file.resource);
-    const warning =
-      isIncluded || absent
-        ? undefined
-        : service && ({ code: 'NotIncluded', service: service.name, assumedConfig } as const);
-    setWarning(file, 'inclusion', warning, listener);
-    if (warning !== undefined) this.#unused.add(file);
+    const { records, listener } = this.#deps;
+    if (service !== undefined && !absent && unused?.has(file.dest) === true)
+      this.#exclude(file, service.name);
+    // A file that is gone, or has no service any more, leaves nothing to load.
+    else if (file.record.value.isExcluded)
+      records.write([this.#included(file, absent || service === undefined)]);
     const detail = unverified?.get(file.dest);
     const doubt =
       service && detail ? ({ code: 'Unverified', service: service.name, detail } as const) : undefined;
@@ -192,6 +194,20 @@ export class InclusionTracker {
     if (uncompiled?.has(file.dest)) this.#scripts.add(file);
     else if (!this.#scripts.delete(file)) return;
     this.#updateScriptWarning(file);
+  }
+
+  #exclude(file: ManagedFile, service: string): void {
+    const { records, listener } = this.#deps;
+    if (!file.isExcluded) records.write([{ dest: file.dest, type: 'Excluded' }]);
+    if (this.#logged.has(file)) return;
+    this.#logged.add(file);
+    listener.onWarning(file, { code: 'NotIncluded', service, assumedConfig: assumedConfigOf(file.resource) });
+  }
+
+  #included(file: ManagedFile, isLoaded: boolean): RecordUpdate {
+    this.#logged.delete(file);
+    if (file.isExcluded && !file.resource.absent) this.#deps.listener.onIncluded(file);
+    return { dest: file.dest, type: 'Included', isLoaded };
   }
 
   #updateScriptWarning(file: ManagedFile): void {
@@ -218,9 +234,4 @@ function isCovered(resource: Resource): boolean {
     (checkCmd ?? verifyCmd ?? resource.ownCommands?.[0] ?? resource.probe ?? resource.service?.probe) !==
     undefined
   );
-}
-
-/** Whether conf.d has taken a file away from the service that didn't include it. */
-function isLeftOver(file: ManagedFile): boolean {
-  return file.isUnused && file.resource.service === undefined;
 }

@@ -18,7 +18,7 @@ export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram, skippedProgram, skippingMissingPrograms } from './commands/output.js';
 export { findWarnings, isParse } from './commands/warnings.js';
 export { Controller, type ControllerDeps } from './controller.js';
-export { editBeforeLoad, factsOf } from './facts.js';
+export { editOf } from './facts.js';
 export { changesetOf, groupKeyOf } from './group-files.js';
 export { problemOfFilesInPlace } from './last-good.js';
 export type { ReconcileListener } from './listener.js';

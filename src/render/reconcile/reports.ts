@@ -1,8 +1,7 @@
 /** What the controller reports about its groups, and so all that the status and the log know of them. */
 
 import type { FileOutcome, ManagedFile } from '../desired/index.js';
-import type { Reason, Reload, ReloadLoop } from '../model/index.js';
-import type { Health } from '../service/index.js';
+import type { Reason, Reload, ReloadLoop, ServiceCondition } from '../model/index.js';
 import type { Change } from './change.js';
 
 /** A file with its outcome. It has a `change` if it differed. */
@@ -29,14 +28,15 @@ export interface Schedule {
   /** What a deferred file waits for, and why a file waits for a reload. */
   readonly deferral: Reason | undefined;
   readonly dueReload: Reason | undefined;
-  readonly health: Health | undefined;
+  /** Undefined for a file that has left its group. */
+  readonly condition: ServiceCondition | undefined;
   readonly loop: ReloadLoop | undefined;
 }
 
 /** A reload group. */
 export interface ReportedGroup {
   readonly managedFiles: Iterable<ManagedFile> & { get(dest: string): ManagedFile | undefined };
-  readonly health: Health | undefined;
+  readonly condition: ServiceCondition;
   /** In terms of Clock.monotonicMs(). */
   retryAtMs(file: ManagedFile): number | undefined;
 }

@@ -312,6 +312,13 @@ export interface ServiceResult {
   readonly hasFailedProbe?: boolean;
   /** With `hasFailedProbe`: the same probe has passed just before the swap. */
   readonly hasPassedProbeBefore?: boolean;
+  /** With `hasFailedProbe`: the `probeKey` of that probe, if it is known. */
+  readonly failedProbe?: string;
+  /**
+   * By `probeKey`, what those probes have found that have neither passed nor rejected the files: they were redirected, or
+   * had failed before the change too. `status` says what is known apart from them.
+   */
+  readonly probeDoubts?: ReadonlyMap<string, string>;
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
   /**

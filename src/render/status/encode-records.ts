@@ -1,7 +1,13 @@
 import { describeExit } from '../../lib/subprocess/index.js';
 import * as api from '../../proto/generated/render.js';
 import type { HistoryEntry, Trigger } from '../desired/index.js';
-import { type CommandRecord, type ServiceAnswer, type ServiceRecord, stateOf } from '../model/index.js';
+import {
+  type CommandRecord,
+  type ServiceAnswer,
+  type ServiceRecord,
+  stateOf,
+  withProbeDoubt,
+} from '../model/index.js';
 import { skippedProgram } from '../reconcile/index.js';
 import type { ServiceStep } from '../service/index.js';
 import { encodeExit, encodeReason, encodeState } from './encode.js';
@@ -18,16 +24,11 @@ export function encodeCommand(record: CommandRecord): api.CommandStatus {
 }
 
 export function encodeService({ name, at, revision, restored, ...latest }: ServiceRecord): api.ServiceStatus {
-  const encode = ({ status, reason, output, steps }: ServiceAnswer): api.ServiceStatus => ({
-    name,
-    at,
-    revision,
-    result: RESULTS[status],
-    reason,
-    output,
-    steps: steps.map(({ type, ...step }) => ({ ...step, kind: STEPS[type] })),
-    restored: undefined,
-  });
+  const encode = (answer: ServiceAnswer): api.ServiceStatus => {
+    const { status, reason, output } = withProbeDoubt(answer, answer.probeDoubt?.text);
+    const steps = answer.steps.map(({ type, ...step }) => ({ ...step, kind: STEPS[type] }));
+    return { name, at, revision, result: RESULTS[status], reason, output, steps, restored: undefined };
+  };
   return { ...encode(latest), restored: restored && encode(restored) };
 }
 

@@ -126,13 +126,14 @@ export function withHookOutcomes(
   const readers = outcomes
     .filter(({ outcome }) => outcome !== 'failedEarlier')
     .map(({ report }) => report.hook);
-  // A drain only warns of these errors, and a wait for all hooks finds them in the status.
+  // A drain only warns of these errors, and the answer for all files has them already.
   const outdated = (skipsHooks || includesEarlier ? [] : readers).flatMap((hook) => {
     const failure = configFailureOfHook(hook, errors);
     return failure === undefined ? [] : { dest: hook.name, ...failure };
   });
   const told = toldBy(outdated);
   const failures = [...problemsWith('failed'), ...missed, ...outdated.map(encodeHookProblem)];
+  if (includesEarlier) failures.push(...problemsWith('failedEarlier'));
   const skipped = skipsHooks ? [...failures, ...problemsWith('aborted')] : [];
   return {
     ...files,
@@ -143,7 +144,6 @@ export function withHookOutcomes(
     notices: [
       ...files.notices.filter(({ reason }) => !told.has(reason?.message ?? '')),
       ...skipped,
-      ...(includesEarlier ? problemsWith('failedEarlier') : []),
       ...omissions,
     ],
     hooks: outcomes.filter(({ outcome }) => outcome === 'delivered').map(({ report }) => report.hook.name),

@@ -3,10 +3,9 @@
  *
  * This module only listens. Nothing that decides or acts imports it, and asking it changes nothing. Start with
  * `reporter.ts`, which the reconciler tells what happens, `progress.ts`, which derives the status, and `waits.ts`.
- * `verdict.ts` judges a wait.
+ * Each file is judged by `assess` in `model/`, and `verdict.ts` sums up what a wait has found.
  */
 
-export { changeWarnings } from './change-warnings.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.js';
 export {
   DeclaredServices,
@@ -23,6 +22,6 @@ export { Reporter, type ReporterDeps } from './reporter.js';
 export { awaitsReloads, type RenderSummary, summaryText } from './summary.js';
 export { terminal } from './terminal.js';
 export { readFileTexts } from './texts.js';
-export { judgeChange, judgeRevision, type RevisionOptions } from './verdict.js';
+export { judgeChange, judgeRevision } from './verdict.js';
 export type { WaitOptions, WaitRequest } from './waits.js';
 export { why } from './why.js';

@@ -5,7 +5,12 @@ import type {
   RenderWaitResponse,
   ResourceStatus,
 } from '../../proto/generated/render.js';
-import { type BriefStatus, type FileSelection, MAX_LISTED_PENDING } from '../../proto/index.js';
+import {
+  type BriefStatus,
+  type FileSelection,
+  MAX_LISTED_PENDING,
+  type PreviousFile,
+} from '../../proto/index.js';
 import { keysMeantForUnloadable } from '../../success/index.js';
 import type { Mirror } from '../backends/index.js';
 import {
@@ -26,25 +31,35 @@ import {
 } from '../desired/index.js';
 import type { FilesVerdict, VerdictOptions } from '../hooks/index.js';
 import {
-  mayHaveCaused,
+  type Assessment,
+  type Question,
   REASONS,
   type RenderOptions,
-  reasonOfFile,
-  type ShownWarning,
   type Situation,
   stateOf,
   type Warning,
 } from '../model/index.js';
-import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
-import { changeWarnings } from './change-warnings.js';
-import { type ConfigFailure, configFailureOfFile, isLoadError, toldBy } from './config-failure.js';
+import type { FileReport, ReloadGroup } from '../reconcile/index.js';
+import {
+  type ConfigFailure,
+  configFailureOfFile,
+  configFailureOfHook,
+  isLoadError,
+  toldBy,
+} from './config-failure.js';
 import { ErrorConcern } from './error-concern.js';
-import { isNotable, lastAppliedRevision, needsAttention, newsOf, statusOf } from './file-status.js';
+import { lastAppliedRevision, needsAttention, newsOf, statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
-import { previousFileOf } from './previous-file.js';
 import { encodeProblem, encodeProblems, type Notice } from './problems.js';
 import type { Reporter } from './reporter.js';
-import { type RevisionReport, type WaitedFiles, type WaitRequest, Waits } from './waits.js';
+import {
+  isExempt,
+  problemsIn,
+  type RevisionReport,
+  type WaitedFiles,
+  type WaitRequest,
+  Waits,
+} from './waits.js';
 
 /** Enough to tell the versions of one template apart. */
 const TEMPLATE_DIGEST_LENGTH = 8;
@@ -71,7 +86,7 @@ export interface RenderProgressDeps {
   };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters' | 'onStartDelayed' | 'onStartDelayedByError'>;
-  readonly options: Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable' | 'storeFlags' | 'resyncIntervalMs'>;
+  readonly options: Pick<RenderOptions, 'storeFlags' | 'resyncIntervalMs'>;
 }
 
 /** Bounds the skipped keys in the status, and the warnings about skipped items in the response to a wait. */
@@ -230,7 +245,7 @@ export class RenderProgress {
    * `reported`, `#abridge` narrows the result.
    */
   #select(selection: FileSelection, held: ReadonlyMap<string, unknown>): readonly ManagedFile[] {
-    const { controller, options, clock } = this.#deps;
+    const { controller, clock } = this.#deps;
     const { files } = controller;
     if (typeof selection === 'object') return [files.get(selection.dest) ?? []].flat();
     const heldOr = (isSelected: (file: ManagedFile) => boolean) =>
@@ -246,14 +261,14 @@ export class RenderProgress {
           ]),
         );
       case 'notable':
-        return heldOr((file) => isNotable(file, controller.scheduleOf(file), options));
+        return heldOr((file) => newsOf(controller.assess(file)) !== 'none');
       case 'monitored': {
         const nowMs = clock.wallMs();
         let plainFiles = 0;
         return heldOr(
           (file) =>
             (file.resource.item === undefined && ++plainFiles <= MAX_QUIET_MONITORED) ||
-            needsAttention(file, controller.scheduleOf(file), options, nowMs),
+            needsAttention(file, controller.assess(file), nowMs),
         );
       }
       case 'reported':
@@ -264,13 +279,13 @@ export class RenderProgress {
 
   /** Keeps the notable files, but of those that are merely pending, only the first ones. */
   #abridge(files: readonly ManagedFile[], held: ReadonlyMap<string, unknown>) {
-    const { controller, feed, mirror, options } = this.#deps;
+    const { controller, feed, mirror } = this.#deps;
     // A file that is ahead of the keys shows the host's reporter that the store may have been restored.
     const isAhead = (file: ManagedFile): boolean =>
       feed.loaded && lastAppliedRevision(file) > mirror.revision;
     let pending = 0;
     const listed = files.filter((file) => {
-      const news = held.has(file.dest) ? 'more' : newsOf(file, controller.scheduleOf(file), options);
+      const news = held.has(file.dest) ? 'more' : newsOf(controller.assess(file));
       return news === 'pending' ? isAhead(file) || ++pending <= MAX_LISTED_PENDING : news === 'more';
     });
     return { listed, unlistedPending: Math.max(0, pending - MAX_LISTED_PENDING) };
@@ -321,14 +336,14 @@ export class RenderProgress {
   }
 
   #statusOf(file: ManagedFile, configFailure: ConfigFailure | undefined): ResourceStatus {
-    const { clock, controller, mirror, sensitivity, options } = this.#deps;
+    const { clock, controller, mirror, sensitivity } = this.#deps;
     const input = {
-      ...controller.scheduleOf(file),
+      assessment: controller.assess(file),
+      isReloadDue: controller.scheduleOf(file).dueReload !== undefined,
       retryAtMs: controller.retryAtMs(file),
       revision: mirror.revision,
       configFailure,
       sensitive: sensitivity.isSensitive(file.resource),
-      options,
       situation: this.#situationOf(file.dest),
     };
     return statusOf(file, input, clock);
@@ -391,23 +406,64 @@ export class RenderProgress {
   }
 
   #respond(report: RevisionReport, request: WaitRequest): RenderWaitResponse {
+    return request.includesEarlier
+      ? this.#respondForAll(report, request)
+      : this.#respondForChange(report, request);
+  }
+
+  /** Every problem fails a wait for all files, unless the request exempts its file or hook. */
+  #respondForAll(report: RevisionReport, request: WaitRequest): RenderWaitResponse {
+    const { controller, loader } = this.#deps;
+    const { problems, affected: _affected, change: _change, question, ...progress } = report;
+    const files = [...controller.files];
+    const held = this.#heldBack(files, loader.errors);
+    const heldHooks = (loader.configuration?.hooks ?? []).flatMap((hook) => {
+      const failure = configFailureOfHook(hook, loader.errors);
+      return failure === undefined ? [] : { dest: hook.name, ...failure };
+    });
+    const told = toldBy([...held.values(), ...heldHooks]);
+    const exempt = new Set(
+      request.acceptsOldFiles
+        ? files.flatMap((file) => (isExempt(file, controller.assess(file), request) ? file.dest : []))
+        : [],
+    );
+    const ofConfiguration = [...held].map(([dest, { reason }]) => ({ dest, reason }));
+    const failures = [
+      ...ofConfiguration.filter(({ dest }) => !exempt.has(dest)),
+      ...problems.filter(({ dest, reason }) => !(held.has(dest) && isLoadError(reason))),
+      ...(request.skipsHooks ? [] : heldHooks),
+      ...loader.errors.filter(({ message }) => !told.has(message)).map(invalid),
+    ];
+    const notices = [
+      ...loader.warnings.map(ignored),
+      ...files.flatMap((file) => this.#noticesOf(file, question, { isRead: true, isAffected: true })),
+      ...ofConfiguration,
+    ].filter((notice) => 'warning' in notice || exempt.has(notice.dest));
+    const failed = new Set(failures.map(({ dest }) => dest));
+    return {
+      ...progress,
+      files: [
+        ...report.files,
+        ...otherFilesWritten(
+          files.filter(({ dest }) => !failed.has(dest)),
+          report,
+          request,
+        ),
+      ],
+      unread: report.unread && failures.length === 0,
+      nearMisses: [],
+      hooks: [],
+      ...encodeProblems(failures, notices, (notice) => this.#encode(notice, false)),
+    };
+  }
+
+  #respondForChange(report: RevisionReport, request: WaitRequest): RenderWaitResponse {
     const { loader, feed } = this.#deps;
-    const { problems, affected, change, ...progress } = report;
-    const isForAllFiles = request.includesEarlier === true;
-    const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean =>
-      isForAllFiles || subtrees.some(change.hasKeyIn);
+    const { problems, affected, change, question, ...progress } = report;
+    const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean => subtrees.some(change.hasKeyIn);
     const errorConcern = new ErrorConcern(change, request, (subtrees) => feed.covers(subtrees));
-    const fails = (error: ConfigError): boolean => isForAllFiles || errorConcern.fails(error);
-    const invalid = ({ message }: ConfigError): Notice => ({
-      dest: '',
-      reason: { code: 'ConfigInvalid', detail: message },
-    });
-    const ignored = ({ message }: ConfigError): Notice => ({
-      dest: '',
-      warning: { code: 'ConfigIgnored', detail: message },
-    });
-    const files = isForAllFiles ? [...this.#deps.controller.files] : this.#noteworthy(affected);
-    const skipped = isForAllFiles ? [] : this.#skippedOf(report, request.revision);
+    const fails = (error: ConfigError): boolean => errorConcern.fails(error);
+    const skipped = this.#skippedOf(report, request.revision);
     const skipping = new Set(skipped.map(({ dest }) => dest));
     const held = this.#heldBack(affected, loader.errors);
     const told = toldBy([...held.values()]);
@@ -418,9 +474,6 @@ export class RenderProgress {
       ...skipped,
       ...errors.filter(fails).map(invalid),
     ];
-    const { revision, since = revision } = request;
-    const isOfChange = (warning: ShownWarning): boolean =>
-      isForAllFiles || mayHaveCaused(warning, change.names, since <= revision);
     const unloadable = errors.filter(
       (error) => (error.file ?? error.templates) !== undefined && !fails(error),
     );
@@ -428,9 +481,10 @@ export class RenderProgress {
     const mentioned = groupsOf(unloadable, (error) => error.file ?? error).map(([first]) => invalid(first));
     const notices = [
       ...loader.warnings.filter(mayRead).map(ignored),
-      ...(isForAllFiles ? [] : [...deletionsOf(report), ...eventsOf(report)]),
-      ...files.flatMap((file) =>
-        this.#noticesOf(file, mayRead(file.resource), isForAllFiles || affected.has(file), isOfChange),
+      ...deletionsOf(report),
+      ...eventsOf(report),
+      ...this.#noteworthy(affected).flatMap((file) =>
+        this.#noticesOf(file, question, { isRead: mayRead(file.resource), isAffected: affected.has(file) }),
       ),
     ].filter((notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)));
     // A render that has failed may have stopped before it got to a key, so don't claim that no file reads the key.
@@ -438,7 +492,6 @@ export class RenderProgress {
     const fileOf = ({ dest }: Notice) => this.#deps.controller.files.get(dest);
     const isRelated = (notice: Notice): boolean => {
       const file = fileOf(notice);
-      if (isForAllFiles) return true;
       return file === undefined
         ? 'warning' in notice
         : affected.has(file) || request.mentions?.(file) === true;
@@ -481,7 +534,7 @@ export class RenderProgress {
   #encode(notice: Notice, mayRead: boolean): RenderWaitResponse['problems'][number] {
     const { controller } = this.#deps;
     const file = 'reason' in notice ? controller.files.get(notice.dest) : undefined;
-    const previousFile = file && previousFileOf(file, controller.scheduleOf(file), this.#deps.options);
+    const previousFile = file && previousFileOf(file, controller.assess(file));
     return {
       ...encodeProblem(notice, this.#situationOf(notice.dest)),
       ...(previousFile && { previousFile }),
@@ -583,32 +636,58 @@ export class RenderProgress {
     return [...ofFiles, ...ofItems];
   }
 
-  /** `isRead`: the file's `keys` include one of the change. */
+  /** What there is to mention about a file. `isRead`: the file's `keys` include one of the change. */
   #noticesOf(
     file: ManagedFile,
-    isRead: boolean,
-    isAffected: boolean,
-    isOfChange: (warning: ShownWarning) => boolean,
+    question: Question,
+    { isRead, isAffected }: { readonly isRead: boolean; readonly isAffected: boolean },
   ): readonly Notice[] {
-    const { controller, options } = this.#deps;
+    const { controller } = this.#deps;
     const { dest } = file;
-    const schedule = controller.scheduleOf(file);
-    const reason = reasonOfFile(factsOf(file, schedule));
-    const warnings = [
-      ...file.warnings.filter((warning) =>
+    const reasons = problemsIn(controller.assess(file)).filter((reason) => !isLoadError(reason));
+    const warnings = controller
+      .assess(file, question)
+      .warnings.filter((warning) =>
         REASONS[warning.code].caveat === undefined
           ? isRead && isKeyWarning(warning)
           : isAffected && !isPastEvent(warning),
-      ),
-      ...(isAffected ? changeWarnings(file, schedule.health, options, isOfChange) : []),
-    ];
+      );
     return [
-      ...(reason === undefined || stateOf(reason) === 'Pending' || isLoadError(reason)
-        ? []
-        : [{ dest, reason }]),
+      ...reasons.map((reason) => ({ dest, reason })),
       ...warnings.map((warning) => ({ dest, warning })),
     ];
   }
+}
+
+function invalid({ message }: ConfigError): Notice {
+  return { dest: '', reason: { code: 'ConfigInvalid', detail: message } };
+}
+
+function ignored({ message }: ConfigError): Notice {
+  return { dest: '', warning: { code: 'ConfigIgnored', detail: message } };
+}
+
+/** Undefined if nothing holds the file back, so that the version on disk is no previous one. */
+function previousFileOf(
+  { reason }: ManagedFile,
+  { onDisk, mayRunOtherVersion }: Assessment,
+): PreviousFile | undefined {
+  return reason !== undefined || mayRunOtherVersion ? onDisk : undefined;
+}
+
+/** The files that something other than the revision has changed, such as an edit of a template. */
+function otherFilesWritten(
+  files: readonly ManagedFile[],
+  report: RevisionReport,
+  { listsSince }: WaitRequest,
+) {
+  const listed = new Set(report.files.map(({ dest }) => dest));
+  return (listsSince ? files : [])
+    .filter(
+      ({ dest, history, reason }) =>
+        !listed.has(dest) && history.totals.swappedAt >= (listsSince ?? 0) && stateOf(reason) !== 'Failed',
+    )
+    .map((file) => ({ dest: file.dest, revision: lastAppliedRevision(file) }));
 }
 
 /** The warnings about lists that a change has emptied. Deleting a single setting only restores its default. */

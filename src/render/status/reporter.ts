@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { Mirror } from '../backends/index.js';
-import type { Resource } from '../confdir/index.js';
+import { assumedConfigOf, type Resource } from '../confdir/index.js';
 import {
   type ConfigError,
   type Evaluation,
@@ -21,6 +21,7 @@ import {
   describeReason,
   explain,
   failureInPlace,
+  notRunning,
   type Policy,
   type Reason,
   type Reload,
@@ -30,6 +31,7 @@ import {
   type ShownWarning,
   stateOf,
   type Warning,
+  withProbeDoubt,
 } from '../model/index.js';
 import type {
   Change,
@@ -38,7 +40,7 @@ import type {
   ReconcileListener,
   ReportedGroup,
 } from '../reconcile/index.js';
-import { markExpected, withAssumedConfig } from './change-warnings.js';
+import type { Health } from '../service/index.js';
 import { unifiedDiff } from './diff.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
@@ -72,6 +74,10 @@ export class Reporter implements ReconcileListener {
   readonly #deps: ReporterDeps;
   /** Why the last reload of each group has failed, if it has. */
   readonly #reloadFailures = new WeakMap<ReportedGroup, Reason | undefined>();
+  /** What the log has last said about whether each group's service runs. */
+  readonly #loggedHealth = new WeakMap<ReportedGroup, Health['status']>();
+  /** The codes of the problems that the log has explained for each file. */
+  readonly #explained = new WeakMap<object, Set<string>>();
   readonly #reportedNotInEffect = new WeakSet<ManagedFile>();
   /** When old workers have last delayed each group, by the limit that they had reached. */
   readonly #delayedAtMs = new WeakMap<ReportedGroup, Readonly<Record<string, number>>>();
@@ -247,6 +253,10 @@ export class Reporter implements ReconcileListener {
       if (result.type === 'unchanged' && (isFirst || isNew)) unchanged.push(file.dest);
     }
     if (unchanged.length > 0) this.emit({ type: 'unchanged', dests: unchanged });
+    // The report of a reload says whether the service runs.
+    const told = reloads.findLast(({ isService }) => isService)?.result.status;
+    if (told === 'stopped' || told === 'active')
+      this.#loggedHealth.set(group, told === 'active' ? 'running' : told);
     const isRetry = outcomes.every(({ dirty }) => dirty?.cause === undefined);
     for (const reload of reloads)
       if (!this.#isBeforeStart(reload)) this.#reportReload(group, reload, isRetry);
@@ -269,15 +279,30 @@ export class Reporter implements ReconcileListener {
     return this.#awaitsCommand && result.status === 'stopped';
   }
 
-  /** The service of a group has crashed, was stopped, or runs again, without a change of its files. */
-  onHealthChanged({ managedFiles, health }: ReportedGroup): void {
-    const [file] = managedFiles;
+  /** A group has looked at its service. Says so if that has crashed, was stopped or runs again, without a change of its files. */
+  onLooked(group: ReportedGroup): void {
+    const { health, isReloading } = group.condition;
+    const [file] = group.managedFiles;
     const service = file?.resource.service?.name;
-    if (file === undefined || service === undefined || health === undefined) return;
+    if (file === undefined || service === undefined || health === undefined || isReloading) return;
+    if (health.status === (this.#loggedHealth.get(group) ?? 'running')) return;
+    this.#loggedHealth.set(group, health.status);
     const crash = crashOf(service, health);
     const message = crash === undefined ? `${service}: ${health.reason}` : this.#explain(crash, file);
     this.#deps.log[crash === undefined ? 'info' : 'error']({ service, status: health.status }, message);
     this.emit({ type: 'service', service, status: health.status, message });
+  }
+
+  /** Explains a problem that a one-shot run has found at its end, unless the log has it already. */
+  onFinalProblem(file: ManagedFile, reason: Reason, level: 'warn' | 'error'): void {
+    const { dest, resource } = file;
+    if (this.#explained.get(file)?.has(reason.code) === true) return;
+    const message = this.#explain(reason, file);
+    // All files of a service share its crash.
+    if (reason.code === 'ServiceCrashed' && resource.service !== undefined) {
+      if (!this.#explained.has(resource.service)) this.#deps.log[level]({ service: reason.service }, message);
+      this.#onExplained(resource.service, reason);
+    } else this.#deps.log[level]({ dest, resource: resource.name }, `${dest}: ${message}`);
   }
 
   onRechecked(file: ManagedFile): void {
@@ -315,11 +340,10 @@ export class Reporter implements ReconcileListener {
       this.emit({ type: 'failed', resource: resource.name, dest, revision, error, retryInMs: undefined });
   }
 
-  #explain(
-    reason: Reason | Warning,
-    { dest, history, hasNeverExisted }: Pick<ManagedFile, 'dest'> & Partial<ManagedFile>,
-  ): string {
+  #explain(reason: Reason | Warning, file: Pick<ManagedFile, 'dest'> & Partial<ManagedFile>): string {
     const { policy, options } = this.#deps;
+    const { dest, history, hasNeverExisted } = file;
+    this.#onExplained(file, reason);
     return explain(reason, {
       dest,
       isDaemon: policy.retries,
@@ -328,6 +352,10 @@ export class Reporter implements ReconcileListener {
       undos: history?.undo.undos,
       isNew: hasNeverExisted,
     });
+  }
+
+  #onExplained(file: object, { code }: Reason | Warning): void {
+    this.#explained.set(file, (this.#explained.get(file) ?? new Set<string>()).add(code));
   }
 
   #warn({ name, dest }: Resource, warning: Reason | Warning): void {
@@ -421,7 +449,7 @@ export class Reporter implements ReconcileListener {
     const retryAtMs = policy.retries ? failure && file && group.retryAtMs(file) : undefined;
     const retryInMs = retryAtMs === undefined ? undefined : retryAtMs - clock.monotonicMs();
     const service = isService ? summaryOf(reload) : undefined;
-    const { reason: outcome, output } = result;
+    const { status, reason: outcome, output } = withProbeDoubt(result, reload.probeDoubt);
     this.emit({
       type: 'reload',
       command,
@@ -438,17 +466,26 @@ export class Reporter implements ReconcileListener {
     const success = policy.logsLikeConfd ? 'debug' : 'info';
     const isKnown = isRetry && isDeepStrictEqual(this.#reloadFailures.get(group), failure);
     this.#reloadFailures.set(group, failure);
-    const found = activationWarning(command, result);
-    const warning = found && withAssumedConfig(markExpected(found, this.#deps.options), file?.resource);
+    const found = activationWarning(command, result, reload.probeDoubt);
+    const assumedConfig = file && assumedConfigOf(file.resource);
+    const warning =
+      found?.code === 'NotRunning'
+        ? notRunning(command, found.detail, {
+            assumedConfig,
+            isOptional: this.#deps.options.skipsUnavailable,
+          })
+        : found;
+    if (failure !== undefined)
+      for (const one of dests) this.#onExplained(group.managedFiles.get(one) ?? {}, failure);
     const isExpected =
       warning?.code === 'NotRunning' && (warning.isExpected || this.#deps.options.isEphemeral);
     for (const other of result.notInEffect?.keys() ?? []) {
       const otherFile = group.managedFiles.get(other);
       if (otherFile !== undefined) this.#reportNotInEffect(otherFile);
     }
-    const isUnused = (one: string): boolean =>
-      failure === undefined && group.managedFiles.get(one)?.isUnused === true;
-    const used = dests.filter((one) => result.notInEffect?.has(one) !== true && !isUnused(one));
+    const isExcluded = (one: string): boolean =>
+      failure === undefined && group.managedFiles.get(one)?.isExcluded === true;
+    const used = dests.filter((one) => result.notInEffect?.has(one) !== true && !isExcluded(one));
     if (used.length === 0 && dests.length > 0) return;
     if (failure !== undefined && policy.logsLikeConfd)
       log.error({ command, dests }, this.#explain(failure, file ?? { dest }));
@@ -462,10 +499,7 @@ export class Reporter implements ReconcileListener {
     else if (warning === undefined)
       log[success]({ service: command, dests: used, ms }, `${command} ${describeLoad(command)}: ${outcome}`);
     else
-      log[isExpected ? 'info' : 'warn'](
-        { service: command, dests, status: result.status },
-        describeReason(warning, dest),
-      );
+      log[isExpected ? 'info' : 'warn']({ service: command, dests, status }, describeReason(warning, dest));
   }
 }
 
@@ -475,8 +509,10 @@ function describeLoad(service: string): string {
 }
 
 /** With a `file`, what the service did with that. */
-function summaryOf({ reloader: name, result, durationMs }: Reload, file?: ManagedFile): ServiceSummary {
-  if (file?.isUnused)
+function summaryOf(reload: Reload, file?: ManagedFile): ServiceSummary {
+  const { reloader: name, durationMs } = reload;
+  const result = withProbeDoubt(reload.result, file ? file.probeDoubt?.text : reload.probeDoubt);
+  if (file?.isExcluded)
     return { name, status: 'unverified', reason: "it doesn't include the file", durationMs };
   const notInEffect = file && result.notInEffect?.get(file.dest);
   return {

@@ -1,9 +1,9 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../proto/generated/render.js';
-import { isRedefined, type KeysChanged, type ManagedFile, type Mark, type Range } from '../desired/index.js';
-import { type Reason, reasonOfFile, stateOf } from '../model/index.js';
-import { changesetOf, editBeforeLoad, factsOf, type Schedule } from '../reconcile/index.js';
+import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.js';
+import { type Assessment, PRESENT, type Question, type Reason, stateOf } from '../model/index.js';
+import { changesetOf, type Schedule } from '../reconcile/index.js';
 import { Concern, type ConcernDeps } from './concern.js';
 import { type RecentChange, RecentChanges } from './recent-changes.js';
 
@@ -11,6 +11,7 @@ const MAX_WAITING = 1_024;
 
 export interface WaitedFiles extends ConcernDeps {
   scheduleOf(file: ManagedFile): Schedule;
+  assess(file: ManagedFile, question?: Question): Assessment;
 }
 
 export interface WaitedKeys {
@@ -37,6 +38,8 @@ export interface WaitOptions {
    * up. With 0, they are observed once. By default, they aren't judged.
    */
   readonly serversTimeoutMs?: number | undefined;
+  /** See `RenderWaitRequest.lists_since`. */
+  readonly listsSince?: number | undefined;
   /** A file that is behind its keys is only a notice, as long as its service runs with what is on disk. */
   readonly acceptsOldFiles?: boolean;
 }
@@ -58,6 +61,8 @@ export interface WaitRequest extends WaitOptions {
 export interface RevisionReport
   extends Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
   readonly change: RecentChange;
+  /** What the files were judged for. */
+  readonly question: Question;
   /** The files that the change concerns, whether or not they had to be written. */
   readonly affected: ReadonlySet<ManagedFile>;
   readonly problems: readonly { readonly dest: string; readonly reason: Reason }[];
@@ -229,18 +234,21 @@ export class Waits {
     return largest > changesets.size;
   }
 
-  /** Whether a file has yet to be reconciled for a revision, or its service has yet to be reloaded. */
+  /** Whether a file has yet to be reconciled for a revision, or its service has yet to be reloaded, or to come back from that. */
   #isPending(file: ManagedFile, revision: number): boolean {
     if (!this.#controller.files.has(file)) return false;
     if (file.finished === undefined || (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= revision)
       return true;
+    const { dueReload, condition } = this.#controller.scheduleOf(file);
+    // confetd may be restarting the service for another file. The look at the end of that reload tells whether it runs.
+    if (condition?.isReloading && (condition.health?.status ?? 'running') !== 'running') return true;
     // What has happened after it has matched the revision, such as a pause, doesn't stand in for the reload.
     const result = file.matchedRevision >= revision ? undefined : file.reason;
     const hasFailed = (result ?? file.reloadFailure) !== undefined;
     // The service may have loaded an edit instead, which the next reconcile either replaces or reports.
     const isInDoubt =
       file.isDirty && file.resource.service !== undefined && file.record.value.loaded?.is === 'Unknown';
-    return !hasFailed && (isInDoubt || this.#controller.scheduleOf(file).dueReload !== undefined);
+    return !hasFailed && (isInDoubt || dueReload !== undefined);
   }
 
   #changeOf({ revision, since = revision, keys = [] }: WaitRequest): RecentChange {
@@ -252,9 +260,10 @@ export class Waits {
     const change = concern?.change ?? this.#changeOf(request);
     const affected = concern?.find() ?? [];
     const done = affected.filter((file) => !this.#isPending(file, revision));
-    const judged = request.includesEarlier
-      ? [...this.#controller.files].filter((file) => !this.#isPending(file, revision))
-      : done;
+    const judged = request.includesEarlier ? [...this.#controller.files] : done;
+    const question: Question = request.includesEarlier
+      ? { about: 'revision', revision }
+      : { about: 'change', revision, since: first, keys: change.names };
     const committedAtMs = this.#changes.committedAtMs(revision);
     const since = (atMs = 0): number => (committedAtMs === undefined ? 0 : Math.max(0, atMs - committedAtMs));
     return {
@@ -271,46 +280,31 @@ export class Waits {
       latencyMs: done.reduce((longest, { finished }) => Math.max(longest, since(finished?.endedAtMs)), 0),
       timedOut,
       change,
+      question,
       unread: !timedOut && affected.length === 0,
       unreadKeys: timedOut || keys.length === 0 ? [] : (concern?.unreadKeys(affected) ?? []),
       affected: new Set(affected),
       problems: judged.flatMap((file) => {
-        if (request.acceptsOldFiles && this.#isDiskLoaded(file)) return [];
-        const reason =
-          this.#problemOf(file, revision) ?? (request.includesEarlier ? pausedEdit(file) : undefined);
-        return reason === undefined ? [] : { dest: file.dest, reason };
+        // A file that is still pending at the timeout has no result for the revision, but may have an older problem.
+        const isPending = timedOut && this.#isPending(file, revision);
+        const assessment = this.#controller.assess(file, isPending ? PRESENT : question);
+        if (isExempt(file, assessment, request)) return [];
+        return problemsIn(assessment).map((reason) => ({ dest: file.dest, reason }));
       }),
     };
   }
-
-  /** Whether nothing puts in doubt that a file's service, if it has one, runs with the version on disk. */
-  #isDiskLoaded(file: ManagedFile): boolean {
-    if (file.resource.service === undefined) return true;
-    const { edit, reloadFailure, crash, dueReload } = factsOf(file, this.#controller.scheduleOf(file));
-    const isKnown = (file.record.value.loaded?.is ?? 'Known') === 'Known';
-    return isKnown && (edit ?? reloadFailure ?? crash ?? dueReload) === undefined;
-  }
-
-  /** Why a file that is done isn't in use with a revision. What later revisions have made of it doesn't count. */
-  #problemOf(file: ManagedFile, revision: number): Reason | undefined {
-    const facts = factsOf(file, this.#controller.scheduleOf(file));
-    const hasMatched = file.matchedRevision >= revision;
-    const reason = reasonOfFile({
-      ...facts,
-      result: hasMatched ? undefined : facts.result,
-      edit: hasMatched
-        ? file.isDirty
-          ? undefined
-          : editBeforeLoad(file, facts)
-        : (facts.edit ?? (facts.result?.code === 'Modified' ? facts.result : undefined)),
-      pending: undefined,
-      isSuperseded: false,
-    });
-    return stateOf(reason) === 'Pending' ? undefined : reason;
-  }
 }
 
-/** The pause that keeps an edit of its template or resource from a file. Such an edit has no revision that the file would lack. */
-function pausedEdit({ reason, definition, record }: ManagedFile): Reason | undefined {
-  return reason?.code === 'Paused' && isRedefined(definition, record.value.applied) ? reason : undefined;
+/** The reasons of a file and of its service, unless they end without help. */
+export function problemsIn({ ofFile, ofService }: Assessment): readonly Reason[] {
+  return [ofFile, ofService].flatMap((reason) => (reason && stateOf(reason) !== 'Pending' ? reason : []));
+}
+
+/** See `WaitOptions.acceptsOldFiles`. */
+export function isExempt(
+  { resource }: ManagedFile,
+  { mayRunOtherVersion }: Assessment,
+  { acceptsOldFiles }: WaitOptions,
+): boolean {
+  return acceptsOldFiles === true && (resource.service === undefined || !mayRunOtherVersion);
 }

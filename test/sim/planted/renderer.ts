@@ -137,7 +137,7 @@ const skipCombinedAttempt: PlantedBug = {
 const ignoreHealth: PlantedBug = {
   ...OF_RENDERER,
   name: 'ignore the health of a service',
-  plant: () => wrap(ReloadGroup.prototype, 'checkHealth', () => () => Promise.resolve(false)),
+  plant: () => wrap(ReloadGroup.prototype, 'look', () => () => Promise.resolve()),
 };
 
 const hideFailureFromWait: PlantedBug = {
@@ -236,7 +236,7 @@ const repairOnStatus: PlantedBug = {
 const repeatRejectedContent: PlantedBug = {
   ...OF_RENDERER,
   name: 'put rejected content in place again and again',
-  plant: () => wrap(Checker.prototype, 'repeat', () => () => Promise.resolve(false)),
+  plant: () => wrap(Checker.prototype, 'repeat', () => () => Promise.reject(new Error('an outage'))),
 };
 
 const trustFoundFile: PlantedBug = {

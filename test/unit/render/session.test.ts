@@ -267,7 +267,10 @@ test('a deployment is confirmed only if it was loaded before the wait, and still
   expect((await wait({ digest: 'new', refreshes: true })).verdict?.state).toBe(Status_State.UP_TO_DATE);
   repeatLookups.mockRejectedValueOnce(new Error('no answer'));
   expect(await wait({ digest: 'new', refreshes: true })).toMatchObject(pending);
-  vi.spyOn(session.renderer, 'checkDrift').mockImplementationOnce(() => deploy('newer'));
+  const waitForFiles = session.renderer.wait.bind(session.renderer);
+  vi.spyOn(session.renderer, 'wait').mockImplementationOnce((...args) =>
+    waitForFiles(...args).finally(() => deploy('newer')),
+  );
   expect(await wait({ digest: 'new' })).toMatchObject({ ...pending, otherDigest: 'newer' });
   await session.shutdown(0);
 });

@@ -133,8 +133,8 @@ export class FileReads {
     if (!isListed && this.#hasUnfollowedKeys) return true;
     // An earlier change may make the file read other keys, which only its render will show.
     const awaitsRender = this.#isStale && pendingRevision <= revision;
-    if (names === undefined || this.#known === 'none' || awaitsRender)
-      return resource.subtrees.some(hasKeyIn);
+    if (names === undefined || this.#known === 'none') return resource.subtrees.some(hasKeyIn);
+    if (awaitsRender && resource.subtrees.some(hasKeyIn)) return true;
     for (const name of this.areKnown ? indexed : names) if (this.mayRead(name)) return true;
     return false;
   }

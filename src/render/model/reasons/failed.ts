@@ -23,6 +23,14 @@ interface CommandResult {
   readonly output: string;
 }
 
+/** A check that has run to its end, and has failed. */
+export type FailedCheck = CommandResult;
+
+interface Diagnosed {
+  /** The previous files fail their check too, so nothing shows that the change is at fault. */
+  readonly failsWithoutChange?: true;
+}
+
 export interface OfService {
   readonly service: string;
   readonly detail: string;
@@ -125,25 +133,29 @@ export const FAILED = {
   }),
 
   /** If `output` names lines of the file, it is reduced to those, and `isLocated` is set. */
-  CheckFailed: entry<CommandResult & { isLocated: boolean; hint?: string | undefined }>({
+  CheckFailed: entry<CommandResult & Diagnosed & { isLocated: boolean; hint?: string | undefined }>({
     summary: 'check failed',
     keepsOldFile: always,
     // confd's wording.
     message: (check) =>
-      lines(`Config check failed: ${check.isLocated ? check.output : commandText(check)}`, check.hint),
+      lines(
+        `Config check failed: ${check.isLocated ? check.output : commandText(check)}`,
+        check.hint,
+        diagnosisText(check),
+      ),
     steps(check, situation) {
       // If a line is rejected after a change of keys, the host is an unlikely cause.
-      const undos = check.isLocated ? undoSteps(situation) : [];
+      const undos = check.isLocated && !check.failsWithoutChange ? undoSteps(situation) : [];
       return undos.length > 0 ? undos : rejectionSteps(check, situation);
     },
   }),
 
-  VerifyFailed: entry<CommandResult & FailedInPlace>({
+  VerifyFailed: entry<CommandResult & FailedInPlace & Diagnosed>({
     summary: 'verify failed',
     keepsOldFile: ({ rolledBack }) => rolledBack,
     message: (verify) =>
       verify.rolledBack
-        ? `verify failed, the file was rolled back: ${commandText(verify)}`
+        ? lines(`verify failed, the file was rolled back: ${commandText(verify)}`, diagnosisText(verify))
         : lines(`verify failed: ${commandText(verify)}`, NOT_ROLLED_BACK),
     steps: rejectionSteps,
   }),
@@ -266,11 +278,29 @@ export const FAILED = {
 
 const NOT_ROLLED_BACK = "The file can't be rolled back: the log says why. This is tried again";
 
+/** Whether a file, or the one that holds it back, has failed a check that the previous files fail too. */
+export function failsWithoutChange(reason: object | undefined): boolean {
+  if (reason === undefined) return false;
+  return (
+    'failsWithoutChange' in reason || ('cause' in reason && failsWithoutChange(reason.cause ?? undefined))
+  );
+}
+
+function diagnosisText({ failsWithoutChange }: Diagnosed): string | undefined {
+  return (
+    failsWithoutChange && "The check fails with the previous files too, so undoing the change wouldn't help"
+  );
+}
+
 /** A check or a service has rejected a content. Either the content is wrong, or the host lacks something for it. */
 function rejectionSteps(
-  { awaitsStart, staysOut }: object & AwaitsStart & ProbeFailure,
+  { awaitsStart, staysOut, failsWithoutChange }: object & AwaitsStart & ProbeFailure & Diagnosed,
   situation: Situation,
 ): readonly Step[] {
+  if (failsWithoutChange) {
+    const then = situation.isDaemon ? '. confetd then tries again by itself' : ', and run confetd again';
+    return [{ text: `Repair what the check names${then}` }];
+  }
   if (staysOut && !awaitsStart && !situation.isDaemon)
     return [
       ...undoSteps(situation),

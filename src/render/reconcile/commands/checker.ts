@@ -124,13 +124,16 @@ export class Checker {
   }
 
   /**
-   * After the rollback, repeats a verify command that has failed, and returns whether the previous files pass. A
+   * After the rollback, repeats a verify command that has failed, and returns how the previous files fail it. A
    * command for a file that the rollback has removed counts as passed: it would fail only because that file is missing.
    */
-  async repeat({ command, text }: VerifyFailure, isRemoved: (dest: string) => boolean): Promise<boolean> {
+  async repeat(
+    { command, text }: VerifyFailure,
+    isRemoved: (dest: string) => boolean,
+  ): Promise<VerifyFailure['reason'] | undefined> {
     const { dest } = command.resource;
-    if (isRemoved(dest) && (text.includes(dest) || PER_FILE.test(text))) return true;
-    return (await this.#verify(command, [])) === undefined;
+    if (isRemoved(dest) && (text.includes(dest) || PER_FILE.test(text))) return undefined;
+    return (await this.#verify(command, []))?.reason;
   }
 
   /** Runs all that would examine files if they were new, on their destinations. Returns the failures by destination. */

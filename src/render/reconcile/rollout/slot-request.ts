@@ -15,6 +15,7 @@ import {
   describeReason,
   destsOf,
   type FileVersion,
+  failsWithoutChange,
   isNotInEffect,
   type Reason,
   type Reload,
@@ -109,7 +110,7 @@ export function slotOutcome(results: readonly Result[], reload: Reload | undefin
   const written = results.filter(({ type }) => type === 'written');
   const [first] = written;
   if (first === undefined) return { type: 'unchanged' };
-  const warning = reload && activationWarning(reload.reloader, reload.result);
+  const warning = reload && activationWarning(reload.reloader, reload.result, reload.probeDoubt);
   // The other warning is `NotRunning`: the files were written, but a stopped service has tested nothing.
   if (warning !== undefined)
     return warning.code === 'Unverified' ? failed(first.dest, warning) : { type: 'untested' };
@@ -123,7 +124,9 @@ export function slotOutcome(results: readonly Result[], reload: Reload | undefin
  */
 export function withUndos(outcome: SlotOutcome, managedFiles: GroupFiles): SlotOutcome {
   if (outcome.type !== 'failed') return outcome;
-  const files = outcome.dests.flatMap((dest) => managedFiles.get(dest) ?? []);
+  const files = outcome.dests
+    .flatMap((dest) => managedFiles.get(dest) ?? [])
+    .filter(({ reason }) => !failsWithoutChange(reason));
   const likelyCauses = files.filter(({ reason }) => reason?.code !== 'GroupBlocked');
   const first = combineUndos(likelyCauses.flatMap(({ history }) => history.undo.undos.slice(0, 1)));
   const all = combineUndos(files.flatMap(({ history }) => history.undo.undos));

@@ -189,6 +189,9 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
     known.failed.get(changeset)?.isRepeated !== true;
   const isBlocked = (changeset: string): boolean =>
     mayGuess && failed.get(changeset)?.reason.code === 'GroupBlocked';
+  // If a check names other files, or the probe of another file has failed, the blocked ones probably pass, and needn't wait.
+  const isLocated =
+    cause === 'content' || ('hasFailedProbe' in failure.reason && failure.reason.hasFailedProbe === true);
   const parts = split(
     [...failed.keys()].filter((changeset) => tried.has(changeset)),
     isBlocked,
@@ -196,7 +199,7 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
     .filter((changesets) => !isDecided(changesets))
     .map((changesets) => ({
       changesets,
-      dueAtMs: cause === 'content' && changesets.every(isBlocked) ? at.nowMs : dueAtMs,
+      dueAtMs: isLocated && changesets.every(isBlocked) ? at.nowMs : dueAtMs,
     }));
   // A new change doesn't delay the queue, or a file that keeps changing would starve the others.
   const others = withoutBatch(known.queue, attempt).map((other) =>

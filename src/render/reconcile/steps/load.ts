@@ -24,10 +24,11 @@ import type { GroupFiles } from '../group-files.js';
 import type { GroupParts } from '../group-parts.js';
 import { judgeProbe } from '../rules/failed-probes.js';
 import { findLikelyCauses } from '../rules/likely-causes.js';
+import { doubtAbout, ownersOf } from '../rules/probe-owners.js';
 import { SLICE } from '../work-queue.js';
 import { atomicSetsOf, describeChange, type Prepared } from './prepare.js';
 import { keep } from './record.js';
-import { asInPlace, findEditedFiles, runVerifyCommands } from './verify.js';
+import { asInPlace, checkInPlace, findEditedFiles, runVerifyCommands } from './verify.js';
 
 type LoadParts = Pick<
   GroupParts,
@@ -35,6 +36,8 @@ type LoadParts = Pick<
   | 'records'
   | 'service'
   | 'pacing'
+  | 'inclusion'
+  | 'clock'
   | 'checker'
   | 'activator'
   | 'disk'
@@ -47,15 +50,13 @@ type LoadParts = Pick<
  * to be rolled back. `service/activation/activate.ts` has the order of the signal, a deferred check, the proof and the probe.
  */
 export async function load(batch: Batch, group: LoadParts, prepared: Prepared | undefined): Promise<void> {
-  const { service, pacing } = group;
+  const { pacing } = group;
   const { changes, settings, isNotified } = batch;
   if (settings.reload !== 'now') return;
   // If the activation throws, nothing shows whether the service has read the files.
   batch.isNotified = true;
-  const { reload, refusal, unredactedOutput } = await service.whileLoading(() =>
-    activateChanges(batch, group, prepared),
-  );
-  const { status, notified, reason: outcome, output, mayHeal, hasFailedProbe } = reload.result;
+  const { reload, refusal, unredactedOutput } = await activateChanges(batch, group, prepared);
+  const { status, notified, reason: outcome, output, mayHeal, hasFailedProbe, failedProbe } = reload.result;
   // The deferred check hasn't passed. The rollback needs a reload only if the service had been signalled by then.
   if (refusal !== undefined) {
     batch.isNotified = notified;
@@ -85,7 +86,9 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
   // `FailureWatch` searches this for a missing file or host name, whose arrival may let the same files pass.
   const said = mayHeal && !hasFailedProbe ? output : '';
   // The output of a probe is a response, whose paths say nothing about the files.
-  const likelyCauses = hasFailedProbe ? [] : findLikelyCauses(unredactedOutput, changes);
+  const likelyCauses = hasFailedProbe
+    ? ownersOf(failedProbe, changes)
+    : findLikelyCauses(unredactedOutput, changes);
   keepOrRollBack(batch, group, { ...failure, reason, command, output: said, likelyCauses });
 }
 
@@ -114,13 +117,11 @@ export async function reloadIfDue(batch: Batch, group: LoadParts): Promise<void>
   // After a rollback the service may be down, or run with the rejected files, so that reload ignores the rate limit.
   const isRollback = batch.isNotified;
   if (!isRollback && !pacing.mayReload(batch.settings)) return;
-  const reload = await service
-    .whileLoading(() => reloadInPlace(batch, group, isRollback))
-    .catch((error: unknown) => {
-      if (!group.stopping.aborted)
-        batch.fail(new Map(service.dueFiles.map(({ dest }) => [dest, reasonOf(error)])));
-      return undefined;
-    });
+  const reload = await reloadInPlace(batch, group, isRollback).catch((error: unknown) => {
+    if (!group.stopping.aborted)
+      batch.fail(new Map(service.dueFiles.map(({ dest }) => [dest, reasonOf(error)])));
+    return undefined;
+  });
   if (reload === undefined) pacing.backOff('environment');
   else if (!reload.isInterrupted) pacing.onReloaded([], reload);
 }
@@ -159,7 +160,7 @@ async function activateChanges(
     files,
     purpose: 'change',
     isResumed: due.some(({ outdated }) => outdated !== undefined),
-    probes: service.probesFor(changes),
+    probes: service.probesFor(changes, batch.probed),
     requiresProbe: changes.some(({ rejection, isForced }) => rejection !== undefined && !isForced),
     preparation: prepared,
     check: prepared?.defersCheck ? () => runVerifyCommands(changes, group, 'deferred') : undefined,
@@ -177,14 +178,14 @@ async function reloadInPlace(
   group: LoadParts,
   isRollback: boolean,
 ): Promise<Reload | undefined> {
-  const { service, checker, records, disk, listener, stopping } = group;
+  const { service, records, disk, listener, stopping } = group;
   const due = service.dueFiles;
   // The reload after a rollback may also come in a later reconcile, if its first attempt has failed or was interrupted.
   const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
   // Restored files have passed their checks before. But a reload also reads what others have edited, and a service that is
   // restarted for it doesn't survive a broken file.
   const examined = await (isRestored ? findEditedFiles(batch, group) : asInPlace(due, batch, disk));
-  const { updates, failures } = await checker.checkInPlace(examined);
+  const { updates, failures } = await checkInPlace(examined, group);
   // After a rollback, the service may be down or run with the rejected files, so the reload is urgent. Only a check
   // that has run and failed prevents it, and not one that couldn't be started.
   const failure = [...failures.values()].find(
@@ -205,8 +206,12 @@ async function reloadInPlace(
   const purpose = isRestored ? 'rollback' : 'change';
   const isResumed = !isRollback || !batch.hasReloaded;
   // A rollback can only bring back what has worked before the change. A probe that was failing then must not fail it.
-  const before = isRollback && batch.probed?.size ? batch.probed : undefined;
-  const probes = service.probesFor([]).filter((probe) => before === undefined || before.get(probeKey(probe)));
+  const { probed } = batch;
+  const probes = service
+    .probesFor([], probed)
+    .filter(
+      (probe) => !isRollback || probed.size === 0 || (probed.get(probeKey(probe)) ?? 'failed') !== 'failed',
+    );
   return (await observedReload({ reloader, files, purpose, probes, isResumed }, batch, group, due, undefined))
     .reload;
 }
@@ -218,7 +223,7 @@ async function reloadInPlace(
 async function observedReload(
   request: Omit<ActivationRequest<BatchFailure>, 'onRestart'>,
   batch: Batch,
-  { managedFiles, records, service, activator, disk }: LoadParts,
+  { managedFiles, records, service, inclusion, activator, disk }: LoadParts,
   due: readonly ManagedFile[],
   baseGeneration: string | undefined,
 ): Promise<Activated<BatchFailure>> {
@@ -227,6 +232,8 @@ async function observedReload(
   const observed = [...named, ...alsoLoaded(managedFiles, reloader.spec).filter((file) => !named.has(file))];
   // A reload may end confetd, as by restarting its unit. Counting it beforehand keeps that from repeating for ever.
   await records.writeAhead(due.map(({ dest }) => ({ dest, type: 'Reloading' })));
+  // The reload counts for an excluded file only if the service is seen to include that file beforehand.
+  const included = await inclusion.findIncluded();
   await refreshAll(observed, disk);
   const before = observed.map(({ destination }) => destination.disk);
 
@@ -240,8 +247,11 @@ async function observedReload(
   if (!isRolledBack || !reload.isService) batch.reloads = [...batch.reloads, reload];
   if (reload.isInterrupted) return activated;
 
+  // Whatever the result is, earlier looks may have found the service in the middle of a restart.
+  const { isRuntimeUpdate, isService, at, result } = reload;
+  const generation = await service.readGeneration(reloader, isRuntimeUpdate ? undefined : at);
   const updates = files.map(
-    ({ file, dest, revision, restoreOnFailure, isUnreadable }): RecordUpdate => ({
+    ({ file, dest, revision, sha256, restoreOnFailure, isUnreadable }): RecordUpdate => ({
       dest,
       type: 'Reloaded',
       reload,
@@ -249,11 +259,14 @@ async function observedReload(
       command: titleOf(reloader, file.resource),
       staysInPlace: !restoreOnFailure,
       isUnreadable,
+      probeDoubt: doubtAbout(
+        { resource: file.resource, isRemoved: !sha256 },
+        result.probeDoubts,
+        batch.probed,
+      ),
     }),
   );
   if (!hasFailed) {
-    const { isRuntimeUpdate, isService, at, result } = reload;
-    const generation = await service.readGeneration(reloader, isRuntimeUpdate ? undefined : at);
     await refreshAll(observed, disk);
     // If somebody else's reload has come between the plan and a runtime update, it isn't known what the service has.
     const hasLostBase = isRuntimeUpdate && result.status !== 'stopped' && baseGeneration !== generation;
@@ -266,6 +279,8 @@ async function observedReload(
       const file = { sha256, before: isInDoubt ? undefined : before[index], after: destination.disk };
       updates.push({ dest, type: 'Loaded', file, generation, mayTouch: !isService });
     }
+    // A stopped service reads all files when it starts.
+    if (!isRuntimeUpdate || result.status === 'stopped') updates.push(...inclusion.onLoaded(included));
   }
   records.write(updates);
   return activated;

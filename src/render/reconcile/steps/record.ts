@@ -3,15 +3,20 @@ import { type Reason, type RecordUpdate, type Result, reasonOf } from '../../mod
 import type { Batch } from '../batch.js';
 import type { Change } from '../change.js';
 import type { GroupParts } from '../group-parts.js';
-import { asInPlace } from './verify.js';
+import { asInPlace, checkInPlace, type InPlaceParts } from './verify.js';
 
-type RecordParts = Pick<GroupParts, 'managedFiles' | 'records' | 'checker' | 'disk' | 'stopping'>;
+type RecordParts = Pick<GroupParts, 'managedFiles' | 'records' | 'disk' | 'stopping'> & InPlaceParts;
 
 /** Finishes the remaining changes of a batch as applied. */
-export function commit(batch: Batch, group: Pick<GroupParts, 'records' | 'pacing'>): void {
-  if (batch.changes.length === 0) return;
+export function commit(batch: Batch, group: Pick<GroupParts, 'records' | 'pacing' | 'inclusion'>): void {
+  const { changes, uses } = batch;
+  if (changes.length === 0) return;
   group.pacing.onSucceeded(batch);
-  keep(batch.changes, batch, group);
+  keep(changes, batch, group);
+  group.inclusion.onApplied(
+    changes.map(({ file }) => file),
+    uses,
+  );
 }
 
 /** Notes in the records that these swapped files stay in place. */
@@ -57,14 +62,12 @@ export async function record(
 }
 
 /** Checks the files that match their keys but that confetd hasn't written. Each is recorded as applied only if it passes. */
-async function checkUnchanged(
-  batch: Batch,
-  { managedFiles, records, checker, disk, stopping }: RecordParts,
-): Promise<void> {
+async function checkUnchanged(batch: Batch, group: RecordParts): Promise<void> {
+  const { managedFiles, records, disk, stopping } = group;
   const { unchecked } = batch;
   const files = unchecked.flatMap(({ dest }) => managedFiles.get(dest) ?? []);
   const { updates, failures } = await asInPlace(files, batch, disk)
-    .then((inPlace) => checker.checkInPlace(inPlace))
+    .then((inPlace) => checkInPlace(inPlace, group))
     .catch((error: unknown) => ({
       updates: [],
       failures: new Map(unchecked.map(({ dest }) => [dest, reasonOf(error)])),

@@ -3,7 +3,7 @@
 import { type ManagedFile, refreshAll } from '../../desired/index.js';
 import type { JournalEntry } from '../../disk/index.js';
 import { destsOf, type RecordUpdate } from '../../model/index.js';
-import { type Batch, type BatchFailure, STOPPING } from '../batch.js';
+import type { Batch, BatchFailure } from '../batch.js';
 import { findUses, hasScriptRole } from '../file-uses.js';
 import type { GroupParts } from '../group-parts.js';
 import { probedDigest } from '../rules/failed-probes.js';
@@ -52,24 +52,6 @@ export async function rollBack(
       ? []
       : [...(await observeRestored(files, batch, group)), ...(await outdateDirectlyRead(files, group))];
   records.write([...restored, ...observed]);
-}
-
-/**
- * Returns the failure as it is after the rollback. A verify command that has failed with a new error runs again: if the
- * previous files fail it too, nothing shows that the new ones are at fault, and they are retried even if they don't change.
- */
-export async function diagnose(
-  batch: Batch,
-  { checker, watch, policy, stopping }: Pick<GroupParts, 'checker' | 'watch' | 'policy' | 'stopping'>,
-  failure: BatchFailure,
-): Promise<BatchFailure> {
-  const { cause, verification } = failure;
-  const reason = 'rolledBack' in failure.reason ? { ...failure.reason, rolledBack: true } : failure.reason;
-  if (cause !== 'content' || verification === undefined || !policy.retries) return { ...failure, reason };
-  if (watch.isKnown(batch, failure)) return { ...failure, reason };
-  const isRemoved = (dest: string): boolean => batch.transaction.entries.get(dest)?.previous === undefined;
-  const havePassed = !stopping.aborted && (await checker.repeat(verification, isRemoved).catch(() => false));
-  return stopping.aborted ? STOPPING : { ...failure, reason, cause: havePassed ? 'content' : 'unknown' };
 }
 
 function rejectionsOf(

@@ -17,6 +17,7 @@ import { failuresOf } from '../file-transaction.js';
 import type { GroupParts } from '../group-parts.js';
 import { setWarning } from '../listener.js';
 import { withoutBlocked } from '../rules/plan.js';
+import { diagnoseStaged } from './diagnose.js';
 import type { Prepared } from './prepare.js';
 
 /** The delay after a rollout slot has expired before the swap, because this host hung. */
@@ -24,7 +25,16 @@ const EXPIRED_SLOT_DELAY_MS = 1_000;
 
 type StageParts = Pick<
   GroupParts,
-  'records' | 'pacing' | 'pauses' | 'sensitivity' | 'policy' | 'clock' | 'stopping'
+  | 'records'
+  | 'service'
+  | 'pacing'
+  | 'pauses'
+  | 'checker'
+  | 'sensitivity'
+  | 'disk'
+  | 'policy'
+  | 'clock'
+  | 'stopping'
 >;
 
 /**
@@ -46,14 +56,17 @@ export async function stage(
   const unstaged = await failuresOf(changes, (change) => stageFile(change, batch, group, prepared, updates));
   const staged = changes.filter(({ dest }) => !unstaged.has(dest));
   const uncopied = await failuresOf(staged, (change) => transaction.keepEdit(change));
+  const failed = [];
+  for (const change of changes) {
+    const { dest, changeset } = change;
+    const found = unstaged.get(dest) ?? uncopied.get(dest);
+    if (found !== undefined && !stopping.aborted)
+      failed.push({ dest, changeset, reason: await diagnoseStaged(change, found, batch, group) });
+  }
   // Checks that were cancelled say nothing about the files, so they aren't recorded.
   throwIfStopping(stopping);
   records.write(updates);
 
-  const failed = changes.flatMap(({ dest, changeset }) => {
-    const reason = unstaged.get(dest) ?? uncopied.get(dest);
-    return reason === undefined ? [] : { dest, changeset, reason };
-  });
   // A main file may fail its check only because it needs another file, whose change has failed earlier. If it left the
   // batch like other files, it would only ever be retried alone. As a failure of the batch, it is tried together with
   // the failed changesets (rule 2 of `rules/retries.ts`).

@@ -7,6 +7,7 @@ import { isEdited, type Reason } from '../../model/index.js';
 import { type Batch, BatchError, type BatchFailure, TRY_AGAIN } from '../batch.js';
 import type { Change } from '../change.js';
 import { type FileInPlace, isDeferrable } from '../commands/check-plan.js';
+import type { Checker } from '../commands/checker.js';
 import type { GroupParts } from '../group-parts.js';
 import { findLikelyCauses } from '../rules/likely-causes.js';
 import type { Prepared } from './prepare.js';
@@ -72,10 +73,25 @@ async function findEdit(changes: readonly Change[], disk: GroupParts['disk']): P
   return undefined;
 }
 
+export type InPlaceParts = Pick<GroupParts, 'checker' | 'service' | 'clock'>;
+
+/** Like `Checker.checkInPlace`. A failure becomes a part of the service's condition, until the check passes again. */
+export async function checkInPlace(
+  files: readonly FileInPlace[],
+  { checker, service, clock }: InPlaceParts,
+): ReturnType<Checker['checkInPlace']> {
+  const checked = await checker.checkInPlace(files);
+  for (const { file } of files) {
+    const failure = checked.failures.get(file.dest);
+    if (failure?.code === 'CheckFailed') service.onCheckFailed(file, failure, clock.monotonicMs());
+  }
+  return checked;
+}
+
 /** Describes files that aren't being changed, so that the checker can examine them as they are. */
 export function asInPlace(
   files: readonly ManagedFile[],
-  batch: Batch,
+  batch: Pick<Batch, 'keys' | 'all'>,
   { files: disk }: GroupParts['disk'],
 ): Promise<readonly FileInPlace[]> {
   const revision = batch.keys?.revision ?? 0;
@@ -97,7 +113,7 @@ export function asInPlace(
 /** The resource of a file in the role that its content gives it. A file that was rolled back has the role of its change. */
 async function resourceInPlace(
   { dest, resource }: ManagedFile,
-  { all }: Batch,
+  { all }: Pick<Batch, 'all'>,
   disk: GroupParts['disk']['files'],
 ): Promise<Resource> {
   const change = all.get(dest);

@@ -14,15 +14,21 @@ export const BASELINE_ATTEMPTS = 5;
 /** Limits the delay of a change of thousands of sites. A probe that hasn't had its turn by then counts as failed. */
 const BASELINE_QUEUE_MS = 30_000;
 
-/** By {@link probeKey}, whether each probe has passed before the swap. */
-export type ProbeBaseline = ReadonlyMap<string, boolean>;
+/** By {@link probeKey}, the result of each probe before the swap. */
+export type ProbeBaseline = ReadonlyMap<string, 'passed' | 'redirected' | 'failed'>;
 
 export interface PlannedProbe extends Probe {
   /** The probe's result with the previous files; undefined if that is unknown. */
   readonly before: 'passed' | 'failed' | undefined;
 }
 
-export type ProbeOutcome = ProbeResult & Pick<PlannedProbe, 'before'>;
+/** The result of the worst of some probes. */
+export interface ProbeOutcome extends ProbeResult, Pick<PlannedProbe, 'before'> {
+  /** The {@link probeKey} of that probe. */
+  readonly key: string;
+  /** By key, what each of the probes that hasn't passed has found. */
+  readonly doubts: ReadonlyMap<string, string>;
+}
 
 /** See `ServiceChange.probes`. */
 export function defaultProbes(spec: ServiceSpec): readonly Probe[] {
@@ -34,8 +40,9 @@ export async function probeBaseline(probes: readonly Probe[], deps: ProbeDeps): 
   const timeoutMs = BASELINE_QUEUE_MS + longestTimeoutMs(probes);
   const entries = await withDeadline(deps.clock, timeoutMs, undefined, (deadline) =>
     mapConcurrently(probes, PROBE_CONCURRENCY, async (one) => {
-      const { ok } = await probe(one, deps, deadline, BASELINE_ATTEMPTS);
-      return [probeKey(one), ok] as const;
+      const { ok, redirect } = await probe(one, deps, deadline, BASELINE_ATTEMPTS);
+      const answer = redirect === undefined ? 'passed' : 'redirected';
+      return [probeKey(one), ok ? answer : 'failed'] as const;
     }),
   );
   return new Map(entries);
@@ -49,8 +56,8 @@ export function planProbes(
   // Before a rollback or a resumed change, a probe may have failed with other files than the previous ones.
   const failed = purpose === 'change' && isResumed !== true ? 'failed' : undefined;
   return probes.map((one) => {
-    const hasPassed = baseline?.get(probeKey(one));
-    return { ...one, before: hasPassed === true ? 'passed' : hasPassed === false ? failed : undefined };
+    const before = baseline?.get(probeKey(one));
+    return { ...one, before: before === 'failed' ? failed : before && 'passed' };
   });
 }
 
@@ -61,7 +68,10 @@ export async function runProbes(
   signal: AbortSignal,
   attemptsIfFailedBefore?: number,
 ): Promise<ProbeOutcome> {
+  const doubts = new Map<string, string>();
   let worst: ProbeOutcome = {
+    key: '',
+    doubts,
     ok: true,
     text: `${probes.length} probes have passed`,
     output: '',
@@ -71,10 +81,23 @@ export async function runProbes(
     if (!worst.ok && worst.before !== 'failed') return;
     const { before } = one;
     const attempts = before === 'failed' ? attemptsIfFailedBefore : undefined;
-    const outcome = { ...(await probe(one, deps, signal, attempts)), before };
+    const outcome = { ...(await probe(one, deps, signal, attempts)), before, key: probeKey(one), doubts };
+    if (!outcome.ok) doubts.set(outcome.key, `the probe fails as it did before: ${outcome.text}`);
+    else if (outcome.redirect !== undefined)
+      doubts.set(outcome.key, `the probe was redirected: ${outcome.text}. ${outcome.redirect}`);
     if (probes.length === 1 || severity(outcome) > severity(worst)) worst = outcome;
   });
   return worst;
+}
+
+/** Runs probes once more that have left a doubt, with one attempt each. Returns the `doubts` that remain. Never rejects. */
+export async function repeatProbes(
+  probes: readonly Probe[],
+  deps: ProbeDeps,
+  signal: AbortSignal,
+): Promise<ProbeOutcome['doubts']> {
+  const planned = probes.map((one): PlannedProbe => ({ ...one, before: 'failed' }));
+  return (await runProbes(planned, deps, signal, 1)).doubts;
 }
 
 function severity({ ok, redirect, before }: ProbeOutcome): number {
@@ -96,27 +119,24 @@ export async function recordProbes(
 
 /**
  * Says what the probes mean for the `result` of a reload. A failure rejects the files, unless that probe has already
- * failed before the change. An unexpected redirect leaves them unverified.
+ * failed before the change. Such a failure only leaves a doubt, as an unexpected redirect does: the new files aren't
+ * known to be the cause, but nothing shows that the service is healthy with them.
  */
 export function judgeByProbe(
   result: ServiceResult,
-  { ok, text, output, redirect, before }: ProbeOutcome,
+  { ok, text, output, before, key, doubts }: ProbeOutcome,
   { requiresProbe }: Pick<ServiceChange, 'requiresProbe'>,
 ): ServiceResult {
-  if (ok && redirect === undefined) return result;
-  if (ok)
-    return { ...result, status: 'unverified', reason: `the probe was redirected: ${text}. ${redirect}` };
-  if (before === 'failed' && requiresProbe !== true) {
-    // The new files aren't the cause, but nothing shows that the service is healthy with them.
-    const reason = `${result.reason}, but the probe fails as it did before: ${text}`;
-    return { ...result, status: 'unverified', reason };
-  }
+  if (ok && doubts.size === 0) return result;
+  if (ok || (before === 'failed' && requiresProbe !== true))
+    return { ...result, probeDoubts: new Map([...(result.probeDoubts ?? []), ...doubts]) };
   return {
     ...result,
     status: 'rejected',
     reason: `the probe failed: ${text}`,
     output: result.output + output,
     hasFailedProbe: true,
+    failedProbe: key,
     ...(before === 'passed' && { hasPassedProbeBefore: true }),
     ...(before === 'failed' && { mayHeal: true }),
   };

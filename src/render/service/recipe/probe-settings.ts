@@ -1,4 +1,5 @@
 /** What follows from the settings of probes. `proof/` has the code that runs them, which most one-shots never load. */
+import { hash } from 'node:crypto';
 import type { Probe } from '../types.js';
 
 /** The number of probes of one change that run at the same time. */
@@ -19,9 +20,9 @@ function isAddress(text: string): boolean {
   return port > 0 && port < 65_536;
 }
 
-/** Equal for probes with equal settings. */
+/** A digest that is equal for probes with equal settings. */
 export function probeKey({ http, host, status, tcp, command, timeoutMs }: Probe): string {
-  return JSON.stringify([http, host, status, tcp, command, timeoutMs]);
+  return hash('sha256', JSON.stringify([http, host, status, tcp, command, timeoutMs]), 'base64url');
 }
 
 /** The longest time that one run of the probes can take. */

@@ -14,6 +14,7 @@ import {
   planProbes,
   probeBaseline,
   recordProbes,
+  repeatProbes,
   runProbes,
 } from '../proof/change-probes.js';
 import { describeObservationError, STOPPING } from '../proof/prove.js';
@@ -24,6 +25,7 @@ import type {
   FileChange,
   Health,
   NotInEffect,
+  Probe,
   RecheckRequest,
   ServiceChange,
   ServiceResult,
@@ -120,6 +122,10 @@ export class SupervisedService implements Service, ProcessMonitor {
   async recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, NotInEffect>> {
     const waiting = files.filter(({ notInEffect }) => notInEffect.cause === 'transition');
     return new Map(waiting.map(({ dest, notInEffect }) => [dest, notInEffect]));
+  }
+
+  repeatProbes(probes: readonly Probe[], signal: AbortSignal): Promise<ReadonlyMap<string, string>> {
+    return repeatProbes(probes, this.#deps.os, signal);
   }
 
   /** A command that is still starting hasn't rejected the files, so they stay in place even after the timeout. */

@@ -48,6 +48,7 @@ export class ServiceCheck {
       health: () => call('health', () => service.health()),
       prepare: (...args) => call('prepare', () => service.prepare(...args)),
       process: monitor && {
+        repeatProbes: (...args) => call('repeatProbes', () => monitor.repeatProbes(...args)),
         runsSupervised: async () => false,
         whyNotStopped: (...args) => call('whyNotStopped', () => monitor.whyNotStopped(...args)),
         recheck: (...args) => call('recheck', () => monitor.recheck(...args)),

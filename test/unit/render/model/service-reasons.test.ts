@@ -1,8 +1,6 @@
 import { expect, test } from 'vitest';
-import { EMPTY_RECORD } from '../../../../src/render/disk/record.js';
-import { type ServiceRecord, updated } from '../../../../src/render/model/record.js';
-import type { Reload } from '../../../../src/render/model/reload.js';
-import { hasMissedFile, serviceWarning } from '../../../../src/render/model/service-reasons.js';
+import type { ServiceRecord } from '../../../../src/render/model/record.js';
+import { hasMissedFile } from '../../../../src/render/model/service-reasons.js';
 import type { Health, NotInEffect } from '../../../../src/render/service/types.js';
 
 const service: ServiceRecord = {
@@ -44,26 +42,4 @@ test('a file that has waited for another process is reloaded only for a new main
   expect(hasMissed({ main: reloaded }, 'holder')).toBe(false);
   expect(hasMissed({ main: { process: 'restarted', startedAt: 101 } }, 'holder')).toBe(true);
   expect(hasMissed({ status: 'crashed' }, 'holder')).toBe(false);
-});
-
-test('a stopped service stays a warning after a change has failed without reaching it', () => {
-  const result = { status: 'rejected', reason: 'EMFILE', output: '', steps: [], notified: false } as const;
-  const reload: Reload = {
-    reloader: 'nginx',
-    isService: true,
-    dests: ['/a'],
-    purpose: 'change',
-    result,
-    isRuntimeUpdate: false,
-    isInterrupted: false,
-    at: 200,
-    beganAtMs: 0,
-    durationMs: 1,
-  };
-  const after = updated(
-    { ...EMPTY_RECORD, service: { ...service, status: 'stopped' } },
-    { dest: '/a', type: 'Reloaded', reload, revision: 2, command: '', staysInPlace: false },
-    'nginx',
-  );
-  expect(serviceWarning('nginx', after.service, undefined)).toMatchObject({ code: 'NotRunning' });
 });

@@ -1,5 +1,7 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { sleep } from '../../../../src/lib/io/clock.js';
+import { withProbeDoubt } from '../../../../src/render/model/index.js';
+import { probeKey, type ServiceResult } from '../../../../src/render/service/index.js';
 import { UNIT_PROPERTIES } from '../../../../src/render/service/process/systemd.js';
 import { redactQuotes } from '../../../../src/render/service/report/quotes.js';
 import type { Proof } from '../../../../src/render/service/types.js';
@@ -134,12 +136,16 @@ describe('a change of a running service', () => {
     });
   });
 
+  /** The result as it is reported for the owner of the probe. */
+  const withDoubt = (result: ServiceResult) =>
+    withProbeDoubt(result, [...(result.probeDoubts?.values() ?? [])][0]);
+
   test('is unverified, but not rejected, if the probe failed before', async () => {
     setSpec({
       ...webSpec,
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
     });
-    expect(await prepareAndApply('second')).toMatchObject({
+    expect(withDoubt(await prepareAndApply('second'))).toMatchObject({
       status: 'unverified',
       reason: expect.stringMatching(`^2 new workers after .* s, but ${PROBE_STILL_FAILS}: http:`),
     });
@@ -155,18 +161,20 @@ describe('a change of a running service', () => {
     const probes = ['http://down/', 'http://up/', 'http://web/'].map(probeOf);
     host.pages.set('http://up/', () => ({}));
     host.pages.set('http://web/', () => ({ status: web.loaded === 'third' ? 502 : 200 }));
-    expect(await prepareAndApply('second', { probes })).toMatchObject({ status: 'unverified' });
+    const { probeDoubts } = await prepareAndApply('second', { probes });
+    expect([...(probeDoubts?.keys() ?? [])]).toEqual([probeKey(probeOf('http://down/'))]);
     expect(await prepareAndApply('third', { probes })).toMatchObject({
       status: 'rejected',
       reason: 'the probe failed: http://web/: status 502',
       hasPassedProbeBefore: true,
+      failedProbe: probeKey(probeOf('http://web/')),
     });
   });
 
   test('is unverified if the probe is redirected, and says what to write', async () => {
     setSpec({ ...webSpec, probe: probeOf('http://web/') });
     host.pages.set('http://web/', () => ({ status: 301, headers: { location: 'https://shop.test/a?b' } }));
-    const { status, reason } = await prepareAndApply('second');
+    const { status, reason } = withDoubt(await prepareAndApply('second'));
     expect(status).toBe('unverified');
     expect(redactQuotes(reason, String)).toContain(
       `http://web/: status 301. A redirect doesn't show that the site works: in the probe, write http = "https://web/a", host = "shop.test", or status = 301 if the redirect is the site's own answer`,
@@ -181,7 +189,7 @@ describe('a change of a running service', () => {
   ])('with a probe that expects %i and gets %i is %s', async (expected, status, result) => {
     setSpec({ ...webSpec, probe: { ...probeOf('http://web/'), status: expected } });
     host.pages.set('http://web/', () => ({ status }));
-    expect((await apply('second')).status).toBe(result);
+    expect(withDoubt(await apply('second')).status).toBe(result);
   });
 
   test.each([
@@ -191,7 +199,7 @@ describe('a change of a running service', () => {
     setSpec({ ...webSpec, probe: probeOf('http://web/') });
     const remaining = [200, ...statuses];
     host.pages.set('http://web/', () => ({ status: remaining.shift() ?? statuses.at(-1) ?? 0 }));
-    expect((await prepareAndApply('second', { healthyForMs: 5_000 })).status).toBe(result);
+    expect(withDoubt(await prepareAndApply('second', { healthyForMs: 5_000 })).status).toBe(result);
   });
 
   test('is rejected if the file makes the probe fail even before the reload', async () => {

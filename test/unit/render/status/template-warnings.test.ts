@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NodeDisk } from '../../../../src/lib/fs/disk.js';
-import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
 import { checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
 import { judgeChange, judgeRevision } from '../../../../src/render/status/verdict.js';
@@ -59,7 +58,7 @@ test('a wait for all files reports an earlier mistake', async () => {
   const { rig } = await started('off');
   const revision = await rig.put({ '/other': '1' });
   const response = await rig.renderer.wait(revision, 1_000, { includesEarlier: true });
-  expect(judgeRevision(revision, response, RenderStatusResponse.fromPartial({}))).toMatchObject({
+  expect(judgeRevision(response)).toMatchObject({
     verdict: { findings: ['warned'] },
     notices: [{ reason: { code: 'TemplateMistake' } }],
   });

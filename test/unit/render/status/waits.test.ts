@@ -1,7 +1,14 @@
 import { expect, test } from 'vitest';
 import { FileSet } from '../../../../src/render/desired/file/file-set.js';
-import { Waits } from '../../../../src/render/status/waits.js';
+import { type WaitedFiles, Waits } from '../../../../src/render/status/waits.js';
 import { Rig } from '../scenarios/support/rig.js';
+
+const NO_FILES: WaitedFiles = {
+  files: new FileSet(),
+  scheduleOf: () => expect.unreachable(),
+  assess: () => expect.unreachable(),
+  awaitingRedefinition: () => [],
+};
 
 test.each([
   ['after', true],
@@ -9,11 +16,10 @@ test.each([
 ])('a wait whose source is lost %s its revision has arrived is answered: %s', async (_when, isAnswered) => {
   const { clock } = new Rig();
   const keys = { known: 1, isConnected: isAnswered };
-  const waits = new Waits(
-    clock,
-    { files: new FileSet(), scheduleOf: () => expect.unreachable(), awaitingRedefinition: () => [] },
-    { knownRevision: () => keys.known, hasArrived: () => keys.isConnected },
-  );
+  const waits = new Waits(clock, NO_FILES, {
+    knownRevision: () => keys.known,
+    hasArrived: () => keys.isConnected,
+  });
   const report = waits.wait({ revision: 2, timeoutMs: 1_000 });
   // The items of a for_each become known only now.
   Object.assign(keys, { known: 2, isConnected: false });
@@ -23,11 +29,7 @@ test.each([
 });
 
 test('a wait that begins after the shutdown is answered at once', async () => {
-  const waits = new Waits(
-    new Rig().clock,
-    { files: new FileSet(), scheduleOf: () => expect.unreachable(), awaitingRedefinition: () => [] },
-    { knownRevision: () => 1, hasArrived: () => false },
-  );
+  const waits = new Waits(new Rig().clock, NO_FILES, { knownRevision: () => 1, hasArrived: () => false });
   void waits.close();
   const report = waits.wait({ revision: 2, timeoutMs: 1_000 });
   expect(await Promise.race([report, Promise.resolve().then(() => 'open')])).toMatchObject({

@@ -74,17 +74,18 @@ describe('for a user who may read only /web', () => {
     ],
     ['unanswered lookup', { warnings: [{ code: 'LookupUnanswered', message: 'secret' }] }, ['failed']],
     ['warning', { warnings: [{ code: 'OtherWriter', message: 'secret' }] }, ['warning']],
-    ['harmless pause', { state: Status_State.PAUSED, appliedRevision: 9 }, []],
+    ['new text', {}, []],
   ])(
     'the %s of a hidden file counts in a wait for all files as it does for root',
     (_name, fields, findings) => {
       const status = Status.fromPartial({ state: Status_State.UP_TO_DATE, ...fields });
       const dest = '/etc/db';
       const judged = judgeRevision(
-        9,
-        RenderWaitResponse.fromPartial({ notices: status.warnings.map((reason) => ({ dest, reason })) }),
-        RenderStatusResponse.fromPartial({ resources: [{ dest, status, swappedAt: 5 }] }),
-        { listsSince: 1 },
+        RenderWaitResponse.fromPartial({
+          problems: status.reason ? [{ dest, state: status.state, reason: status.reason }] : [],
+          notices: status.warnings.map((reason) => ({ dest, reason })),
+          files: [{ dest, revision: 9 }],
+        }),
       );
       const redacted = redactor.wait(judged, [], true);
       expect(redacted.verdict).toEqual({ ...judged.verdict, findings });
@@ -96,7 +97,11 @@ describe('for a user who may read only /web', () => {
   test('a wait names only those stale lists that the user may read', () => {
     const staleLists = ['/web/', '/db/'].map((item) => ({ prefix: item, reason: { item, message: item } }));
     const status = RenderStatusResponse.fromPartial({ staleLists });
-    const redacted = redactor.wait(judgeRevision(9, RenderWaitResponse.fromPartial({}), status), [], true);
+    const redacted = redactor.wait(
+      judgeRevision(RenderWaitResponse.fromPartial({}), status.staleLists),
+      [],
+      true,
+    );
     expect(redacted).toMatchObject({
       verdict: { findings: ['stale'] },
       notices: [

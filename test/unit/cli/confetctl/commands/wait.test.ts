@@ -10,7 +10,7 @@ import {
 } from '../../../../../src/proto/generated/render.js';
 import { judgeRevision } from '../../../../../src/render/status/verdict.js';
 import { confetctl } from '../../../../support/confetctl.js';
-import { blocked, failed, paused, pending, upToDate } from '../../../../support/file-status.js';
+import { failed, paused, pending, upToDate } from '../../../../support/file-status.js';
 import { NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../../../support/messages.js';
 import { serve } from '../../../client/servers.js';
 
@@ -20,20 +20,19 @@ const unchanged = { after: [good] };
 
 interface Daemon {
   readonly response?: Partial<RenderWaitResponse>;
-  readonly after: readonly ResourceStatus[];
-  readonly configErrors?: string[];
+  /** The files of its status. */
+  readonly after?: readonly ResourceStatus[];
   /** The newest revision of the renderer, and of the store; undefined: the store can't be read. */
   readonly seen?: number;
   readonly newest?: number | undefined;
 }
 
 async function wait(daemon: Daemon, ...args: readonly string[]) {
-  const { response = {}, after, configErrors = [], seen = 7 } = daemon;
+  const { response = {}, after = [good], seen = 7 } = daemon;
   const newest = 'newest' in daemon ? daemon.newest : 7;
   const requests: RenderWaitRequest[] = [];
   const status = RenderStatusResponse.fromPartial({
     resources: [...after],
-    configErrors,
     sourceRevision: seen,
   });
   const server = await serve([
@@ -46,11 +45,7 @@ async function wait(daemon: Daemon, ...args: readonly string[]) {
         },
         wait: (call: { request: RenderWaitRequest }, callback: sendUnaryData<RenderWaitResponse>) => {
           requests.push(call.request);
-          const { revision, listsSince } = call.request;
-          callback(
-            null,
-            judgeRevision(revision, RenderWaitResponse.fromPartial(response), status, { listsSince }),
-          );
+          callback(null, judgeRevision(RenderWaitResponse.fromPartial(response)));
         },
         status: (_call: unknown, callback: sendUnaryData<RenderStatusResponse>) => {
           callback(null, status);
@@ -73,13 +68,19 @@ describe('wait', () => {
       exitCode: 0,
       stdout: `${NOTHING_CHANGED} 7\n`,
       stderr: '',
-      requests: [{ revision: 7 }],
+      requests: [{ revision: 7, listsSince: 6 }],
     });
     expect(run.requests[0]?.timeoutMs).toBeLessThanOrEqual(60_000);
   });
 
   test('configuration errors fail the command', async () => {
-    expect(await wait({ ...unchanged, configErrors: ['conf.d/b.toml:1:1: bad'] })).toMatchObject({
+    expect(
+      await wait({
+        response: {
+          problems: [{ dest: '', ...failed({ code: 'ConfigInvalid', message: 'conf.d/b.toml:1:1: bad' }) }],
+        },
+      }),
+    ).toMatchObject({
       exitCode: 1,
       stderr: expect.stringMatching(
         /^conf.d\/b.toml:1:1: bad\nError: there are errors: see confetctl status /,
@@ -89,8 +90,7 @@ describe('wait', () => {
 
   test('the error of a template is shown once, as the reason of its file', async () => {
     const status = failed({ code: 'TemplateFailed', message: 'in other words' });
-    const after = [{ ...good, status }];
-    const { stderr } = await wait({ after });
+    const { stderr } = await wait({ response: { problems: [{ dest: '/etc/a', ...status }] } });
     expect(stderr).toMatch(/^\/etc\/a: in other words\nError: /);
   });
 
@@ -109,21 +109,15 @@ describe('wait', () => {
     });
   });
 
-  test('does not list a file as changed that was rolled back during the wait', async () => {
-    const after = [
-      { ...good, status: failed({ code: 'TemplateFailed', message: 'in other words' }), swappedAt: 9 },
-    ];
-    expect(await wait({ response: {}, after })).toMatchObject({ exitCode: 1, stdout: '' });
-  });
-
   test('prints what the revision changed, and what earlier ones changed during the wait', async () => {
     const daemon = {
-      response: { files: [{ dest: '/etc/a', revision: 7, latencyMs: 1.72 }], latencyMs: 3 },
-      after: [
-        { ...good, swappedAt: 9 },
-        { ...good, dest: '/etc/bb', swappedAt: 9 },
-        { ...good, dest: '/etc/c', swappedAt: 5 },
-      ],
+      response: {
+        files: [
+          { dest: '/etc/a', revision: 7, latencyMs: 1.72 },
+          { dest: '/etc/bb', revision: 7 },
+        ],
+        latencyMs: 3,
+      },
     };
     expect(await wait(daemon)).toMatchObject({
       exitCode: 0,
@@ -158,40 +152,16 @@ describe('wait', () => {
   });
 
   test('files that failed, now or before, that are paused, or whose reload failed cause exit code 1', async () => {
-    const after = [
-      { ...good, dest: '/etc/a', status: failed('check failed: exit 1', { appliedRevision: 5 }) },
-      { ...good, dest: '/etc/b', status: paused('paused', { appliedRevision: 6 }) },
-      {
-        ...good,
-        dest: '/etc/c',
-        status: failed('reload failed: exit 2', { appliedRevision: 7 }),
-        reloadDue: true,
-      },
-      { ...good, dest: '/etc/d' },
+    const problems = [
+      { dest: '/etc/a', ...failed('check failed: exit 1') },
+      { dest: '/etc/b', ...paused('paused') },
+      { dest: '/etc/c', ...failed('reload failed: exit 2') },
     ];
-    const run = await wait({ after });
+    const run = await wait({ response: { problems } });
     expect(run).toMatchObject({ exitCode: 1, stdout: '' });
     expect(run.stderr).toContain(
       '/etc/a: check failed: exit 1\n/etc/c: reload failed: exit 2\n/etc/b: paused\n',
     );
-  });
-
-  test('a failure after the revision, or one that is resolved, is ignored', async () => {
-    const response = { problems: [{ dest: '/etc/b', ...blocked('the source was away') }] };
-    const after = [
-      {
-        ...good,
-        status: failed('check failed: exit 1', { appliedRevision: 7 }),
-        cause: { revision: 8, at: 0, count: 1, keys: [] },
-      },
-      { ...good, dest: '/etc/b' },
-    ];
-    expect(await wait({ response, after }, '6')).toMatchObject({ exitCode: 0, stderr: '' });
-  });
-
-  test('a file that has the revision, but whose new template has failed, is a failure', async () => {
-    const after = [{ ...good, status: failed('check failed: exit 1', { appliedRevision: 7 }) }];
-    expect(await wait({ after })).toMatchObject({ exitCode: 1 });
   });
 
   test('a timeout has its own message, which lists the pending files', async () => {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { assumedConfigOf } from '../../../../../src/render/confdir/index.js';
 import { load } from '../../../../../src/render/confdir/load.js';
-import { withAssumedConfig } from '../../../../../src/render/status/change-warnings.js';
+import { notRunning } from '../../../../../src/render/model/index.js';
 import { EXPECTED_TEXT, RELOAD_CMD_PER_FILE, UNKNOWN_RECIPE } from '../../../../support/messages.js';
 import { reasonText } from '../../../../support/reasons.js';
 import { loadResource, problems, root, template, useDirectory, write } from '../temporary-confdir.js';
@@ -241,7 +242,10 @@ test.each([
   ['{ name = "nginx", config = "/etc/nginx/nginx.conf" }', 'starts'],
 ])('with service = %s, the warning about a stopped service ends with %j', async (service, end) => {
   const found = await resource(...MAIN.slice(0, 2), 'dest = "/opt/a.conf"', `service = ${service}`);
-  const warning = withAssumedConfig({ code: 'NotRunning', service: 'nginx', detail: 'stopped' }, found);
+  const warning = notRunning('nginx', 'stopped', {
+    assumedConfig: found && assumedConfigOf(found),
+    isOptional: false,
+  });
   expect(reasonText(warning).slice(-end.length)).toBe(end);
 });
 

@@ -35,9 +35,8 @@ test.each([{ checkCmd: 'examine' }, { verifyCmd: 'examine' }])(
     const inPlace: unknown[] = [];
     rig.onRun = () => (inPlace.push(rig.out('x')) === 1 ? 1 : 0);
     await rig.put({ '/a': '3' });
-    // A verification that fails is repeated with the restored file.
-    const examined = 'verifyCmd' in command ? ['examine', 'examine'] : ['examine'];
-    expect([rig.commands, inPlace.at(-1)]).toEqual([[...examined, 'clean up'], '2']);
+    // A check that fails is repeated with the previous file.
+    expect([rig.commands, inPlace.at(-1)]).toEqual([['examine', 'examine', 'clean up'], '2']);
   },
 );
 

@@ -308,7 +308,10 @@ test('a wait fails for a change that a stopped service has skipped, and has fail
   rig.service.status = 'runs';
   rig.service.running = undefined;
   await rig.put({ '/key': 'still bad' });
-  expect((await rig.wait(revision, 1)).errors).toEqual([expect.stringContaining('/out/a')]);
+  expect((await rig.renderer.wait(revision, 1)).problems).toMatchObject([
+    { dest: '/out/a', reason: { code: 'ServiceFailed' } },
+    { reason: { code: 'ServiceCrashed' } },
+  ]);
 });
 
 test('a record whose save has failed after the rename is not taken for an old copy', async () => {

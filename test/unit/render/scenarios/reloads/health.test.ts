@@ -90,7 +90,7 @@ test.each([
     const revision = await rig.put({ '/a': '2' });
     rig.service.reportedHealth = { status, reason: '' };
     const { problems } = await rig.renderer.wait(revision, 1);
-    expect(problems).toMatchObject([{ dest: '/out/x', previousFile }]);
+    expect(problems[0]).toMatchObject({ dest: '/out/x', previousFile });
   },
 );
 

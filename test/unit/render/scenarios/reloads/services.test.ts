@@ -62,6 +62,7 @@ describe('a service', () => {
       probe: { http, tcp: undefined, command: undefined, timeoutMs: 1 },
     });
     const rig = await started();
+    rig.service.passesProbe = () => true;
     rig.template('z', 'z $/c');
     await rig.put({ '/c': '1' });
     await rig.configure(resource('x', probeOf('x')), resource('y', probeOf('y')), resource('z', WEB));

@@ -1,10 +1,15 @@
 import { basename } from 'node:path';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { DeferredCheck, REFUSED } from '../../../../../src/render/service/activation/deferred-check.js';
-import { judgeByProbe } from '../../../../../src/render/service/proof/change-probes.js';
-import type { ProbeResult } from '../../../../../src/render/service/proof/probe.js';
+import {
+  judgeByProbe,
+  type ProbeBaseline,
+  planProbes,
+} from '../../../../../src/render/service/proof/change-probes.js';
+import { probeKey } from '../../../../../src/render/service/recipe/probe-settings.js';
 import type {
   ActivationContext,
+  ConfigurationInspector,
   Preparation,
   ProcessMonitor,
   Service,
@@ -13,6 +18,7 @@ import type {
   FileChange,
   Health,
   NotInEffect,
+  Probe,
   RecheckRequest,
   ServiceChange,
   ServiceResult,
@@ -38,6 +44,9 @@ export const SPEC: ServiceSpec = {
   proofTimeoutMs: 1000,
   healthyForMs: 500,
 };
+
+/** Stands for the probe of a test that sets `passesProbe`, but gives no resource a probe. */
+const IMPLICIT_PROBE: Probe = { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 1000 };
 
 const NEEDS_RESTART: NotInEffect = {
   cause: 'comparison',
@@ -75,9 +84,12 @@ export class SimulatedService implements Service, ProcessMonitor {
   endsWhenBad = false;
   refuses = (contents: Contents): boolean =>
     Object.values(contents).some((content) => content.replace(PEM_BLOCK, '').includes('bad'));
-  #hasPassedProbe = false;
+  #baseline: ProbeBaseline = new Map();
   /** Undefined if it has no probe. */
-  passesProbe: ((contents: Contents) => boolean) | undefined;
+  passesProbe: ((contents: Contents, probe: Probe) => boolean) | undefined;
+  /** Set by {@link withIncludes}. */
+  configuration: ConfigurationInspector | undefined;
+  #isIncluded: (dest: string) => boolean = () => true;
   obstacleIn: (content: string) => string | undefined = () => undefined;
   /** Called while it reloads. */
   during: (signal: AbortSignal) => void | Promise<void> = () => {};
@@ -104,6 +116,25 @@ export class SimulatedService implements Service, ProcessMonitor {
     return this;
   }
 
+  /** Makes it read only some files, and say which. Its resources need a `driver`. */
+  withIncludes(isIncluded: (dest: string) => boolean): this {
+    this.#isIncluded = isIncluded;
+    this.configuration = {
+      checkContext: () => Promise.reject(new Error('no test has a check_user')),
+      readWarnings: () => undefined,
+      predictRejections: async () => new Map(),
+      keyPairs: async () => [],
+      findShadowed: async () => new Map(),
+      findPossiblyUnused: async () => undefined,
+      findUses: async (files) => this.#usesOf(files),
+    };
+    return this;
+  }
+
+  #usesOf(files: readonly FileChange[]) {
+    return { unused: new Set(files.map(({ dest }) => dest).filter((dest) => !this.#isIncluded(dest))) };
+  }
+
   async health(): Promise<Health> {
     if (this.reportedHealth !== undefined) return this.reportedHealth;
     if (this.status === 'is stopped') return { status: 'stopped', reason: 'it was stopped' };
@@ -111,7 +142,7 @@ export class SimulatedService implements Service, ProcessMonitor {
     return { status: 'running', reason: 'process 100', generation: String(this.#generation) };
   }
 
-  async prepare(files: readonly FileChange[]): Promise<Preparation> {
+  async prepare(files: readonly FileChange[], probes: readonly Probe[] = []): Promise<Preparation> {
     const conflicts = new Map<string, string>();
     for (const { dest, after } of files) {
       const found = this.obstacleIn(after?.toString() ?? '');
@@ -122,14 +153,47 @@ export class SimulatedService implements Service, ProcessMonitor {
     const defersCheck = this.checks !== 'first';
     const staysStopped = this.status === 'is stopped';
     const { pressure } = this;
-    this.#hasPassedProbe = this.#probe()?.ok === true;
-    const triesUpdate = method === 'runtime';
-    return { method, triesUpdate, pressure, conflicts, defersCheck, staysStopped };
+    const all = probes.length > 0 ? probes : [IMPLICIT_PROBE];
+    const failures = await this.repeatProbes(all);
+    const isProbed = this.running !== undefined && this.passesProbe !== undefined;
+    this.#baseline = new Map(
+      (isProbed ? all : []).map(probeKey).map((key) => [key, failures.has(key) ? 'failed' : 'passed']),
+    );
+    const baseline = { polls: new Map(), probes: probes.length > 0 ? this.#baseline : new Map() };
+    const uses = this.configuration && { uses: this.#usesOf(files) };
+    return {
+      method,
+      triesUpdate: method === 'runtime',
+      pressure,
+      conflicts,
+      defersCheck,
+      staysStopped,
+      baseline,
+      ...uses,
+    };
   }
 
-  #probe(): ProbeResult | undefined {
-    const ok = this.running && this.passesProbe?.(this.running);
-    return ok === undefined ? undefined : { ok, text: `status ${ok ? 200 : 503}`, output: '' };
+  async repeatProbes(probes: readonly Probe[]): Promise<ReadonlyMap<string, string>> {
+    const { running, passesProbe } = this;
+    const failed = probes.filter((probe) => running && passesProbe?.(running, probe) === false);
+    return new Map(failed.map((probe) => [probeKey(probe), 'the probe fails as it did before: status 503']));
+  }
+
+  /** Without probes of the resources, any failure rejects a change. */
+  async #judgeByProbes(result: ServiceResult, change: ServiceChange): Promise<ServiceResult> {
+    const isImplicit = this.#baseline.has(probeKey(IMPLICIT_PROBE)) || this.#baseline.size === 0;
+    const probes = isImplicit ? [IMPLICIT_PROBE] : (change.probes ?? []);
+    const planned = planProbes(this.spec, { ...change, probes }, this.#baseline);
+    const doubts = await this.repeatProbes(probes);
+    const failed = planned.filter((probe) => doubts.has(probeKey(probe)));
+    const worst = failed.find(({ before }) => before !== 'failed') ?? failed[0];
+    if (worst === undefined) return result;
+    const before = isImplicit && worst.before === 'failed' ? undefined : worst.before;
+    return judgeByProbe(
+      result,
+      { ok: false, text: 'status 503', output: '', before, key: probeKey(worst), doubts },
+      change,
+    );
   }
 
   async activate(
@@ -161,11 +225,10 @@ export class SimulatedService implements Service, ProcessMonitor {
     await this.#files?.step('applied', purpose);
     this.calls--;
     if (result.status !== 'active') return result;
-    const probed = this.#probe();
-    if (probed?.ok === false && purpose === 'change')
-      return judgeByProbe(result, { ...probed, before: this.#hasPassedProbe ? 'passed' : undefined }, change);
+    const probed = purpose === 'change' ? await this.#judgeByProbes(result, change) : result;
+    if (probed.status !== 'active') return probed;
     const ignored = files.filter((file) => this.#isIgnored(file));
-    return { ...result, notInEffect: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
+    return { ...probed, notInEffect: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
   }
 
   async runsSupervised(): Promise<boolean> {
@@ -211,7 +274,10 @@ export class SimulatedService implements Service, ProcessMonitor {
   }
 
   #read(): Contents {
-    const paths = this.#files?.paths('/out').filter((path) => !basename(path).startsWith('.')) ?? [];
+    const paths =
+      this.#files
+        ?.paths('/out')
+        .filter((path) => !basename(path).startsWith('.') && this.#isIncluded(path)) ?? [];
     return Object.fromEntries(paths.map((path) => [basename(path), this.#files?.text(path) ?? '']));
   }
 }

@@ -8,11 +8,9 @@ import {
   type RenderStatusResponse,
   type ResourceStatus,
   RunningCommand_Kind,
-  ServiceStatus_Result,
   type Status,
 } from '../../../../../proto/generated/render.js';
 import { isProblem, mainSteps, type Step, stateName, warningLabel } from '../../../../../proto/index.js';
-import { caveatOf } from '../../../../../success/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../../../output/time.js';
 import { maxDisplayWidth, padToWidth } from '../../../../width.js';
@@ -129,7 +127,7 @@ function describeProgress(resource: ResourceStatus, nowMs: number): string {
     appliedRevision === 0 ? 'not written' : `rev ${appliedRevision}`,
     ...(isBehind ? [`wanted ${wantedRevision}`] : []),
     ...(reloadDue ? ['not reloaded'] : []),
-    ...(isLoaded(resource) ? [describeLoad(service?.name)] : []),
+    ...(resource.loaded ? [describeLoad(service?.name)] : []),
   ].join(', ');
   const next = describeNextStep(resource, nowMs);
   return next === '' ? parts : `${parts}; ${next}`;
@@ -178,15 +176,6 @@ export function hasKnownFiles(service: string | undefined): boolean {
 
 function describeLoad(service: string | undefined): string {
   return hasKnownFiles(service) ? `loaded by ${service}` : `${service} has reloaded`;
-}
-
-/** Whether the service has proved that it has taken the change, and no warning casts doubt on that. */
-function isLoaded({ status, service }: ResourceStatus): boolean {
-  return (
-    stateName(status) === 'up_to_date' &&
-    (service?.restored ?? service)?.result === ServiceStatus_Result.ACTIVE &&
-    !status?.warnings.some((warning) => caveatOf(warning) === 'unconfirmed')
-  );
 }
 
 /** Names who changed a key, such as `alice through m1`; empty if the source doesn't say. */

@@ -1,0 +1,122 @@
+import type { ManagedFile } from '../desired/index.js';
+import type { ProbeDoubt, RecordUpdate } from '../model/index.js';
+import { type Probe, probeKey, redactQuotes } from '../service/index.js';
+import type { GroupParts } from './group-parts.js';
+import { ownProbe } from './rules/probe-owners.js';
+import { asInPlace, checkInPlace } from './steps/verify.js';
+
+/** Repetitions are due with one of the daemon's polls, so that they are at most a minute apart. */
+const MAX_INTERVAL_MS = 55_000;
+
+type Deps = Pick<
+  GroupParts,
+  'managedFiles' | 'records' | 'service' | 'checker' | 'sensitivity' | 'disk' | 'clock' | 'stopping'
+>;
+
+/**
+ * Repeats what has failed about a service although no change was at fault, until it passes: the check of the files in
+ * place, and the probes that have left a doubt. Nothing reports that somebody has repaired the cause, so the warnings
+ * would otherwise outlast it. Neither repetition changes a file or the service, and no method rejects.
+ */
+export class Rechecks {
+  readonly #deps: Deps;
+  /** The pause between two repetitions is the time since the last change, so it doubles each time. */
+  #changedAtMs: number;
+  #dueAtMs = 0;
+  /** Whether this process has looked for a check that an earlier one has left failing. */
+  #hasReadRecords = false;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#changedAtMs = deps.clock.monotonicMs();
+  }
+
+  /** Whether {@link repeatCheck} may have something to do. */
+  get hasCheck(): boolean {
+    return this.#deps.service.failedCheck !== undefined || !this.#hasReadRecords;
+  }
+
+  /** Must be called when a reconcile has tried a change. */
+  onChanged(): void {
+    this.#dueAtMs = this.#changedAtMs = this.#deps.clock.monotonicMs();
+  }
+
+  /** Returns whether a periodic repetition is due, and if so, schedules the next one. */
+  takeTurn(): boolean {
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (nowMs < this.#dueAtMs) return false;
+    this.#dueAtMs = nowMs + Math.min(nowMs - this.#changedAtMs, MAX_INTERVAL_MS);
+    return true;
+  }
+
+  /**
+   * Repeats the failed check, unless it has run after `sinceMs`. Returns whether it had failed, and passes now. Must not
+   * overlap with a reconcile, whose files would be checked instead.
+   */
+  async repeatCheck(sinceMs: number): Promise<boolean> {
+    const { service, disk, stopping } = this.#deps;
+    const failed = service.failedCheck;
+    const file = failed === undefined ? this.#failedBeforeStart() : this.#standIn(failed.dest);
+    if (file === undefined || (failed !== undefined && failed.atMs > sinceMs)) return false;
+    const inPlace = await asInPlace([file], { keys: undefined, all: new Map() }, disk);
+    const { failures } = await checkInPlace(inPlace, this.#deps);
+    if (failures.size > 0 || failed === undefined || stopping.aborted) return false;
+    service.onCheckPassed();
+    return true;
+  }
+
+  /** Repeats the probes that have left a doubt about these files, if the service runs. May overlap with a reconcile. */
+  async repeatProbes(files: readonly ManagedFile[]): Promise<void> {
+    const { managedFiles, records, service, sensitivity, stopping } = this.#deps;
+    const monitor = service.reloader?.service.process;
+    if (files.length === 0 || monitor === undefined || service.health?.status !== 'running') return;
+    const borrowed = new Map(managedFiles.probes.map((probe) => [probeKey(probe), probe]));
+    const asked = files.map((file) => ({ file, doubt: file.probeDoubt, probe: probeOf(file, borrowed) }));
+    const probes = new Map(asked.flatMap(({ probe }) => (probe ? [[probeKey(probe), probe]] : [])));
+    const doubts = await monitor.repeatProbes([...probes.values()], stopping);
+    if (stopping.aborted) return;
+    const updates = asked.flatMap(({ file, doubt: before, probe }): RecordUpdate[] => {
+      // A change may have brought a newer result meanwhile.
+      if (file.probeDoubt !== before || managedFiles.get(file.dest) !== file) return [];
+      const key = probe === undefined ? '' : probeKey(probe);
+      const found = doubts.get(key);
+      const doubt: ProbeDoubt | undefined =
+        found === undefined
+          ? undefined
+          : { probe: key, text: redactQuotes(found, sensitivity.quoteRedactor([file.resource])) };
+      return doubt?.text === before?.text ? [] : [{ dest: file.dest, type: 'Probed', doubt }];
+    });
+    await records.writeAhead(updates);
+  }
+
+  /**
+   * Once after the start: a file whose last check has failed, although its keys have since been put back. The cause may
+   * have been elsewhere, and nothing else would run the check again.
+   */
+  #failedBeforeStart(): ManagedFile | undefined {
+    const files = this.#hasReadRecords ? [] : [...this.#deps.managedFiles];
+    this.#hasReadRecords = files.every(({ finished }) => finished !== undefined);
+    if (!this.#hasReadRecords) return undefined;
+    return files.find(({ record: { value }, reason, finished }) => {
+      const hasFailed = value.check?.ok === false || value.verify?.ok === false;
+      return hasFailed && reason === undefined && finished !== undefined && Boolean(value.applied?.sha256);
+    });
+  }
+
+  /** The file at `dest`, or else another one of the service. A command may fail merely because its file doesn't exist. */
+  #standIn(dest: string): ManagedFile | undefined {
+    const { managedFiles } = this.#deps;
+    const files = [managedFiles.get(dest) ?? [], ...managedFiles].flat();
+    return files.find(({ destination }) => destination.disk?.sha256) ?? files[0];
+  }
+}
+
+/** The probe that has left the doubt about a file. If conf.d no longer has that one, the file's own takes its place. */
+function probeOf(
+  { resource, record, probeDoubt }: ManagedFile,
+  others: ReadonlyMap<string, Probe>,
+): Probe | undefined {
+  return (
+    others.get(probeDoubt?.probe ?? '') ?? ownProbe({ resource, isRemoved: !record.value.applied?.sha256 })
+  );
+}

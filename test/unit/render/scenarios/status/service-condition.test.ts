@@ -1,0 +1,334 @@
+// What confetd says about a service comes from its latest look: nothing hides a problem, and none outlasts its cause.
+import { describe, expect, test } from 'vitest';
+import type { Resource } from '../../../../../src/render/confdir/types.js';
+import { renderOnce } from '../../../../../src/render/once.js';
+import type { Probe } from '../../../../../src/render/service/types.js';
+import { Rig, resource, sourceOf } from '../support/rig.js';
+import { both, pair, started, WEB } from '../support/service-pair.js';
+import { SimulatedService, SPEC } from '../support/simulated-service.js';
+
+/** The codes of a file's reason and warnings. */
+function codesOf(rig: Rig, name: string): readonly string[] {
+  const { reason, warnings = [] } = rig.status(name).status ?? {};
+  return [...(reason === undefined ? [] : [reason]), ...warnings].map(({ code }) => code);
+}
+
+/** Waits for a key as a command does that has written it at the newest revision, or has found it as it should be. */
+async function waitFor(rig: Rig, key: string, kind: 'written' | 'repeated' = 'repeated') {
+  const { revision } = rig.source;
+  const since = kind === 'written' ? revision : revision + 1;
+  const { problems, notices, timedOut } = await rig.renderer.wait(revision, 60_000, { keys: [key], since });
+  expect(timedOut).toBe(false);
+  return { problems, codes: [...problems, ...notices].map(({ reason }) => reason?.code) };
+}
+
+/** Lets the daemon poll for a minute. */
+async function pollForAMinute(rig: Rig): Promise<void> {
+  for (let poll = 0; poll < 12; poll++) await rig.advance(5_000);
+}
+
+async function restart(rig: Rig, resources: readonly Resource[]): Promise<Rig> {
+  await rig.renderer.shutdown();
+  const next = new Rig({ source: rig.source, service: rig.service, files: rig.files.reboot('all') });
+  next.onRun = rig.onRun;
+  return next.start(...resources);
+}
+
+/** Begins a reload for x, and resolves with the function that lets it end. */
+function reloadSlowly(rig: Rig, meanwhile = (): void => {}): Promise<() => void> {
+  return new Promise((onBegun) => {
+    rig.service.during = () =>
+      new Promise<void>((end) => {
+        meanwhile();
+        onBegun(end);
+      });
+    rig.source.put({ '/a': '2' });
+  });
+}
+
+describe('during the reload of another file', () => {
+  test('a stopped service stays known as stopped', async () => {
+    const rig = await started();
+    rig.service.status = 'is stopped';
+    const end = await reloadSlowly(rig);
+    await rig.renderer.checkHealth();
+    expect(codesOf(rig, 'y')).toEqual(['NotRunning']);
+    const waited = waitFor(rig, '/b');
+    await rig.clock.yield();
+    end();
+    expect((await waited).codes).toEqual(['NotRunning']);
+  });
+
+  test.each([
+    ['comes back', 'runs', []],
+    ['stays down', 'is stopped', ['NotRunning']],
+  ] as const)('a wait outlasts the restart of a service that %s', async (_, status, codes) => {
+    const rig = await started();
+    const end = await reloadSlowly(rig, () => {
+      rig.service.running = undefined;
+    });
+    const waited = waitFor(rig, '/b');
+    await rig.renderer.checkHealth();
+    expect(codesOf(rig, 'y')).toEqual(['Unverified']);
+    await rig.clock.yield();
+    rig.service.status = status;
+    end();
+    expect((await waited).codes).toEqual(codes);
+    expect(rig.events.filter(({ type }) => type === 'service')).toEqual([]);
+  });
+});
+
+describe('a crash', () => {
+  test('is the reason of a paused file, and fails its wait beside the pause', async () => {
+    const rig = await started();
+    await rig.renderer.controls.pause('/out/x', 0);
+    await rig.put({ '/a': '2' });
+    rig.service.running = undefined;
+    expect((await waitFor(rig, '/a')).codes).toEqual(['Paused', 'ServiceCrashed']);
+    expect(codesOf(rig, 'x')).toEqual(['ServiceCrashed', 'Paused']);
+  });
+
+  test('is named beside a failed check', async () => {
+    const rig = await started({}, { verifyCmd: 'verify' });
+    rig.onRun = () => Number(rig.out('x') === '2');
+    await rig.put({ '/a': '2' });
+    rig.service.running = undefined;
+    await rig.renderer.checkHealth();
+    expect(codesOf(rig, 'x')).toEqual(['VerifyFailed', 'ServiceCrashed']);
+  });
+
+  test.each([
+    [true, 'error'],
+    [false, 'warn'],
+  ])('is logged once by a one-shot run that changes nothing (strict: %s)', async (strict, level) => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
+      .template('x', '$/a')
+      .template('y', '$/b');
+    const signal = new AbortController().signal;
+    const settings = { templates: '/c/templates', stateDirectory: undefined, options: { strict }, signal };
+    await renderOnce(pair(), rig.source, rig.deps, settings);
+    rig.service.running = undefined;
+    rig.lines.length = 0;
+    expect((await renderOnce(pair(), rig.source, rig.deps, settings)).ok).toBe(!strict);
+    expect(rig.lines).toMatchObject([{ level, message: expect.stringContaining('web has crashed') }]);
+  });
+});
+
+describe('a probe', () => {
+  const probe: Probe = { http: 'http://x/', tcp: undefined, command: undefined, timeoutMs: 1000 };
+  const sites = [resource('x', { ...WEB, probe }), resource('y', WEB)];
+
+  /** Only x has a probe, which fails if x says 503, or while its backend is down. */
+  async function probed() {
+    const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
+      .template('x', '$/a')
+      .template('y', '$/b');
+    const backend = { isUp: true };
+    rig.service.passesProbe = ({ x }) => backend.isUp && x !== '503';
+    return { rig: await rig.start(...sites), backend };
+  }
+
+  async function changedDuringOutage() {
+    const { rig, backend } = await probed();
+    backend.isUp = false;
+    await rig.put({ '/a': '2' });
+    await pollForAMinute(rig);
+    expect([rig.out('x'), codesOf(rig, 'x')]).toEqual(['2', ['Unverified']]);
+    return { rig, backend };
+  }
+
+  test('that fails as it did before is repeated until it passes, without a reload', async () => {
+    const { rig, backend } = await changedDuringOutage();
+    const { reloads } = rig.service;
+    backend.isUp = true;
+    await pollForAMinute(rig);
+    expect([codesOf(rig, 'x'), rig.status('x').loaded, rig.service.reloads]).toEqual([[], true, reloads]);
+  });
+
+  test('is repeated for a wait that would report it, also after a restart', async () => {
+    const outage = await changedDuringOutage();
+    const rig = await restart(outage.rig, sites);
+    expect((await waitFor(rig, '/a')).codes).toEqual(['Unverified']);
+    outage.backend.isUp = true;
+    expect((await waitFor(rig, '/a')).codes).toEqual([]);
+  });
+
+  test('leaves no doubt once conf.d no longer has it', async () => {
+    const { rig } = await changedDuringOutage();
+    await rig.configure(...pair());
+    await pollForAMinute(rig);
+    expect(codesOf(rig, 'x')).toEqual([]);
+  });
+
+  test.each([
+    ['alone', { '/b': '2' }],
+    ['together with that site', { '/a': '2', '/b': '2' }],
+  ])('of a site that is down says nothing about a file that changes %s', async (_, keys) => {
+    const { rig, backend } = await probed();
+    backend.isUp = false;
+    await rig.put(keys);
+    expect([rig.out('y'), (await waitFor(rig, '/b', 'written')).codes]).toEqual(['2', []]);
+  });
+
+  test('that another file borrows rejects that file if it has passed before', async () => {
+    const { rig } = await probed();
+    rig.service.passesProbe = ({ y }) => y !== '2';
+    await rig.put({ '/b': '2' });
+    expect([rig.out('y'), codesOf(rig, 'y')]).toEqual(['1', ['ServiceRejected']]);
+  });
+
+  test('that fails a transaction rolls all of it back, and then keeps only its owner out', async () => {
+    const { rig } = await probed();
+    await rig.put({ '/a': '503', '/b': '2' });
+    expect(rig.service.applied.slice(1)).toEqual(['change x=503 y=2', 'rollback x=1 y=1', 'change x=1 y=2']);
+    expect([codesOf(rig, 'x'), codesOf(rig, 'y')]).toEqual([['ServiceRejected'], []]);
+  });
+});
+
+describe('a file that the service didn’t include', () => {
+  const sites = pair({ service: { ...SPEC, driver: 'nginx' }, verifyCmd: 'verify' });
+
+  async function excluded() {
+    const linked = new Set(['/out/y']);
+    const service = new SimulatedService().withIncludes((dest) => linked.has(dest));
+    const rig = new Rig({ service, source: sourceOf({ '/a': '1', '/b': '1' }) });
+    await rig
+      .template('x', '$/a')
+      .template('y', '$/b')
+      .start(...sites);
+    expect([codesOf(rig, 'x'), service.running]).toEqual([['NotIncluded'], { y: '1' }]);
+    return { rig, link: () => linked.add('/out/x') };
+  }
+
+  test('is loaded if it was linked while confetd was stopped', async () => {
+    const { rig: before, link } = await excluded();
+    link();
+    const rig = await restart(before, sites);
+    await rig.advance(1_000);
+    expect([rig.service.running, codesOf(rig, 'x')]).toEqual([{ x: '1', y: '1' }, []]);
+  });
+
+  test('is checked first', async () => {
+    const { rig: before, link } = await excluded();
+    link();
+    before.onRun = () => 1;
+    const rig = await restart(before, sites);
+    await rig.advance(1_000);
+    expect([rig.service.running, codesOf(rig, 'x')]).toEqual([{ y: '1' }, ['CheckFailed', 'StartWouldFail']]);
+  });
+
+  test('costs no reload at a restart while it stays excluded', async () => {
+    const rig = await restart((await excluded()).rig, sites);
+    await pollForAMinute(rig);
+    expect([rig.service.reloads, codesOf(rig, 'x'), rig.status('x').loaded]).toEqual([
+      1,
+      ['NotIncluded'],
+      undefined,
+    ]);
+  });
+
+  test("shares the reload of another file's change after the link", async () => {
+    const { rig, link } = await excluded();
+    link();
+    await rig.put({ '/b': '2' });
+    await pollForAMinute(rig);
+    expect([rig.service.reloads, rig.service.running, codesOf(rig, 'x')]).toEqual([
+      2,
+      { x: '1', y: '2' },
+      [],
+    ]);
+  });
+
+  test('is reloaded again if the link may have come after a reload', async () => {
+    const { rig, link } = await excluded();
+    rig.service.onTaken = link;
+    await rig.put({ '/b': '2' });
+    await pollForAMinute(rig);
+    expect([rig.service.running, codesOf(rig, 'x')]).toEqual([{ x: '1', y: '2' }, []]);
+  });
+
+  test('is loaded by a repeated change of its own keys, but not of other keys', async () => {
+    const { rig, link } = await excluded();
+    link();
+    await waitFor(rig, '/b');
+    expect(rig.service.reloads).toBe(1);
+    expect([(await waitFor(rig, '/a')).codes, rig.service.running]).toEqual([[], { x: '1', y: '1' }]);
+  });
+});
+
+describe.each([
+  ['VerifyFailed', { verifyCmd: 'verify' }],
+  ['CheckFailed', { checkCmd: 'check {{.src}}' }],
+])('%s with the previous files too', (code, checks) => {
+  const options = { options: { storeFlags: [] } };
+
+  async function broken() {
+    const rig = await started(options, checks);
+    const host = { isBroken: true };
+    rig.onRun = () => Number(host.isBroken);
+    await rig.put({ '/a': '2' });
+    return { rig, host };
+  }
+
+  test('says so, advises no rollback, and warns about all files of the service', async () => {
+    const { rig } = await broken();
+    const { problems, codes } = await waitFor(rig, '/a', 'written');
+    expect(codes).toEqual([code, 'StartWouldFail']);
+    expect(problems[0]?.reason?.message).toContain('fails with the previous files too');
+    expect(problems[0]?.reason?.steps.map(({ command }) => command)).not.toContain('rollback');
+    expect(codesOf(rig, 'y')).toEqual(['StartWouldFail']);
+  });
+
+  test('unlike a bad value, whose rollback is advised', async () => {
+    const rig = await started(options, checks);
+    rig.onRun = () => Number(rig.files.paths('/out').some((path) => rig.files.text(path) === '2'));
+    await rig.put({ '/a': '2' });
+    const { problems, codes } = await waitFor(rig, '/a', 'written');
+    expect(codes).toEqual([code]);
+    expect(problems[0]?.reason?.steps.map(({ command }) => command)).toContain('rollback');
+  });
+
+  test('the warning outlasts a rollback and a restart, and ends within a minute of the repair', async () => {
+    const { rig: before, host } = await broken();
+    await before.put({ '/a': '1' });
+    await before.advance(3_600_000);
+    expect(codesOf(before, 'x')).toEqual(['StartWouldFail']);
+    const rig = await restart(before, pair(checks));
+    for (let minute = 0; minute < 10; minute++) await pollForAMinute(rig);
+    expect(codesOf(rig, 'x')).toEqual(['StartWouldFail']);
+    host.isBroken = false;
+    await pollForAMinute(rig);
+    expect(codesOf(rig, 'x')).toEqual([]);
+  });
+
+  test.each(['written', 'repeated'] as const)(
+    'the same change succeeds at once after the repair (%s)',
+    async (kind) => {
+      const { rig, host } = await broken();
+      await pollForAMinute(rig);
+      host.isBroken = false;
+      if (kind === 'written') await rig.put({ '/a': '2' });
+      expect([(await waitFor(rig, '/a', kind)).codes, both(rig)]).toEqual([[], ['2', '1']]);
+    },
+  );
+});
+
+test('a repeated change gives a service no file again that it has rejected', async () => {
+  const rig = await started();
+  await rig.put({ '/a': 'bad' });
+  const attempts = rig.service.applied.length;
+  await rig.put({ '/a': 'bad' });
+  expect((await waitFor(rig, '/a', 'written')).codes).toEqual(['ServiceRejected']);
+  expect((await waitFor(rig, '/a')).codes).toEqual(['ServiceRejected']);
+  expect(rig.service.applied.length).toBe(attempts);
+});
+
+test('the warning that no key is left ends when the keys are back, although the file has never changed', async () => {
+  const rig = new Rig({ source: sourceOf({ '/web/a': '1' }) }).template('x', 'servers ?/web/a');
+  await rig.start(resource('x', WEB));
+  rig.service.refuses = ({ x }) => !x?.includes('1');
+  await rig.put({ '/web/a': null });
+  expect(codesOf(rig, 'x')).toEqual(['ServiceRejected', 'KeysDeleted']);
+  await rig.put({ '/web/a': '1' });
+  expect(codesOf(rig, 'x')).toEqual([]);
+});

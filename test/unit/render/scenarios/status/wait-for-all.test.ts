@@ -1,0 +1,74 @@
+// A wait for all files judges them at its end, for its revision.
+import { expect, test } from 'vitest';
+import { judgeRevision, type WaitOptions } from '../../../../../src/render/status/index.js';
+import type { Rig } from '../support/rig.js';
+import { pair, started } from '../support/service-pair.js';
+
+async function waitForAll(rig: Rig, revision: number, options: WaitOptions = {}, otherWork?: Promise<void>) {
+  const waited = await rig.renderer.wait(
+    revision,
+    1_000,
+    { ...options, includesEarlier: true },
+    false,
+    otherWork,
+  );
+  const { problems, notices, files } = judgeRevision(waited);
+  const codes = (list: typeof problems) => list.map(({ dest, reason }) => `${dest} ${reason?.code}`);
+  return { problems: codes(problems), notices: codes(notices), files: files.map(({ dest }) => dest) };
+}
+
+test("a failure that a later change has caused doesn't count", async () => {
+  const rig = await started();
+  const good = await rig.put({ '/a': '2' });
+  const bad = await rig.put({ '/a': 'bad' });
+  expect(await waitForAll(rig, good)).toMatchObject({ problems: [], notices: [] });
+  expect((await waitForAll(rig, bad)).problems).toEqual(['/out/x ServiceRejected']);
+});
+
+test('a file that has the revision, but whose new template has failed, is a failure, and no changed file', async () => {
+  const rig = await started();
+  const revision = await rig.put({ '/other': '1' });
+  const listsSince = rig.clock.wallMs() + 1;
+  await rig.advance(1_000);
+  rig.template('x', 'bad $/a').template('y', 'good $/b');
+  await rig.configure(...pair());
+  await rig.renderer.idle();
+  await rig.advance(60_000);
+  expect(await waitForAll(rig, revision, { listsSince })).toMatchObject({
+    problems: ['/out/x ServiceRejected'],
+    files: ['/out/y'],
+  });
+});
+
+test('a pause counts only if it keeps a change back', async () => {
+  const rig = await started();
+  await rig.renderer.controls.pause('/out/x', 0);
+  await rig.renderer.idle();
+  expect((await waitForAll(rig, 1)).problems).toEqual([]);
+  expect((await waitForAll(rig, await rig.put({ '/a': '2' }))).problems).toEqual(['/out/x Paused']);
+});
+
+test('with acceptsOldFiles, a file whose service runs with the version on disk is only mentioned', async () => {
+  const rig = await started();
+  const revision = await rig.put({ '/a': 'bad' });
+  expect(await waitForAll(rig, revision, { acceptsOldFiles: true })).toMatchObject({
+    problems: [],
+    notices: ['/out/x ServiceRejected'],
+  });
+});
+
+test.each([
+  ['crashes', 'running', undefined, ['/out/x ServiceCrashed', '/out/y ServiceCrashed']],
+  ['is started again', undefined, 'running', []],
+])(
+  'a service that %s while hooks are waited for is judged as it is at the end',
+  async (_, before, after, problems) => {
+    const rig = await started();
+    const { running } = rig.service;
+    rig.service.running = before ? running : undefined;
+    const hooks = rig.clock.yield().then(() => {
+      rig.service.running = after ? running : undefined;
+    });
+    expect((await waitForAll(rig, 1, {}, hooks)).problems).toEqual(problems);
+  },
+);
