@@ -103,7 +103,8 @@ describe('a broken file delays no other', () => {
     await rig.put({ '/b': 'bad' });
     let checks = 0;
     rig.onRun = (command) => {
-      if (command !== 'check /out/x') return 0;
+      const isStaged = rig.files.paths('/out').some((path) => rig.files.text(path)?.startsWith('broken'));
+      if (command !== 'check /out/x' || !isStaged) return 0;
       if (++checks < 20 && rig.out('y') === '1') rig.source.put({ '/a': `broken ${checks}` });
       return 1;
     };
