@@ -29,11 +29,11 @@ export class Summary {
   readonly #operations = new Map<string, number>();
   readonly #faults = new Map<string, number>();
   readonly #checks = new Map<string, number>();
-  readonly #limits = new Map<string, number>();
+  readonly #exemptions = new Map<string, number>();
   #seeds = 0;
   #virtualMs = 0;
 
-  add({ seed, violation, virtualMs, totals, operations, faults, checks = {}, limits = {} }: Result): void {
+  add({ seed, violation, virtualMs, totals, operations, faults, checks = {}, exemptions = {} }: Result): void {
     if (violation !== undefined) this.failed.push(seed);
     this.#seeds++;
     this.#virtualMs += virtualMs;
@@ -41,7 +41,7 @@ export class Summary {
     addAll(this.#operations, operations);
     addAll(this.#faults, faults);
     addAll(this.#checks, checks);
-    addAll(this.#limits, limits);
+    addAll(this.#exemptions, exemptions);
   }
 
   line(): string {
@@ -55,7 +55,7 @@ export class Summary {
       ...(this.#operations.size > 0 ? [`operations: ${list(this.#operations).join(', ')}`] : []),
       `faults: ${list(this.#faults).join(', ')}`,
       ...(this.#checks.size > 0 ? [`checks: ${list(this.#checks).join(', ')}`] : []),
-      ...(this.#limits.size > 0 ? [`limits: ${list(this.#limits).join(', ')}`] : []),
+      ...(this.#exemptions.size > 0 ? [`exemptions: ${list(this.#exemptions).join(', ')}`] : []),
     ].join('; ');
   }
 }

@@ -17,8 +17,8 @@ export interface Result {
   readonly faults: Counts;
   /** How often each invariant of the renderer was checked. */
   readonly checks?: Counts;
-  /** How often each documented limit of the renderer has excused a violation. */
-  readonly limits?: Counts;
+  /** How often each exemption of the renderer's model has excused a violation. */
+  readonly exemptions?: Counts;
   /** The end of the trace, if there was a violation. */
   readonly tail: readonly string[];
 }

@@ -19,6 +19,8 @@ const PLANTED_ALWAYS = [
   'read without the heartbeat round',
   'report progress before the start of a watcher',
   'repair edits when asked for the status',
+  'call a running service stopped',
+  "ignore every file's problem in a wait for all files",
 ];
 const BUGS = NIGHTLY ? PLANTED_BUGS.map(({ name }) => name) : PLANTED_ALWAYS;
 const ROLLOUTS = NIGHTLY ? 60 : 4;

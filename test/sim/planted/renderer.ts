@@ -1,4 +1,5 @@
 import { isRecord } from '../../../src/lib/text/index.js';
+import { Status_State } from '../../../src/proto/generated/render.js';
 import { Renderer } from '../../../src/render/daemon.js';
 import { KeyGuard } from '../../../src/render/desired/key-guard.js';
 import { FileWriter } from '../../../src/render/disk/file-writer.js';
@@ -11,13 +12,16 @@ import { ReloadGroup } from '../../../src/render/reconcile/reload-group.js';
 import { ServiceObserver } from '../../../src/render/service/observation/observer.js';
 import { SocketHolders } from '../../../src/render/service/process/holders.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
+import { RendererSession } from '../../../src/render/session.js';
+import { encodeReason } from '../../../src/render/status/encode.js';
 import { Waits } from '../../../src/render/status/waits.js';
-import { codeOf } from '../renderer/check/answer-check.js';
+import { codeOf } from '../renderer/check/status-check.js';
 import type { DepsWrapper } from '../renderer/host.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 
 const OF_RENDERER = { profile: 'renderer', seeds: 500 };
+const NOT_RUNNING = encodeReason({ code: 'NotRunning', service: 'nginx', detail: '' }, { dest: '', isDaemon: true });
 
 const skipJournal: PlantedBug = {
   ...OF_RENDERER,
@@ -150,6 +154,47 @@ const hideFailureFromWait: PlantedBug = {
       (wait) =>
         async function (this: Waits, request) {
           return { ...(await wait.call(this, request)), problems: [] };
+        },
+    ),
+};
+
+/** Adds the warning `NotRunning` to each file of a service that runs. */
+const callRunningServiceStopped: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'call a running service stopped',
+  plant: () =>
+    wrap(
+      RendererSession.prototype,
+      'status',
+      (status) =>
+        async function (this: RendererSession) {
+          const response = await status.call(this);
+          const resources = response.resources.map((file) => {
+            if (file.service === undefined || file.status === undefined || codeOf(file) !== '') return file;
+            const warnings = [...file.status.warnings, NOT_RUNNING];
+            return { ...file, status: { ...file.status, warnings } };
+          });
+          return { ...response, resources };
+        },
+    ),
+};
+
+/** The verdict agrees with the empty list of problems, so only the files themselves show the lie. */
+const ignoreProblemsOfAllFiles: PlantedBug = {
+  ...OF_RENDERER,
+  name: "ignore every file's problem in a wait for all files",
+  plant: () =>
+    wrap(
+      RendererSession.prototype,
+      'wait',
+      (wait) =>
+        async function (this: RendererSession, revision, timeoutMs, options, reveal) {
+          const response = await wait.call(this, revision, timeoutMs, options, reveal);
+          if (options?.includesEarlier !== true || response.timedOut) return response;
+          const { findings = [], activation } = response.verdict ?? {};
+          const others = findings.filter((finding) => finding !== 'failed');
+          const verdict = { state: Status_State.UP_TO_DATE, findings: others, activation };
+          return { ...response, problems: [], verdict };
         },
     ),
 };
@@ -294,6 +339,8 @@ export const RENDERER_BUGS: readonly PlantedBug[] = [
   skipCombinedAttempt,
   ignoreHealth,
   hideFailureFromWait,
+  callRunningServiceStopped,
+  ignoreProblemsOfAllFiles,
   keepStagedFile,
   ignoreGeneration,
   followOnlyPidFile,

@@ -50,6 +50,8 @@ export function commandRunner(world: World, process: Process): RunCommand {
       world.trace.add('run', `${words.join(' ')}: ${exit.type === 'exited' ? exit.code : exit.type}`);
       world.count(ok ? 'commands' : 'failed commands');
       if (!ok) world.checks.files.onFailure();
+      const concerned = [...named.map((dest) => world.file(dest)), ...(program?.files() ?? [])];
+      if (!ok) world.causes.note(kind === 'reload' ? 'failed reload' : 'failed check', concerned);
       if (!ok && kind !== 'reload') world.checks.reloads.onCheckFailed(named);
       end?.(ok);
       if (kind === 'verify') world.checks.files.onVerificationEnd(program?.files(named) ?? []);

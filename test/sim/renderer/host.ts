@@ -1,6 +1,6 @@
 import { codeOf, messageOf } from '../../../src/lib/errors.js';
 import { withTimeout } from '../../../src/lib/io/clock.js';
-import { silentLog } from '../../../src/lib/io/log.js';
+import { type Log, silentLog } from '../../../src/lib/io/log.js';
 import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
 import {
   type OnceResult,
@@ -11,6 +11,8 @@ import {
 } from '../../../src/render/index.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
 import { wrap } from '../wrap.js';
+import { OneShotCheck } from './check/one-shot-check.js';
+import { checkShutdown } from './check/shutdown-check.js';
 import { commandRunner } from './commands.js';
 import { TEMPLATES, toConfiguration } from './confd.js';
 import { SimulatedConfdir } from './confdir.js';
@@ -95,19 +97,20 @@ export class Host {
   }
 
   /** Runs a one-shot, and checks its result. Resolves with undefined if it fails as a whole, and never if it is killed. */
-  async runOnce(): Promise<OnceResult | undefined> {
-    const { confd, keys, checks, trace, diskFaults } = this.#world;
+  async runOnce(strict = this.#dice.chance(0.5)): Promise<OnceResult | undefined> {
+    const { confd, keys, trace, diskFaults } = this.#world;
     const process = this.#spawn('one-shot');
     const interrupt = new AbortController();
     this.#interrupt = interrupt;
     const failures = diskFaults.count;
-    const end = checks.answers.beginOneShot();
-    const deps = this.#deps(process, undefined);
+    const check = new OneShotCheck(this.#world, strict);
+    const deps = this.#deps(process, undefined, check.log);
     const result = await process
       .call('one-shot', () =>
         renderOnce(toConfiguration(confd).resources, keys.source(process.clock), deps, {
           templates: TEMPLATES,
           stateDirectory: this.hasState ? STATE_DIRECTORY : undefined,
+          options: { strict },
           signal: interrupt.signal,
         }),
       )
@@ -117,8 +120,8 @@ export class Host {
         trace.add('host', `the one-shot fails: ${messageOf(error)}`);
         return undefined;
       });
-    trace.add('host', `the one-shot exits with ${result?.ok === true ? 0 : 1}`);
-    if (result?.ok === true) end(result);
+    trace.add('host', `the ${strict ? 'strict ' : ''}one-shot exits with ${result?.ok === true ? 0 : 1}`);
+    if (result !== undefined) check.onExit(result, interrupt.signal.aborted);
     this.#exit(process);
     return result;
   }
@@ -155,7 +158,7 @@ export class Host {
       stateDirectory: STATE_DIRECTORY,
       intervalMs: this.intervalMs,
       onEvent: (event) => {
-        checks.answers.onEvent(event);
+        checks.status.onEvent(event);
         if (event.type === 'hook') hooks?.onChange(session, event.name);
       },
     });
@@ -314,7 +317,7 @@ export class Host {
     const shutdown = process.call('shutdown', () => session.shutdown(reloadTimeoutMs));
     await withTimeout(process.clock, MAX_SHUTDOWN_MS, shutdown);
     await process.clock.yield();
-    this.#world.checks.answers.onShutdown(daemon);
+    checkShutdown(this.#world, process);
     this.#exit(process);
   }
 
@@ -351,17 +354,18 @@ export class Host {
     this.#process = undefined;
     this.#interrupt = undefined;
     this.#daemon = undefined;
+    this.#world.causes.note('exit');
     this.#world.checks.files.onFailure();
     this.#world.clock.schedule(this.#dice.duration(10, 10_000), () => this.start());
   }
 
-  #deps(process: Process, slots: SimulatedSlots | undefined): RenderDeps {
+  #deps(process: Process, slots: SimulatedSlots | undefined, log: Log = silentLog): RenderDeps {
     const world = this.#world;
     const files = new SimulatedFiles(world, process);
     const deps = this.#wrapDeps({
       clock: process.rendererClock,
       random: world.fork(),
-      log: silentLog,
+      log,
       files,
       isWorldReadable: async () => true,
       accounts: { user: async () => 0, group: async () => 0 },

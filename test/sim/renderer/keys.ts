@@ -11,6 +11,8 @@ export class Keys {
   /** Each subscription's reaction to a new revision, or to a change of `isReachable`. */
   readonly #subscribers = new Set<() => void>();
   readonly #changes: { readonly key: string; readonly revision: number }[] = [];
+  /** When each revision was committed. */
+  readonly #committedAtMs = [0];
   #origin = 'c1';
   #isReachable = true;
   /** No hook can resume before this revision. */
@@ -30,6 +32,12 @@ export class Keys {
 
   value(key: string, revision = this.revision): string | undefined {
     return this.#revisions[revision]?.get(key)?.value;
+  }
+
+  /** The values that a key has had from `sinceMs` on. */
+  valuesSince(key: string, sinceMs: number): readonly (string | undefined)[] {
+    const first = this.#committedAtMs.findLastIndex((atMs) => atMs < sinceMs);
+    return this.#revisions.slice(Math.max(0, first)).map((pairs) => pairs.get(key)?.value);
   }
 
   /** Whether a revision has put or deleted a key. */
@@ -56,6 +64,9 @@ export class Keys {
       else pairs.set(key, { key, value, modRevision });
     }
     this.#revisions.push(pairs);
+    const { clock, causes, destinations } = this.#world;
+    this.#committedAtMs.push(clock.monotonicMs());
+    for (const file of destinations) causes.set('missing key', file, !pairs.has(file.key));
     for (const key of Object.keys(values))
       if (this.isPut(key, modRevision)) this.#changes.push({ key, revision: modRevision });
     this.#world.checks.rejections.onInput();
@@ -69,6 +80,7 @@ export class Keys {
   restore(values: Readonly<Record<string, string | undefined>>): void {
     this.#origin = `c1-${this.revision}`;
     this.#world.trace.add('keys', 'the store is restored');
+    this.#world.causes.note('restore');
     this.put(values);
   }
 

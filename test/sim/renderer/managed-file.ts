@@ -4,6 +4,7 @@ import type { Writer } from './disk.js';
 import { STATE_DIRECTORY } from './host.js';
 import type { Process } from './process.js';
 import type { Program } from './program.js';
+import type { SimulatedService } from './service.js';
 import type { World } from './world.js';
 
 /** The content of a file; undefined if there is none. */
@@ -72,11 +73,14 @@ export class ManagedFile implements Destination {
     return this.treatment && this.#world.program(this.treatment.program.name);
   }
 
-  /** Whether its program runs with what is on the disk, or confetd can't know better. */
-  get seemsLoaded(): boolean {
-    if (this.loaded === this.text) return true;
-    if (this.believed.has(this.text)) this.#world.countLimit("confetd can't see what is loaded");
-    return this.believed.has(this.text);
+  get service(): SimulatedService | undefined {
+    const { program } = this.treatment ?? {};
+    return program?.kind === 'service' ? this.#world.service(program.name) : undefined;
+  }
+
+  /** Whether the renderer may have used an earlier treatment at some time from `sinceMs` on. */
+  hasMovedSince(sinceMs: number): boolean {
+    return this.isMoving || this.movedAtMs >= sinceMs;
   }
 
   /** See "Limits" in life-of-a-file.md: the file of a deleted item stays if the running process has no record of it. */

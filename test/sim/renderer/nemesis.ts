@@ -68,7 +68,7 @@ export class Nemesis {
         this.#faults[kind]?.();
       } else if (dice.chance(interference)) this.#interfere();
       else if (dice.chance(0.7)) this.#putValid();
-      else if (host.daemon !== undefined) checks.answers.status(host.daemon).catch(this.#world.onError);
+      else this.#ask();
     }
   }
 
@@ -112,7 +112,17 @@ export class Nemesis {
     const { keys, host, checks, onError } = this.#world;
     const revision = keys.put(values);
     if (host.daemon !== undefined && this.#dice.chance(0.5))
-      checks.answers.wait(host.daemon, revision).catch(onError);
+      checks.waits.wait(host.daemon, revision).catch(onError);
+  }
+
+  /** Asks for the status, for all files, or for an earlier change again. */
+  #ask(): void {
+    const { host, keys, checks, onError } = this.#world;
+    const { daemon } = host;
+    if (daemon === undefined) return;
+    const revision = Math.max(1, keys.revision - this.#dice.below(3));
+    if (this.#dice.chance(0.6)) checks.status.ask(daemon).catch(onError);
+    else checks.waits.wait(daemon, revision, ['repeated change', 'all files']).catch(onError);
   }
 
   #putValid(): void {
@@ -294,6 +304,11 @@ export class Nemesis {
       if (isOn) service[how]();
       else service.startByHand();
     });
+    // A file's own problem must not hide that of its service.
+    const { dest, key } = this.#dice.pick(service.files());
+    if (this.#dice.chance(0.3)) this.#pause(dest);
+    else if (this.#dice.chance(0.3)) this.#put({ [key]: this.#newValue('!check') });
+    this.#timers.push(this.#world.clock.schedule(this.#dice.duration(500, 5_000), () => this.#ask()));
   }
 
   #pauseRollouts(): void {
@@ -325,8 +340,7 @@ export class Nemesis {
     if (dice.chance(0.8)) this.#put({ [changing.key]: this.#newValue(defect) });
   }
 
-  #pause(): void {
-    const dest = this.#dice.chance(0.2) ? undefined : this.#anyFile().dest;
+  #pause(dest = this.#dice.chance(0.2) ? undefined : this.#anyFile().dest): void {
     const forMs = this.#dice.pick([0, 0, 5_000]);
     const { host, onError } = this.#world;
     host.pause(dest, forMs).catch(onError);

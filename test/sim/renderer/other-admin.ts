@@ -95,7 +95,7 @@ export class OtherAdmin {
     else if (step === 'restart') file.program?.restartByHand();
     else if (step === 'slow restart') file.program?.restartSlowly();
     else if (step === 'second instance') file.program?.startSecondInstance();
-    else if (step === 'ask' && host.daemon !== undefined) checks.answers.status(host.daemon).catch(onError);
+    else if (step === 'ask' && host.daemon !== undefined) checks.status.ask(host.daemon).catch(onError);
   }
 
   #when(isDue: () => boolean, timeoutMs: number, task: () => void): void {

@@ -31,7 +31,7 @@ export async function runRendererSeed(seed: number, options: WorldOptions = {}):
     operations: {},
     faults,
     checks: world.checked,
-    limits: world.limits,
+    exemptions: world.exemptions,
     tail: violations.first === undefined ? [] : trace.tail(),
   };
 }

@@ -34,6 +34,8 @@ export class SimulatedService extends Program {
   readonly port: number | undefined;
   /** Called once, when confetd next stops it. */
   onStop: (() => void) | undefined;
+  /** When a restart by confetd last ended. */
+  restartedAtMs = Number.NEGATIVE_INFINITY;
   /** Whether it exits on files that it can't load, instead of keeping the old ones. */
   readonly #isFragile: boolean;
   /** Whether a reload replaces its workers. If not, it reopens its socket, and only a start shows in its generation. */
@@ -49,6 +51,10 @@ export class SimulatedService extends Program {
   #reload: { readonly timer: Timer; next?: Request } | undefined;
   #crash: Timer | undefined;
   #hasRejected = false;
+  /** When it last left each state. */
+  readonly #leftAtMs = new Map<Program['state'], number>();
+  /** When its last slow start ended. */
+  #startedSlowlyAtMs = Number.NEGATIVE_INFINITY;
   /** Another process on the same port, which runs with the files that were in place at its start. */
   #second: { readonly process: SimulatedProcess; readonly contents: Contents } | undefined;
   /** A slow start that hasn't ended. The service counts as stopped until then. */
@@ -96,6 +102,17 @@ export class SimulatedService extends Program {
     return this.#hasRejected;
   }
 
+  /** Whether it has been in this state at some time from `sinceMs` on. A restart that confetd has completed is no stop. */
+  hasBeen(state: Program['state'], sinceMs: number): boolean {
+    return this.state === state || (this.#leftAtMs.get(state) ?? -1) >= sinceMs;
+  }
+
+  /** Whether it has been starting, or confetd has been changing it, at some time from `sinceMs` on. */
+  wasInTransition(sinceMs: number): boolean {
+    const isStarting = this.#starting !== undefined || this.#startedSlowlyAtMs >= sinceMs;
+    return isStarting || this.world.checks.reloads.hasReloadedSince(this, sinceMs);
+  }
+
   override start(): void {
     this.stop();
     this.beforeLoadByHand();
@@ -125,6 +142,7 @@ export class SimulatedService extends Program {
     const finish = (): void => {
       this.#starting?.timer.cancel();
       this.#starting = undefined;
+      this.#startedSlowlyAtMs = clock.monotonicMs();
       this.beforeLoadByHand();
       this.#start({ by: 'hand', named: [] }, contents, process);
     };
@@ -145,16 +163,10 @@ export class SimulatedService extends Program {
     );
   }
 
-  /** Whether clients can get an earlier version of a file than the one that confetd has last had the service load. */
-  hasStaleInstance(file: ManagedFile): boolean {
+  /** When the second instance has started, if clients can get another version of the file from it. */
+  staleInstanceSinceMs(file: ManagedFile): number | undefined {
     const second = this.#second;
-    if (second === undefined || second.contents.get(file) === file.text) return false;
-    const { startedAtMs } = second.process;
-    if (startedAtMs >= file.activatedAtMs) return false;
-    // See known-limits.md: the second instance has loaded an edit that was made and undone by hand.
-    const hasUndoneEdit = file.writtenAtMs < startedAtMs && startedAtMs < file.editedAtMs;
-    if (hasUndoneEdit) this.world.countLimit("confetd can't see what is loaded");
-    return !hasUndoneEdit;
+    return second?.contents.get(file) === file.text ? undefined : second?.process.startedAtMs;
   }
 
   /** Ends what somebody else has left running. */
@@ -214,7 +226,9 @@ export class SimulatedService extends Program {
 
   #endSlowStart(): void {
     this.#starting?.timer.cancel();
-    if (this.#starting !== undefined) this.world.system.kill(this.#starting.process.pid);
+    if (this.#starting === undefined) return;
+    this.world.system.kill(this.#starting.process.pid);
+    this.#startedSlowlyAtMs = this.world.clock.monotonicMs();
     this.#starting = undefined;
   }
 
@@ -344,7 +358,9 @@ export class SimulatedService extends Program {
   #become(state: Program['state']): void {
     if (state === this.state) return;
     this.world.trace.add(this.name, `is ${state}`);
-    this.state = state;
     this.stateSinceMs = this.world.clock.monotonicMs();
+    if (this.state === 'stopped' && this.world.checks.services.hasStopped(this)) this.restartedAtMs = this.stateSinceMs;
+    else this.#leftAtMs.set(this.state, this.stateSinceMs);
+    this.state = state;
   }
 }

@@ -23,6 +23,7 @@ export class SimulatedSlots implements RolloutSlots {
     this.#world.checks.rates.onOperation();
     await this.#process.delay(this.#dice.duration(1, 100));
     const decision = this.#decide(rollout);
+    if (decision.status === 'blocked') this.#world.causes.note('paused rollout');
     this.#world.trace.add('slots', `${rollout}: ${decision.status}`);
     return decision;
   }

@@ -4,13 +4,17 @@ import { SimulatedHost } from '../../unit/render/service/simulated-host.js';
 import { Violations } from '../check/violations.js';
 import { VirtualClock } from '../clock.js';
 import { Trace, type TraceOptions } from '../trace.js';
-import { AnswerCheck } from './check/answer-check.js';
+import { Causes } from './check/causes.js';
+import type { Exemption, Exemptions } from './check/exemptions.js';
 import { FileCheck } from './check/file-check.js';
-import { INVARIANTS, type Invariant, type Limit } from './check/invariants.js';
+import { INVARIANTS, type Invariant } from './check/invariants.js';
+import { ProblemCheck } from './check/problem-check.js';
 import { RateCheck } from './check/rate-check.js';
 import { RejectionCheck } from './check/rejection-check.js';
 import { ReloadCheck } from './check/reload-check.js';
 import { ServiceCheck } from './check/service-check.js';
+import { StatusCheck } from './check/status-check.js';
+import { WaitCheck } from './check/wait-check.js';
 import { type Confd, destinationsOf, randomConfd, TEMPLATES, templateOf, toToml } from './confd.js';
 import { BROKEN_TEMPLATE, BUSY_PORT, SHARED_KEY } from './content.js';
 import { Dice } from './dice.js';
@@ -45,7 +49,9 @@ export class World {
   readonly checked = Object.fromEntries(INVARIANTS.map((name) => [name, 0])) as Partial<
     Record<Invariant, number>
   >;
-  readonly limits: Partial<Record<Limit, number>> = {};
+  /** How often each exemption has excused a violation. */
+  readonly exemptions: Partial<Record<Exemption, number>> = {};
+  readonly causes = new Causes(this);
   readonly disk: Disk;
   readonly diskFaults = new DiskFaults();
   readonly keys = new Keys(this);
@@ -61,12 +67,16 @@ export class World {
     files: new FileCheck(this),
     reloads: new ReloadCheck(this),
     services: new ServiceCheck(this),
-    answers: new AnswerCheck(this),
+    problems: new ProblemCheck(this),
+    status: new StatusCheck(this),
+    waits: new WaitCheck(this),
     rejections: new RejectionCheck(this),
     rates: new RateCheck(this),
   };
   /** The version of each template; undefined while it is broken. */
   readonly templates = new Map<string, number | undefined>();
+  /** The templates that have ever read a list. */
+  readonly listsOfTemplates = new Set<string>();
   areRolloutsPaused = false;
   /** The probability that a system call of the service layer fails with EMFILE. */
   shortageRate = 0;
@@ -138,15 +148,18 @@ export class World {
     this.totals[name] = (this.totals[name] ?? 0) + 1;
   }
 
-  /** Counts a case that would be a violation without a documented limit. */
-  countLimit(limit: Limit): void {
-    this.limits[limit] = (this.limits[limit] ?? 0) + 1;
+  /** Counts a case that would be a violation without the exemption. */
+  exempt(exemption: Exemption): void {
+    this.exemptions[exemption] = (this.exemptions[exemption] ?? 0) + 1;
   }
 
-  /** Counts a check that applies, and records a violation unless the invariant holds. */
-  check(invariant: Invariant, holds: boolean, detail: string): void {
-    this.checked[invariant] = (this.checked[invariant] ?? 0) + 1;
-    if (!holds) this.violations.add(invariant, detail);
+  /** Records a violation unless the invariant holds, or an exemption applies. Counts the check only if none does. */
+  check(invariant: Invariant, holds: boolean, detail: string, exemptions?: Exemptions): void {
+    const exemption = exemptions && (Object.keys(exemptions) as Exemption[]).find((name) => exemptions[name]);
+    if (exemption === undefined) this.checked[invariant] = (this.checked[invariant] ?? 0) + 1;
+    if (holds) return;
+    if (exemption === undefined) this.violations.add(invariant, detail);
+    else this.exempt(exemption);
   }
 
   file(dest: string): ManagedFile {
@@ -170,6 +183,9 @@ export class World {
   writeTemplate(name: string, isValid: boolean, list?: string): void {
     const version = isValid ? ++this.#templateVersions : undefined;
     this.templates.set(name, version);
+    if (list !== undefined) this.listsOfTemplates.add(name);
+    for (const file of this.destinations)
+      if (file.name === name) this.causes.set('broken template', file, !isValid);
     this.trace.add('edit', `template ${name}: ${version ?? 'broken'}`);
     this.disk.edit(
       templateOf(name),

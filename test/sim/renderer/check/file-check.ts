@@ -50,7 +50,7 @@ export class FileCheck {
       // If confetd is about to replace the file, it may have read either.
       history.previous.add(before).add(text);
       const { own, untilMs = -1 } = this.#undoneBy.get(file) ?? {};
-      if (text === own && file.editedAtMs <= untilMs) history.verified.add(text);
+      if (text === own && file.editedAtMs <= untilMs) this.#assumeVerified(file, text);
     }
     file.isForeign = history.foreign.has(text);
     if (writer !== 'confetd') return false;
@@ -85,11 +85,12 @@ export class FileCheck {
     const back = `${detail}, after it was of revision ${history.floor}`;
     world.check('only a rollback takes a file back', revision !== undefined, back);
     history.floor = revision ?? history.floor;
-    if (isMoving || text === undefined) return;
-    world.check('only declared files are written', treatment !== undefined, dest);
+    if (text === undefined) return;
+    const exemptions = { 'an edit of conf.d is taking effect': isMoving };
+    world.check('only declared files are written', treatment !== undefined, dest, exemptions);
     if (treatment?.file.hasCheck === true)
-      world.check('a file passes its check before it is written', history.checked.has(text), detail);
-    if (treatment?.program.verifies === true) history.writtenAtMs.set(text, world.clock.monotonicMs());
+      world.check('a file passes its check before it is written', history.checked.has(text), detail, exemptions);
+    if (treatment?.program.verifies === true && !isMoving) history.writtenAtMs.set(text, world.clock.monotonicMs());
   }
 
   /** Something has happened after which confetd may roll files back. */
@@ -104,7 +105,10 @@ export class FileCheck {
 
   /** A process without a state directory begins. It can't tell what an earlier one has written from any other file. */
   onStartWithoutState(): void {
-    for (const { writtenAtMs } of this.#histories.values()) writtenAtMs.clear();
+    for (const [file, { writtenAtMs }] of this.#histories) {
+      if (this.isUnverified(file)) this.#world.exempt('without a state directory, earlier runs are unknown');
+      writtenAtMs.clear();
+    }
   }
 
   onChecked(file: ManagedFile, text: Text): void {
@@ -124,7 +128,7 @@ export class FileCheck {
       this.#hidden.delete(file);
       // confetd needs a moment to look at the file again.
       this.#undoneBy.set(file, { own, untilMs: this.#world.clock.monotonicMs() + LOOK_MS });
-      if (file.text === own) this.onVerified(file, own);
+      if (file.text === own) this.#assumeVerified(file, own);
     }
   }
 
@@ -145,6 +149,12 @@ export class FileCheck {
     const { text, treatment, movedAtMs } = file;
     const mustPass = treatment?.program.verifies === true && movedAtMs < 0;
     return mustPass && hasDefect(text, '!verify') && !this.#historyOf(file).verified.has(text);
+  }
+
+  #assumeVerified(file: ManagedFile, text: Text): void {
+    const { verified } = this.#historyOf(file);
+    if (!verified.has(text)) this.#world.exempt('an edit that is undone within a check is not seen');
+    verified.add(text);
   }
 
   #historyOf(file: ManagedFile): FileHistory {

@@ -4,6 +4,8 @@ import { parse, SHARED_KEY } from '../content.js';
 import type { SimulatedHook } from '../hooks/hook.js';
 import type { ManagedFile, Text } from '../managed-file.js';
 import type { World } from '../world.js';
+import type { Exemptions } from './exemptions.js';
+import type { Invariant } from './invariants.js';
 
 /** A line of a command's input, or an object in a request. */
 export interface ReceivedEvent {
@@ -217,15 +219,15 @@ export class HookCheck {
   #checkOwed(): void {
     if (!this.hook.runsOnStart) return;
     const { keys } = this.#world;
-    // A key that was deleted meanwhile may have been gone when the hook read its keys.
     const deleted = keys
       .changes(this.#startedAt + 1, keys.revision)
       .filter(({ key, revision }) => keys.value(key, revision) === undefined);
     const owed = [...this.#owed].filter((key) => !deleted.some((one) => one.key === key));
     this.#check(
       'a hook with on_start has got the keys that exist',
-      owed.length === 0,
+      this.#owed.size === 0,
       `lacks ${owed.join(' ')}`,
+      { 'a key was deleted before the hook read it': this.#owed.size > 0 && owed.length === 0 },
     );
   }
 
@@ -243,13 +245,13 @@ export class HookCheck {
     const isLatest =
       modRevision >= (last?.modRevision ?? 0) &&
       !keys.changes(modRevision + 1, until).some((one) => one.key === key);
-    const passed = mayFollowBlock
-      ? []
-      : this.#missing(this.#lostThrough + 1, until).filter((id) => !earlier.has(id));
+    const passed = this.#missing(this.#lostThrough + 1, until).filter((id) => !earlier.has(id));
+    const isTrue = this.hook.runsOnStart && isPut && isLatest;
     this.#check(
       'existing keys come after the missed changes, with their latest values',
-      this.hook.runsOnStart && isPut && isLatest && passed.length === 0,
+      isTrue && passed.length === 0,
       `gets ${describeEvent(event)}, without ${passed.join(' ')}`,
+      { 'a blocked hook may miss changes': isTrue && passed.length > 0 && mayFollowBlock },
     );
   }
 
@@ -284,14 +286,15 @@ export class HookCheck {
         !this.#doubted.has(modRevision),
         detail,
       );
-    if (change === undefined && isFromSnapshot) return;
-    const isPrevious =
-      this.hook.afterFiles || this.#mayBlock ? before.includes(previous) : before.at(-1) === previous;
+    const isPrevious = this.hook.afterFiles ? before.includes(previous) : before.at(-1) === previous;
     const ofPut = previous === value ? 'unchanged' : 'changed';
     const expected = { delete: 'deleted', put: previous === undefined ? 'created' : ofPut }[type];
     // A change that is merged with one from a snapshot has an unknown past, too, as has one of a block before a restart.
     const isUnknown = change === undefined && previous === undefined && this.#mayBlock;
-    this.#check('previous and change are true', isUnknown || (isPrevious && change === expected), detail);
+    this.#check('previous and change are true', isPrevious && change === expected, detail, {
+      "a snapshot doesn't show a key's past": isUnknown || (change === undefined && isFromSnapshot),
+      'a blocked hook may miss changes': this.#mayBlock && !isPrevious && before.includes(previous) && change === expected,
+    });
     if (!this.hook.runsOnUnchanged && !this.hook.afterFiles)
       this.#check('a put that changes nothing runs no hook', change !== 'unchanged', detail);
   }
@@ -308,16 +311,18 @@ export class HookCheck {
     const passed = this.#missing(this.#lostThrough + 1, modRevision - 1, key).filter(
       (id) => !earlier.has(id),
     );
-    const mayPass = this.hook.afterFiles || mayFollowBlock;
-    const isInOrder = modRevision > (last?.modRevision ?? 0) && (mayPass || passed.length === 0);
+    const isNewer = modRevision > (last?.modRevision ?? 0);
     this.#check(
       'a hook gets the changes of a key in order',
-      isInOrder,
+      isNewer && (this.hook.afterFiles || passed.length === 0),
       `${detail}, without ${passed.join(' ')}`,
+      { 'a blocked hook may miss changes': isNewer && passed.length > 0 && mayFollowBlock },
     );
-    if (last === undefined || last.modRevision < Math.max(this.#skipped.get(key) ?? 0, this.#lostThrough))
-      return;
-    this.#check('previous is what the hook has got last', previous === last.value, detail);
+    if (last === undefined) return;
+    this.#check('previous is what the hook has got last', previous === last.value, detail, {
+      'an operator has skipped a change': last.modRevision < (this.#skipped.get(key) ?? 0),
+      "a snapshot doesn't show a key's past": last.modRevision < this.#lostThrough,
+    });
   }
 
   #checkFiles(event: ReceivedEvent): void {
@@ -328,14 +333,17 @@ export class HookCheck {
       // A template that misses its own key doesn't get to the shared one.
       const readsShared = !file.isItem && revisions.every((one) => keys.value(file.key, one) !== undefined);
       const reads = key === SHARED_KEY ? readsShared : key === file.key;
-      // The file of a deleted item may stay.
-      if (!reads || file.movedAtMs >= 0 || (file.isItem && value === undefined)) continue;
+      // No content has the value of a deleted item.
+      if (!reads || (file.isItem && value === undefined)) continue;
       this.observe(file);
-      // See docs/known-limits.md: a `reload_cmd` that exits with 0 is a success, as for a wait.
-      const texts = [...file.everLoaded, ...file.editedAway, ...(this.#applied.get(file) ?? [])];
-      const values = texts.flatMap((text) => parse(text)?.[key === SHARED_KEY ? 'shared' : 'own'] ?? []);
+      const hasValue = (texts: Iterable<Text> = []): boolean =>
+        [...texts].some((text) => parse(text)?.[key === SHARED_KEY ? 'shared' : 'own'] === (value ?? ''));
       const detail = `gets ${describeEvent(event)}, but ${file.dest} is ${file.text}, and ${file.loaded} is loaded`;
-      this.#check('after_files gets only what the files have applied', values.includes(value ?? ''), detail);
+      const isApplied = hasValue(file.everLoaded) || hasValue(this.#applied.get(file));
+      this.#check('after_files gets only what the files have applied', isApplied, detail, {
+        'an edit of conf.d is taking effect': file.movedAtMs >= 0,
+        'a reload_cmd succeeds whatever becomes of the file': !isApplied && hasValue(file.editedAway),
+      });
     }
   }
 
@@ -385,8 +393,8 @@ export class HookCheck {
     this.#picture = new Map(this.#keys().map((key) => [key, this.#world.keys.value(key)]));
   }
 
-  #check(invariant: Parameters<World['check']>[0], holds: boolean, detail: string): void {
-    this.#world.check(invariant, holds, `the ${this.hook.kind} ${detail}`);
+  #check(invariant: Invariant, holds: boolean, detail: string, exemptions?: Exemptions): void {
+    this.#world.check(invariant, holds, `the ${this.hook.kind} ${detail}`, exemptions);
   }
 }
 

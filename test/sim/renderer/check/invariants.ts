@@ -19,9 +19,15 @@ export const INVARIANTS = [
   'an up-to-date file matches the keys',
   'an up-to-date file is loaded',
   'no second instance is overlooked',
+  'a service that is down is named',
+  'a named problem is true',
+  'a warning is true',
   'a successful wait is true',
+  'a successful wait for all files is true',
   'a verdict agrees with its problems',
   'a successful one-shot is true',
+  'a one-shot that fails says why',
+  'a one-shot fails only with a cause',
   'an unrelated file fails no wait',
   'an unrelated file delays no wait',
   'a health check lists or counts each file that is not up to date',
@@ -73,21 +79,5 @@ export const HOOK_INVARIANTS = [
   'a hook recovers',
   "a hook's picture equals the keys",
 ] as const;
-
-/** The documented limits that excuse a violation. A run counts how often each does. */
-export type Limit =
-  /** "Mounts that hang" in life-of-a-file.md. */
-  | 'a wait gives a mount one second'
-  /** "Files and reloads" in known-limits.md. */
-  | 'a rejected pause can return at a restart'
-  /** "Limits" in life-of-a-file.md. */
-  | 'a doubt costs one reload'
-  | 'a wait first loads an edit of conf.d'
-  | 'an item that awaits its render may read any key'
-  | 'a failed wait also names a deleted item'
-  /** "Drift" in life-of-a-file.md, and "Rollbacks and rollouts" in known-limits.md. */
-  | 'an edit that stays holds up another file'
-  /** "Up to date" in guarantees.md, and "Files and reloads" in known-limits.md. */
-  | "confetd can't see what is loaded";
 
 export type Invariant = (typeof INVARIANTS)[number] | (typeof HOOK_INVARIANTS)[number];

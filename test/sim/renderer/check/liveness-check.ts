@@ -7,8 +7,9 @@ import type { Dice } from '../dice.js';
 import { type Daemon, STATE_DIRECTORY } from '../host.js';
 import type { ManagedFile } from '../managed-file.js';
 import type { World } from '../world.js';
-import { codeOf, describeStatus } from './answer-check.js';
+import type { Exemption } from './exemptions.js';
 import type { Invariant } from './invariants.js';
+import { codeOf, describeStatus } from './status-check.js';
 
 /** The longest backoff is an hour. */
 const RECOVERY_MS = 3 * 3_600_000;
@@ -80,7 +81,7 @@ export class LivenessCheck {
     for (const program of programs) program.startByHand();
     // An old file that crashes its service later must not do so during the reload.
     await sleep(clock, CHANGE_MS);
-    const { ok = false, files = [] } = (await host.runOnce()) ?? {};
+    const { ok = false, files = [] } = (await host.runOnce(false)) ?? {};
     const errors = files.map(({ error }) => error).filter((error) => error !== '');
     this.#world.check('a one-shot succeeds without faults', ok, errors.join('; '));
   }
@@ -95,7 +96,7 @@ export class LivenessCheck {
     await this.#daemon();
     await host.resume(undefined);
     if (process.hasRejectedPause && this.#world.disk.read(`${STATE_DIRECTORY}/pauses`) !== undefined) {
-      this.#world.countLimit('a rejected pause can return at a restart');
+      this.#world.exempt('a rejected pause can return at a restart');
       await host.restart(10_000);
       await this.#daemon();
       await host.resume(undefined);
@@ -114,9 +115,9 @@ export class LivenessCheck {
     );
     checks.services.onRecovered();
     if (left.length === 0) return;
-    this.#world.count('recoveries with an operator');
+    this.#world.exempt('a problem needs an operator');
     if (left.some((file) => left.some((other) => other !== file && this.#isBrokenEdit(other, file))))
-      this.#world.countLimit('an edit that stays holds up another file');
+      this.#world.exempt('an edit that stays holds up another file');
     for (const { dest } of left.filter((file) => codeOf(file) === 'Modified'))
       await host.operate(`accept ${dest}`, (session) => session.accept(dest));
     await host.retry(undefined);
@@ -141,7 +142,7 @@ export class LivenessCheck {
     for (const file of destinations) {
       const isOrphan = file.isItem && file.isForeign && keys.value(file.key) === undefined;
       if (!isOrphan || !hasDefect(file.text, '!load')) continue;
-      this.#world.countLimit('an edit that stays holds up another file');
+      this.#world.exempt('an edit that stays holds up another file');
       otherAdmin.write(file, undefined);
     }
   }
@@ -225,9 +226,10 @@ export class LivenessCheck {
     const invariant = 'no file waits for an unrelated one';
     const isStuck = ({ dest }: { readonly dest: string }): boolean =>
       dest === stuck.dest || (isGrouped(stuck) && isGrouped(this.#world.file(dest)));
-    const waited = checks.answers.wait(
+    const waited = checks.waits.wait(
       await this.#daemon(),
       keys.put({ [other.key]: String(keys.revision + 1) }),
+      ['revision', 'keys', 'repeated change'],
     );
     await this.#converge(invariant, CHANGE_MS, isStuck);
     const { timedOut, problems } = await waited;
@@ -279,9 +281,10 @@ export class LivenessCheck {
     const mayCrash = keys.value(key)?.endsWith('!late') === true;
     const beganAtMs = clock.monotonicMs();
     checks.rates.onStimulus();
-    checks.answers.wait(daemon, keys.put({ [key]: String(keys.revision + 1) })).catch(onError);
+    checks.waits.wait(daemon, keys.put({ [key]: String(keys.revision + 1) })).catch(onError);
     await sleep(clock, POLL_MS);
     const hasCrashed = mayCrash && program !== undefined && program.stateSinceMs >= beganAtMs;
+    if (hasCrashed) this.#world.exempt('a crash delays a good change');
     await this.#converge('a change is applied', hasCrashed ? RECOVERY_MS : CHANGE_MS - POLL_MS);
   }
 
@@ -298,7 +301,7 @@ export class LivenessCheck {
       }
       await sleep(clock, POLL_MS);
       await this.#converge(invariant, CHANGE_MS);
-      if (!isFirst) this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded');
+      this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded', { 'a doubt costs one reload': isFirst });
     }
   }
 
@@ -313,7 +316,7 @@ export class LivenessCheck {
     const before = this.#work();
     otherAdmin.edit(file);
     await sleep(clock, 1);
-    await checks.answers.status(await this.#daemon());
+    await checks.status.ask(await this.#daemon());
     await sleep(clock, POLL_MS);
     const invariant = 'asking for the status changes nothing';
     this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded');
@@ -391,7 +394,7 @@ export class LivenessCheck {
       const { text } = file;
       await cause();
       await sleep(clock, CHANGE_MS);
-      const status = (await checks.answers.status(await this.#daemon())).find((one) => one.dest === dest);
+      const status = (await checks.status.ask(await this.#daemon())).find((one) => one.dest === dest);
       const isHeld = file.text === text && status !== undefined && codeOf(status) === 'KeysMissing';
       this.#world.check(invariant, isHeld, `${dest} is ${file.text}`);
     };
@@ -476,7 +479,7 @@ export class LivenessCheck {
     await host.restart(10_000);
     await this.#daemon();
     await sleep(clock, CHANGE_MS);
-    const status = (await checks.answers.status(await this.#daemon())).find(({ dest }) => dest === file.dest);
+    const status = (await checks.status.ask(await this.#daemon())).find(({ dest }) => dest === file.dest);
     const isKept = file.text === good && status !== undefined && codeOf(status) === 'ServiceRejected';
     this.#world.check(invariant, isKept, `${file.dest} is ${file.text}`);
     service.start();
@@ -495,8 +498,10 @@ export class LivenessCheck {
     const { host, disk, clock, destinations, keys } = this.#world;
     // See "Limits" in life-of-a-file.md: a touched file can cost one reload.
     if (destinations.some(({ editedAtMs, writtenAtMs }) => editedAtMs >= writtenAtMs)) {
+      const work = this.#work();
       await host.restart(10_000);
       await this.#converge('a restart changes nothing', CHANGE_MS);
+      if (this.#work() > work) this.#world.exempt('a doubt costs one reload');
     }
     const before = this.#work();
     // A start may remove the files of deleted items that the previous process has lost track of.
@@ -507,11 +512,11 @@ export class LivenessCheck {
     await sleep(clock, CHANGE_MS);
     await this.#converge('a restart changes nothing', CHANGE_MS);
     const daemon = await this.#daemon();
-    if (!hasLeftovers)
       this.#world.check(
         'a restart changes nothing',
         this.#work() === before,
         'a file was written or reloaded',
+        { 'the file of a deleted item may stay': hasLeftovers },
       );
     for (const { dest } of daemon.session.renderer.status().resources) {
       const staged = disk.list(dirname(dest)).filter((name) => name.startsWith(`.${basename(dest)}.`));
@@ -522,7 +527,7 @@ export class LivenessCheck {
   async #change(invariant: Invariant, values: Readonly<Record<string, string | undefined>>): Promise<void> {
     const { keys, checks, onError } = this.#world;
     checks.rates.onStimulus();
-    checks.answers.wait(await this.#daemon(), keys.put(values)).catch(onError);
+    checks.waits.wait(await this.#daemon(), keys.put(values)).catch(onError);
     await this.#converge(invariant, CHANGE_MS);
   }
 
@@ -538,34 +543,43 @@ export class LivenessCheck {
       const stepMs = Math.min(Math.max(waitedMs, 1_000), limitMs - waitedMs);
       await sleep(clock, stepMs);
       waitedMs += stepMs;
-      const all = await checks.answers.status(daemon);
+      const all = await checks.status.ask(daemon);
       const { sourceRevision, configErrors } = daemon.session.renderer.status();
       const left = all.filter(({ status }) => stateName(status) !== 'up_to_date');
+      const lacks = destinations.flatMap((file) =>
+        left.some(({ dest }) => dest === file.dest) ? [] : this.#lackOf(file),
+      );
       const problems = [
         ...(sourceRevision < keys.revision && all.length > 0 ? ['the renderer is behind the keys'] : []),
         ...configErrors,
         ...left.filter((file) => !isExcused(file, all)).map(describeStatus),
-        ...destinations.flatMap((file) =>
-          left.some(({ dest }) => dest === file.dest) ? [] : this.#lackOf(file),
-        ),
+        ...lacks.flatMap(({ detail, exemption }) => (exemption === undefined ? detail : [])),
         ...[...daemon.slots.held].map((rollout) => `the slot of ${rollout} isn't released`),
       ];
       if (problems.length > 0 && waitedMs < limitMs) continue;
       this.#world.check(invariant, problems.length === 0, problems.join('; '));
+      for (const { exemption } of lacks) if (exemption !== undefined) this.#world.exempt(exemption);
       return problems.length === 0 ? left : [];
     }
   }
 
   /** What is missing for a file to be applied, judged without asking the renderer. */
-  #lackOf(file: ManagedFile): readonly string[] {
+  #lackOf(file: ManagedFile): readonly { readonly detail: string; readonly exemption?: Exemption }[] {
     const { keys, templates } = this.#world;
     const { dest, text, loaded, treatment } = file;
-    if (file.isMoving) return [`${dest} doesn't get its new configuration`];
-    // confetd doesn't remove what somebody else has written.
-    if (treatment === undefined || (file.isForeign && keys.value(file.key) === undefined)) return [];
+    if (file.isMoving) return [{ detail: `${dest} doesn't get its new configuration` }];
+    if (treatment === undefined) return [];
     const isCurrent = text === undefined || parse(text)?.version === templates.get(file.name);
-    if (!isCurrent || file.revisionsOf(text, keys.revision).length === 0) return [`${dest} is ${text}`];
-    return file.seemsLoaded || file.isUnproven ? [] : [`${dest} is ${text}, but ${loaded} is loaded`];
+    const isInPlace = isCurrent && file.revisionsOf(text, keys.revision).length > 0;
+    if (isInPlace && loaded === text) return [];
+    const detail = `${dest} is ${text}, and ${loaded} is loaded`;
+    // confetd doesn't remove what somebody else has written.
+    if (file.isForeign && keys.value(file.key) === undefined)
+      return [{ detail, exemption: 'the file of a deleted item may stay' }];
+    if (isInPlace && file.believed.has(text)) return [{ detail, exemption: "confetd can't see what is loaded" }];
+    if (isInPlace && file.isUnproven)
+      return [{ detail, exemption: 'a true warning says that the file may not be loaded' }];
+    return [{ detail }];
   }
 
   async #daemon(): Promise<Daemon> {

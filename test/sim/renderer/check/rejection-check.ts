@@ -26,16 +26,14 @@ export class RejectionCheck {
   /** confetd has replaced `before`, and not for a rollback. */
   onWrite(file: ManagedFile, before: Text): void {
     const { program, text, treatment, dest } = file;
-    if (program === undefined || file.isMoving) return;
+    if (program === undefined) return;
     const isRejected =
       program.isDuplicate(text) ||
       (treatment?.program.verifies === true && hasDefect(text, '!verify')) ||
       (program.kind === 'service' && hasDefect(text, '!load'));
     if (!isRejected) return;
     const others = program.kind === 'none' ? [] : program.files().filter((other) => other !== file);
-    // Otherwise nothing shows that the content is at fault.
-    if (program.fault !== undefined || !program.verifies([before, ...others.map((other) => other.text)]))
-      return;
+    const isInconclusive = program.fault !== undefined || !program.verifies([before, ...others.map((other) => other.text)]);
     const { revision } = this.#world.keys;
     const behind = others.filter((other) =>
       [other.text, other.loaded].some((one) => other.revisionsOf(one, revision).length === 0),
@@ -43,10 +41,14 @@ export class RejectionCheck {
     // One attempt may have been planned before the input, and one follows it. Other changes add the subsets of a batch.
     const attempts = 2 + 2 * behind.length;
     const timesOut = this.#world.services.some((service) => service === program && service.rejectsByTimeout);
-    const allowed = attempts + (timesOut && hasDefect(text, '!load') ? this.#retriesSinceInput() : 0);
+    const retries = timesOut && hasDefect(text, '!load') ? this.#retriesSinceInput() : 0;
     const writes = (this.#writes.get(file) ?? 0) + 1;
-    this.#writes.set(file, writes);
-    this.#world.check('rejected content stays away', writes <= allowed, `${dest} is ${text} again`);
+    if (!isInconclusive && !file.isMoving) this.#writes.set(file, writes);
+    this.#world.check('rejected content stays away', writes <= attempts, `${dest} is ${text} again`, {
+      'an edit of conf.d is taking effect': file.isMoving,
+      'nothing shows that the content is at fault': isInconclusive,
+      'a timeout says nothing about the content': writes > attempts && writes <= attempts + retries,
+    });
   }
 
   /** A timeout says nothing about the content, so its retries don't end, but they slow down. */

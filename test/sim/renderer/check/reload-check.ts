@@ -84,50 +84,59 @@ export class ReloadCheck {
     const world = this.#world;
     const files = program.files(named);
     world.count('reloads');
-    const verified = files.filter(({ isMoving, treatment }) => !isMoving && treatment?.program.verifies);
-    for (const file of needsCheck ? verified : []) {
+    for (const file of needsCheck ? files.filter(({ treatment }) => treatment?.program.verifies) : []) {
       const detail = `${program.name} gets ${file.dest}: ${file.text}`;
-      world.check('only verified content is loaded', !world.checks.files.isUnverified(file), detail);
+      world.check('only verified content is loaded', !world.checks.files.isUnverified(file), detail, {
+        'an edit of conf.d is taking effect': file.isMoving,
+      });
     }
-    if (world.destinations.some(({ isMoving }) => isMoving)) return;
-    // A sync may have failed, or an earlier process may have been killed before it.
-    if (!world.diskFaults.mayStall(world.clock.monotonicMs()))
-      for (const { dest } of files.filter(
-        ({ writtenAtMs }) => writtenAtMs > (world.host.process?.startedAtMs ?? 0),
-      ))
-        world.check('only durable content is loaded', world.disk.isDurable(dest), dest);
-    // Keys may come to match an edit by hand, and confetd can't know whether the program has loaded that edit.
-    const hasMatchingEdit = files.some((file) => file.isForeign && file.revisionsOf(file.text).length > 0);
-    if (!this.#excused.has(program) && !this.#makingUp.has(program) && !hasMatchingEdit && !isSequel) {
-      const differs =
-        program.state !== 'running' ||
-        files.some(({ text, loaded, isRestartRequired }) => text !== loaded || isRestartRequired);
-      const doubtful = files.filter(
-        (file) => this.#doubtful.has(file) && (named.length === 0 || named.includes(file.dest)),
-      );
-      if (!differs) for (const file of doubtful) this.#doubtful.delete(file);
-      if (!differs && doubtful.length > 0) world.countLimit('a doubt costs one reload');
-      else world.check('a reload has a cause', differs, `${program.name} already has all of its files`);
-    }
-    this.#checkGroup(program, files);
+    const isMoving = world.destinations.some((file) => file.isMoving);
+    for (const { dest, writtenAtMs } of files.filter((file) => file.writtenAtMs >= 0))
+      world.check('only durable content is loaded', world.disk.isDurable(dest), dest, {
+        'an edit of conf.d is taking effect': isMoving,
+        'a file operation has failed': world.diskFaults.mayStall(world.clock.monotonicMs()),
+        // An earlier process may have been killed before the sync.
+        'confetd was stopped meanwhile': writtenAtMs <= (world.host.process?.startedAtMs ?? 0),
+      });
+    if (!isSequel) this.#checkCause(program, files, named, isMoving);
+    this.#checkGroup(program, files, isMoving);
   }
 
-  #checkGroup({ name }: Program, files: readonly ManagedFile[]): void {
+  #checkCause(program: Program, files: readonly ManagedFile[], named: readonly string[], isMoving: boolean): void {
+    const differs =
+      program.state !== 'running' ||
+      files.some(({ text, loaded, isRestartRequired }) => text !== loaded || isRestartRequired);
+    const isExcused = this.#excused.has(program) || this.#makingUp.has(program);
+    // Keys may come to match an edit by hand.
+    const hasMatchingEdit = files.some((file) => file.isForeign && file.revisionsOf(file.text).length > 0);
+    const doubtful = files.filter(
+      (file) => this.#doubtful.has(file) && (named.length === 0 || named.includes(file.dest)),
+    );
+    this.#world.check('a reload has a cause', differs, `${program.name} already has all of its files`, {
+      'an edit of conf.d is taking effect': isMoving,
+      'a restart, a failure or an operator may cause a reload': isExcused,
+      'an edit by hand may have been loaded': hasMatchingEdit,
+      'a doubt costs one reload': !differs && doubtful.length > 0,
+    });
+    if (differs || isMoving || isExcused || hasMatchingEdit) return;
+    for (const file of doubtful) this.#doubtful.delete(file);
+  }
+
+  #checkGroup({ name }: Program, files: readonly ManagedFile[], isMoving: boolean): void {
     const grouped = files.filter(({ treatment }) => treatment?.file.isGrouped);
-    if (
-      grouped.length === 0 ||
-      grouped.some(({ isForeign, editedAtMs, writtenAtMs }) => isForeign || editedAtMs > writtenAtMs)
-    )
-      return;
     if (grouped.every(({ text }) => text === undefined)) return;
+    const isEdited = grouped.some(({ isForeign, editedAtMs, writtenAtMs }) => isForeign || editedAtMs > writtenAtMs);
     const [first = [], ...others] = grouped.map((file) => [
       ...file.revisionsOf(file.text),
       ...(file.mayBeLeft ? file.revisionsOf(undefined) : []),
     ]);
     const isUnited = first.some((revision) => others.every((revisions) => revisions.includes(revision)));
-    if (isUnited) this.#reunited.add(name);
+    if (isUnited && !isEdited && !isMoving) this.#reunited.add(name);
     const texts = grouped.map(({ dest, text }) => text ?? `no ${dest}`).join(' | ');
-    if (!this.#disturbed.has(name)) this.#world.check('a group is reloaded in one revision', isUnited, texts);
+    this.#world.check('a group is reloaded in one revision', isUnited, texts, {
+      'an edit of conf.d is taking effect': isMoving,
+      'the group has an edit or a new file': isEdited || this.#disturbed.has(name),
+    });
   }
 
   /** A service has been notified, and has rejected its files. */
@@ -160,13 +169,14 @@ export class ReloadCheck {
     const state = this.#rejections.get(name);
     if (state === undefined) return;
     this.#rejections.delete(name);
-    const mayBePaused = ({ dest }: ManagedFile): boolean =>
-      this.#pauses.has(dest) || this.#pauses.has(undefined);
-    if (this.#world.program(name).files().some(mayBePaused) || destinations.some(({ isMoving }) => isMoving))
-      return;
-    if (isRollback) this.#rejections.set(name, 'restored');
-    else if (state === 'restored')
-      this.#world.check('a rollback is reloaded', false, `${name} gets the next change first`);
+    const isPaused = this.#world.program(name).files().some((file) => this.#mayBePaused(file));
+    const isMoving = destinations.some((file) => file.isMoving);
+    if (isRollback && !isPaused && !isMoving) this.#rejections.set(name, 'restored');
+    if (isRollback || state !== 'restored') return;
+    this.#world.check('a rollback is reloaded', false, `${name} gets the next change first`, {
+      'a pause holds up the reload': isPaused,
+      'an edit of conf.d is taking effect': isMoving,
+    });
   }
 
   /** Somebody else is about to write to a file. */
@@ -217,12 +227,15 @@ export class ReloadCheck {
       if (!isForeign || program === undefined || !named.includes(dest)) continue;
       if (this.#rejections.get(program.name) !== 'restored') continue;
       const texts = program.files().map(({ text }) => text);
-      if (program.fault !== undefined || !program.verifies(texts)) this.#rejections.delete(program.name);
+      if (program.fault === undefined && program.verifies(texts)) continue;
+      this.#world.exempt('an edit that stays holds up another file');
+      this.#rejections.delete(program.name);
     }
   }
 
   onPause(dest: string | undefined): void {
     this.#pauses.set(dest, ++this.#pauseCount);
+    this.#notePauses();
   }
 
   /**
@@ -236,7 +249,17 @@ export class ReloadCheck {
     return () => {
       for (const [paused, number] of this.#pauses)
         if (number <= count && (dest === undefined || dest === paused)) this.#pauses.delete(paused);
+      this.#notePauses();
     };
+  }
+
+  #mayBePaused({ dest }: ManagedFile): boolean {
+    return this.#pauses.has(dest) || this.#pauses.has(undefined);
+  }
+
+  #notePauses(): void {
+    const { destinations, causes } = this.#world;
+    for (const file of destinations) causes.set('pause', file, this.#mayBePaused(file));
   }
 
   hasReloadedSince(program: Program, sinceMs: number): boolean {

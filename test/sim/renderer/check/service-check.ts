@@ -5,6 +5,7 @@ import type { ManagedFile } from '../managed-file.js';
 import type { Process } from '../process.js';
 import type { SimulatedService } from '../service.js';
 import type { World } from '../world.js';
+import type { Exemptions } from './exemptions.js';
 
 /** Longer than confetd needs to notice a crash and to restore the files. */
 const ROLLBACK_MS = 10_000;
@@ -19,6 +20,7 @@ interface Application {
   readonly change: ServiceChange;
   readonly named: readonly string[];
   readonly actions: Action[];
+  readonly process: Process | undefined;
 }
 
 /** Compares what the service layer tells the engine with what it has done to a service. */
@@ -87,8 +89,10 @@ export class ServiceCheck {
     });
     actions.push(action);
     // Only a saved record tells the next process.
-    if (action === 'stop' && host.hasState && !diskFaults.mayStall(clock.monotonicMs()))
-      this.#restarting.add(service);
+    if (action !== 'stop') return named;
+    if (!host.hasState) this.#world.exempt('without a state directory, earlier runs are unknown');
+    else if (diskFaults.mayStall(clock.monotonicMs())) this.#world.exempt('a file operation has failed');
+    else this.#restarting.add(service);
     return named;
   }
 
@@ -99,6 +103,22 @@ export class ServiceCheck {
   /** Whether it is up to confetd to start the service. */
   isRestarting(service: SimulatedService): boolean {
     return this.#restarting.has(service);
+  }
+
+  /** Whether confetd has stopped the service in an activation that is still running. */
+  hasStopped(service: SimulatedService): boolean {
+    const { actions, process } = this.#applications.get(service) ?? {};
+    return actions?.includes('stop') === true && process === this.#world.host.process;
+  }
+
+  /** No client may get an earlier version of a file than the one that confetd has last had the service load. */
+  checkInstances(service: SimulatedService, file: ManagedFile, exemptions: Exemptions): void {
+    const startedAtMs = service.staleInstanceSinceMs(file) ?? Number.POSITIVE_INFINITY;
+    this.#world.check('no second instance is overlooked', startedAtMs >= file.activatedAtMs, file.dest, {
+      ...exemptions,
+      // The second instance has loaded an edit that was made and undone by hand.
+      "confetd can't see what is loaded": file.writtenAtMs < startedAtMs && startedAtMs < file.editedAtMs,
+    });
   }
 
   /** Called when confetd has had all the time to recover. */
@@ -118,21 +138,20 @@ export class ServiceCheck {
     const changed = causes.filter(
       ({ dest, writtenAtMs, editedAtMs }) => named.includes(dest) && writtenAtMs > editedAtMs,
     );
-    const isDisturbed = (file: ManagedFile): boolean =>
-      host.daemon?.process !== process ||
-      diskFaults.mayStall(loadedAtMs) ||
-      Math.max(service.loadedByHandAtMs, file.editedAtMs, file.movedAtMs) >= loadedAtMs;
-    const check = (): void => {
-      for (const file of changed.filter((one) => !isDisturbed(one)))
-        this.#world.check(
-          'a change that crashes a service is rolled back',
-          file.writtenAtMs > loadedAtMs,
-          file.dest,
-        );
+    const check = (isLate: boolean): void => {
+      for (const file of changed)
+        this.#world.check('a change that crashes a service is rolled back', file.writtenAtMs > loadedAtMs, file.dest, {
+          'a crash comes at the end of the monitoring': isLate,
+          'confetd was stopped meanwhile': host.daemon?.process !== process,
+          'a file operation has failed': diskFaults.mayStall(loadedAtMs),
+          'the service has changed meanwhile': service.loadedByHandAtMs >= loadedAtMs,
+          'the file was edited meanwhile': file.editedAtMs >= loadedAtMs,
+          'an edit of conf.d is taking effect': file.movedAtMs >= loadedAtMs,
+        });
     };
     return () => {
-      if (clock.monotonicMs() + MARGIN_MS < loadedAtMs + watchedMs)
-        process.clock.schedule(ROLLBACK_MS, check);
+      const leftMs = loadedAtMs + watchedMs - clock.monotonicMs();
+      if (leftMs > 0) process.clock.schedule(ROLLBACK_MS, () => check(leftMs <= MARGIN_MS));
     };
   }
 
@@ -140,8 +159,28 @@ export class ServiceCheck {
   onShortage(): void {
     const { checks, services } = this.#world;
     for (const file of services.flatMap((service) => service.files())) checks.reloads.onUnreadable(file);
+    this.#world.causes.note('shortage');
     checks.files.onFailure();
     checks.rejections.onInput();
+  }
+
+  #noteCauses(
+    service: SimulatedService,
+    named: readonly string[],
+    { status, notInEffect }: ServiceResult,
+    actions: readonly Action[],
+  ): void {
+    const world = this.#world;
+    const files = [...named.map((dest) => world.file(dest)), ...service.files()];
+    if (status === 'rejected') world.causes.note('rejection', files);
+    if (notInEffect !== undefined && notInEffect.size > 0) world.causes.note('no effect', files);
+    // A reload proves something about all files, and an update only about its own.
+    const hasReadAll = actions.some((action) => !action.endsWith('update'));
+    for (const file of files) {
+      if (status === 'unverified') world.causes.set('no proof', file, true);
+      else if (status === 'active' && (hasReadAll || named.includes(file.dest)))
+        world.causes.set('no proof', file, false);
+    }
   }
 
   #begin(
@@ -158,7 +197,7 @@ export class ServiceCheck {
     checks.rates.onAttempt(`reload of ${name}`);
     const end = checks.reloads.begin(service);
     trace.add(name, `apply (${change.purpose}) ${named.join(' ')}`);
-    this.#applications.set(service, { change, named, actions });
+    this.#applications.set(service, { change, named, actions, process: world.host.process });
     return (result) => {
       const { status, reason, notified, notInEffect = new Map() } = result;
       this.#applications.delete(service);
@@ -176,7 +215,8 @@ export class ServiceCheck {
         stopped: service.state === 'stopped' || service.stateSinceMs >= beganAtMs,
       }[status];
       const detail = `${name} is ${service.state} after [${actions.join(', ')}], but the result is ${status}`;
-      if (!signal.aborted) world.check("a service's result is true", isTrue, detail);
+      world.check("a service's result is true", isTrue, detail, { 'confetd was stopped meanwhile': signal.aborted });
+      this.#noteCauses(service, named, result, actions);
       if (status !== 'active') checks.files.onFailure();
       const isFinal = status !== 'rejected' && !signal.aborted;
       const reportsHolder = [...notInEffect.values()].some(({ cause }) => cause === 'holder');
@@ -192,12 +232,10 @@ export class ServiceCheck {
         // If the result reports the instance, it needn't do so for another file that doesn't match its keys anyway.
         const isOtherChange =
           reportsHolder && !isNamed && file.revisionsOf(file.text, world.keys.revision).length === 0;
-        const isClaimed = status === 'active' && cause === undefined && !staysFailed && !isOtherChange;
-        world.check(
-          'no second instance is overlooked',
-          !(isClaimed && service.hasStaleInstance(file)),
-          file.dest,
-        );
+        if (status !== 'active' || cause !== undefined) continue;
+        this.checkInstances(service, file, {
+          'an earlier result or another file reports the second instance': staysFailed || isOtherChange,
+        });
       }
       const isUpdate = actions.every((action) => action.endsWith('update'));
       end(status === 'active' && notInEffect.size === 0, isUpdate);

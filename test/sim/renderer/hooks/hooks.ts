@@ -112,7 +112,7 @@ export class Hooks {
     trace.add('wait', `hooks for revision ${revision}, ${JSON.stringify(options)}: ${answer}`);
     const isForAll = 'includesEarlier' in options;
     // If only files have failed, the hooks are checked all the same.
-    if (!this.#world.checks.answers.isSuccess(response) && (timedOut || problems.some(isOfHook))) return;
+    if (!this.#world.checks.waits.isSuccess(response) && (timedOut || problems.some(isOfHook))) return;
     for (const check of this.checks) check.onWait(isForAll ? 0 : revision, revision);
   }
 
