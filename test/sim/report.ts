@@ -33,7 +33,16 @@ export class Summary {
   #seeds = 0;
   #virtualMs = 0;
 
-  add({ seed, violation, virtualMs, totals, operations, faults, checks = {}, exemptions = {} }: Result): void {
+  add({
+    seed,
+    violation,
+    virtualMs,
+    totals,
+    operations,
+    faults,
+    checks = {},
+    exemptions = {},
+  }: Result): void {
     if (violation !== undefined) this.failed.push(seed);
     this.#seeds++;
     this.#virtualMs += virtualMs;

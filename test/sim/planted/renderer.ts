@@ -21,7 +21,10 @@ import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 
 const OF_RENDERER = { profile: 'renderer', seeds: 500 };
-const NOT_RUNNING = encodeReason({ code: 'NotRunning', service: 'nginx', detail: '' }, { dest: '', isDaemon: true });
+const NOT_RUNNING = encodeReason(
+  { code: 'NotRunning', service: 'nginx', detail: '' },
+  { dest: '', isDaemon: true },
+);
 
 const skipJournal: PlantedBug = {
   ...OF_RENDERER,

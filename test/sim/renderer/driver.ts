@@ -38,7 +38,7 @@ export function simulatedDriver(
         const fits = file.isMoving || [before, after].some((content) => content?.toString() === file.loaded);
         file.load(fits ? after?.toString() : `an update of ${file.loaded}`);
         world.trace.add(service.name, `is updated to ${file.loaded}`);
-        if (isWhole) world.checks.files.onVerified(file, file.loaded);
+        if (isWhole) world.checks.files.onVerified(file, after?.toString());
       }
       world.checks.rejections.onInput();
       return isWhole;

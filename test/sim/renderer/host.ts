@@ -18,7 +18,8 @@ import { TEMPLATES, toConfiguration } from './confd.js';
 import { SimulatedConfdir } from './confdir.js';
 import { templateEngine } from './content.js';
 import type { Dice } from './dice.js';
-import { MAX_RETRY_MS, SimulatedFiles } from './files.js';
+import { LOOK_MS, MAX_RETRY_MS, SimulatedFiles } from './files.js';
+import type { ManagedFile } from './managed-file.js';
 import { Process } from './process.js';
 import { checked, servicesOf } from './services.js';
 import { SimulatedSlots } from './slots.js';
@@ -354,9 +355,18 @@ export class Host {
     this.#process = undefined;
     this.#interrupt = undefined;
     this.#daemon = undefined;
-    this.#world.causes.note('exit');
+    this.#noteExit(process);
     this.#world.checks.files.onFailure();
     this.#world.clock.schedule(this.#dice.duration(10, 10_000), () => this.start());
+  }
+
+  #noteExit({ startedAtMs }: Process): void {
+    const { causes, destinations, diskFaults, clock } = this.#world;
+    const isUnrecorded = ({ writtenAtMs }: ManagedFile): boolean =>
+      writtenAtMs >= startedAtMs &&
+      (writtenAtMs + LOOK_MS >= clock.monotonicMs() || diskFaults.lastAtMs >= writtenAtMs);
+    causes.note('exit');
+    causes.note('unrecorded write', destinations.filter(isUnrecorded));
   }
 
   #deps(process: Process, slots: SimulatedSlots | undefined, log: Log = silentLog): RenderDeps {

@@ -1,6 +1,6 @@
 import { sleep, type Timer } from '../../../src/lib/io/clock.js';
 import type { RendererSession } from '../../../src/render/index.js';
-import { randomEdit, TEMPLATES } from './confd.js';
+import { mainFileOf, randomEdit, TEMPLATES } from './confd.js';
 import { DEFECTS, keyOf, SHARED_KEY } from './content.js';
 import type { Dice } from './dice.js';
 import type { Crash } from './host.js';
@@ -305,9 +305,9 @@ export class Nemesis {
       else service.startByHand();
     });
     // A file's own problem must not hide that of its service.
-    const { dest, key } = this.#dice.pick(service.files());
+    const { dest, key } = this.#world.file(mainFileOf(service.name));
     if (this.#dice.chance(0.3)) this.#pause(dest);
-    else if (this.#dice.chance(0.3)) this.#put({ [key]: this.#newValue('!check') });
+    if (this.#dice.chance(0.3)) this.#put({ [key]: this.#newValue('!check') });
     this.#timers.push(this.#world.clock.schedule(this.#dice.duration(500, 5_000), () => this.#ask()));
   }
 

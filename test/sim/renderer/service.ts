@@ -359,8 +359,12 @@ export class SimulatedService extends Program {
     if (state === this.state) return;
     this.world.trace.add(this.name, `is ${state}`);
     this.stateSinceMs = this.world.clock.monotonicMs();
-    if (this.state === 'stopped' && this.world.checks.services.hasStopped(this)) this.restartedAtMs = this.stateSinceMs;
+    if (this.state === 'stopped' && this.world.checks.services.hasStopped(this))
+      this.restartedAtMs = this.stateSinceMs;
     else this.#leftAtMs.set(this.state, this.stateSinceMs);
     this.state = state;
+    const { causes, checks } = this.world;
+    const isDuringChange = state === 'stopped' && checks.services.isActivating(this);
+    for (const file of this.files()) causes.set('stop during a change', file, isDuringChange);
   }
 }

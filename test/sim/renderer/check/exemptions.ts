@@ -7,6 +7,9 @@ type Limit =
   // "Limits" in life-of-a-file.md.
   | 'a doubt costs one reload'
   | 'a crash delays a good change'
+  | 'a stop during a change passes for a crash'
+  | 'a file stays unverified until its own next reload'
+  | "a write that wasn't recorded passes for an edit"
   | 'a wait first loads an edit of conf.d'
   | 'an item that awaits its render may read any key'
   | 'a failed wait also names a deleted item'

@@ -89,8 +89,14 @@ export class FileCheck {
     const exemptions = { 'an edit of conf.d is taking effect': isMoving };
     world.check('only declared files are written', treatment !== undefined, dest, exemptions);
     if (treatment?.file.hasCheck === true)
-      world.check('a file passes its check before it is written', history.checked.has(text), detail, exemptions);
-    if (treatment?.program.verifies === true && !isMoving) history.writtenAtMs.set(text, world.clock.monotonicMs());
+      world.check(
+        'a file passes its check before it is written',
+        history.checked.has(text),
+        detail,
+        exemptions,
+      );
+    if (treatment?.program.verifies === true && !isMoving)
+      history.writtenAtMs.set(text, world.clock.monotonicMs());
   }
 
   /** Something has happened after which confetd may roll files back. */

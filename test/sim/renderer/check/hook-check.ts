@@ -293,7 +293,8 @@ export class HookCheck {
     const isUnknown = change === undefined && previous === undefined && this.#mayBlock;
     this.#check('previous and change are true', isPrevious && change === expected, detail, {
       "a snapshot doesn't show a key's past": isUnknown || (change === undefined && isFromSnapshot),
-      'a blocked hook may miss changes': this.#mayBlock && !isPrevious && before.includes(previous) && change === expected,
+      'a blocked hook may miss changes':
+        this.#mayBlock && !isPrevious && before.includes(previous) && change === expected,
     });
     if (!this.hook.runsOnUnchanged && !this.hook.afterFiles)
       this.#check('a put that changes nothing runs no hook', change !== 'unchanged', detail);

@@ -301,7 +301,9 @@ export class LivenessCheck {
       }
       await sleep(clock, POLL_MS);
       await this.#converge(invariant, CHANGE_MS);
-      this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded', { 'a doubt costs one reload': isFirst });
+      this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded', {
+        'a doubt costs one reload': isFirst,
+      });
     }
   }
 
@@ -512,12 +514,12 @@ export class LivenessCheck {
     await sleep(clock, CHANGE_MS);
     await this.#converge('a restart changes nothing', CHANGE_MS);
     const daemon = await this.#daemon();
-      this.#world.check(
-        'a restart changes nothing',
-        this.#work() === before,
-        'a file was written or reloaded',
-        { 'the file of a deleted item may stay': hasLeftovers },
-      );
+    this.#world.check(
+      'a restart changes nothing',
+      this.#work() === before,
+      'a file was written or reloaded',
+      { 'the file of a deleted item may stay': hasLeftovers },
+    );
     for (const { dest } of daemon.session.renderer.status().resources) {
       const staged = disk.list(dirname(dest)).filter((name) => name.startsWith(`.${basename(dest)}.`));
       this.#world.check('staged files are removed', staged.length === 0, staged.join(' '));
@@ -576,7 +578,8 @@ export class LivenessCheck {
     // confetd doesn't remove what somebody else has written.
     if (file.isForeign && keys.value(file.key) === undefined)
       return [{ detail, exemption: 'the file of a deleted item may stay' }];
-    if (isInPlace && file.believed.has(text)) return [{ detail, exemption: "confetd can't see what is loaded" }];
+    if (isInPlace && file.believed.has(text))
+      return [{ detail, exemption: "confetd can't see what is loaded" }];
     if (isInPlace && file.isUnproven)
       return [{ detail, exemption: 'a true warning says that the file may not be loaded' }];
     return [{ detail }];

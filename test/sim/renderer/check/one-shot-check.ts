@@ -38,7 +38,7 @@ export class OneShotCheck {
     const { dest, key, text, loaded, program } = file;
     const { askedAtMs } = this.#question;
     if (program === undefined) return;
-    const { name, state, stateSinceMs } = program;
+    const { name, state, stateSinceMs, loadedByHandAtMs } = program;
     const isInPlace = file.revisionsOf(text).includes(revision) && !checks.files.isBroken(file);
     this.#world.check(
       'a successful one-shot is true',
@@ -49,7 +49,8 @@ export class OneShotCheck {
         'the file was edited meanwhile': file.editedAtMs >= askedAtMs,
         'the file of a deleted item may stay':
           keys.value(key, revision) === undefined && (file.isForeign || file.mayBeLeft || text === undefined),
-        'the service has changed meanwhile': isInPlace && state !== 'running' && stateSinceMs >= askedAtMs,
+        'the service has changed meanwhile':
+          isInPlace && Math.max(state === 'running' ? -1 : stateSinceMs, loadedByHandAtMs) >= askedAtMs,
         "a one-shot doesn't fail for a stopped or unverified service without --strict":
           isInPlace && !this.#strict && (file.isUnproven || state !== 'running'),
         "confetd can't see what is loaded": isInPlace && state === 'running' && file.believed.has(text),
@@ -64,7 +65,10 @@ export class OneShotCheck {
     const failed = files.filter(({ state }) => state !== 'UpToDate');
     // The command says itself that it was interrupted.
     const exemptions = { 'confetd was stopped meanwhile': isInterrupted };
-    const [says, hasCause] = ['a one-shot that fails says why', 'a one-shot fails only with a cause'] as const;
+    const [says, hasCause] = [
+      'a one-shot that fails says why',
+      'a one-shot fails only with a cause',
+    ] as const;
     for (const { dest, error } of failed) {
       const isNamed = this.#lines.some((line) => line.includes(dest) || line.includes(error));
       world.check(says, isNamed, `nothing is logged about ${dest}: ${error}`, exemptions);

@@ -46,13 +46,16 @@ const PROBLEMS: Partial<Record<ReasonCode, Truth>> = {
   Modified: ({ file, fineAtMs }) => file.isForeign || file.editedAtMs >= fineAtMs,
   NotPruned: ({ was, file }) => file.isItem && was('missing key'),
   SourceChanged: ({ was }) => was('restore'),
-  ConfigInvalid: ({ world, file }) => !world.host.hasState && file.treatment?.file.settings.includes('backup = 2') === true,
+  ConfigInvalid: ({ world, file }) =>
+    !world.host.hasState && file.treatment?.file.settings.includes('backup = 2') === true,
   TemplateFailed: ({ was, hasDiskFailed }) => was('missing key') || was('broken template') || hasDiskFailed,
   CheckFailed: isCheckFailed,
   VerifyFailed: isCheckFailed,
   // An edit during a verification fails the whole batch.
-  WriteFailed: ({ hasDiskFailed, file, fineAtMs }) =>
-    hasDiskFailed || file.program?.files().some(({ editedAtMs }) => editedAtMs >= fineAtMs) === true,
+  WriteFailed: ({ hasDiskFailed, was, file, fineAtMs }) =>
+    hasDiskFailed ||
+    was('shortage') ||
+    file.program?.files().some(({ editedAtMs }) => editedAtMs >= fineAtMs) === true,
   StateFailed: ({ hasDiskFailed }) => hasDiskFailed,
   ReloadFailed: ({ was }) => was('failed reload'),
   ReloadInterrupted: ({ was }) => was('exit'),
@@ -111,7 +114,7 @@ export class ProblemCheck {
         code in WARNINGS ? 'a warning is true' : 'a named problem is true',
         this.#isTrue(code, file, question),
         `${answer} has ${code} for ${file.dest}${file.service ? `, and ${file.service.name} is ${file.service.state}` : ''}`,
-        { 'an edit of conf.d is taking effect': file.hasMovedSince(question.askedAtMs) },
+        this.#exemptionsOf(code, file, question),
       );
     }
   }
@@ -135,6 +138,9 @@ export class ProblemCheck {
         'the service has changed meanwhile': service.stateSinceMs >= question.askedAtMs,
         "a service that can't be looked up is unverified":
           codes.includes('Unverified') && mayBeUnknown(this.#evidence(file, question)),
+        'a stop during a change passes for a crash':
+          codes.includes('ServiceCrashed') &&
+          this.#world.causes.has('stop during a change', file, question.askedAtMs),
         ...exemptions,
       },
     );
@@ -144,6 +150,19 @@ export class ProblemCheck {
   hasAny(kind: 'problem' | 'warning', file: ManagedFile, question: Question): boolean {
     const codes = kind === 'problem' ? [...Object.keys(PROBLEMS), 'GroupBlocked'] : Object.keys(WARNINGS);
     return codes.some((code) => this.#isTrue(code as ReasonCode, file, question));
+  }
+
+  #exemptionsOf(code: ReasonCode, file: ManagedFile, { askedAtMs }: Question): Exemptions {
+    const { causes } = this.#world;
+    return {
+      'an edit of conf.d is taking effect': file.hasMovedSince(askedAtMs),
+      'a stop during a change passes for a crash':
+        code === 'ServiceCrashed' && causes.has('stop during a change', file, askedAtMs),
+      'a file stays unverified until its own next reload':
+        code === 'Unverified' && causes.has('earlier lack of proof', file, askedAtMs),
+      "a write that wasn't recorded passes for an edit":
+        (code === 'EditOverwritten' || code === 'Modified') && causes.has('unrecorded write', file, 0),
+    };
   }
 
   #isTrue(code: ReasonCode, file: ManagedFile, question: Question): boolean {

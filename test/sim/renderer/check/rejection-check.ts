@@ -33,7 +33,8 @@ export class RejectionCheck {
       (program.kind === 'service' && hasDefect(text, '!load'));
     if (!isRejected) return;
     const others = program.kind === 'none' ? [] : program.files().filter((other) => other !== file);
-    const isInconclusive = program.fault !== undefined || !program.verifies([before, ...others.map((other) => other.text)]);
+    const isInconclusive =
+      program.fault !== undefined || !program.verifies([before, ...others.map((other) => other.text)]);
     const { revision } = this.#world.keys;
     const behind = others.filter((other) =>
       [other.text, other.loaded].some((one) => other.revisionsOf(one, revision).length === 0),

@@ -102,7 +102,12 @@ export class ReloadCheck {
     this.#checkGroup(program, files, isMoving);
   }
 
-  #checkCause(program: Program, files: readonly ManagedFile[], named: readonly string[], isMoving: boolean): void {
+  #checkCause(
+    program: Program,
+    files: readonly ManagedFile[],
+    named: readonly string[],
+    isMoving: boolean,
+  ): void {
     const differs =
       program.state !== 'running' ||
       files.some(({ text, loaded, isRestartRequired }) => text !== loaded || isRestartRequired);
@@ -125,7 +130,9 @@ export class ReloadCheck {
   #checkGroup({ name }: Program, files: readonly ManagedFile[], isMoving: boolean): void {
     const grouped = files.filter(({ treatment }) => treatment?.file.isGrouped);
     if (grouped.every(({ text }) => text === undefined)) return;
-    const isEdited = grouped.some(({ isForeign, editedAtMs, writtenAtMs }) => isForeign || editedAtMs > writtenAtMs);
+    const isEdited = grouped.some(
+      ({ isForeign, editedAtMs, writtenAtMs }) => isForeign || editedAtMs > writtenAtMs,
+    );
     const [first = [], ...others] = grouped.map((file) => [
       ...file.revisionsOf(file.text),
       ...(file.mayBeLeft ? file.revisionsOf(undefined) : []),
@@ -169,7 +176,10 @@ export class ReloadCheck {
     const state = this.#rejections.get(name);
     if (state === undefined) return;
     this.#rejections.delete(name);
-    const isPaused = this.#world.program(name).files().some((file) => this.#mayBePaused(file));
+    const isPaused = this.#world
+      .program(name)
+      .files()
+      .some((file) => this.#mayBePaused(file));
     const isMoving = destinations.some((file) => file.isMoving);
     if (isRollback && !isPaused && !isMoving) this.#rejections.set(name, 'restored');
     if (isRollback || state !== 'restored') return;

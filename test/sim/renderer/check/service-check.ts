@@ -107,8 +107,13 @@ export class ServiceCheck {
 
   /** Whether confetd has stopped the service in an activation that is still running. */
   hasStopped(service: SimulatedService): boolean {
-    const { actions, process } = this.#applications.get(service) ?? {};
-    return actions?.includes('stop') === true && process === this.#world.host.process;
+    return this.isActivating(service) && this.#applications.get(service)?.actions.includes('stop') === true;
+  }
+
+  /** Whether confetd is changing the service, or is still watching it after a change. */
+  isActivating(service: SimulatedService): boolean {
+    const { process } = this.#applications.get(service) ?? {};
+    return process !== undefined && process === this.#world.host.process;
   }
 
   /** No client may get an earlier version of a file than the one that confetd has last had the service load. */
@@ -140,14 +145,19 @@ export class ServiceCheck {
     );
     const check = (isLate: boolean): void => {
       for (const file of changed)
-        this.#world.check('a change that crashes a service is rolled back', file.writtenAtMs > loadedAtMs, file.dest, {
-          'a crash comes at the end of the monitoring': isLate,
-          'confetd was stopped meanwhile': host.daemon?.process !== process,
-          'a file operation has failed': diskFaults.mayStall(loadedAtMs),
-          'the service has changed meanwhile': service.loadedByHandAtMs >= loadedAtMs,
-          'the file was edited meanwhile': file.editedAtMs >= loadedAtMs,
-          'an edit of conf.d is taking effect': file.movedAtMs >= loadedAtMs,
-        });
+        this.#world.check(
+          'a change that crashes a service is rolled back',
+          file.writtenAtMs > loadedAtMs,
+          file.dest,
+          {
+            'a crash comes at the end of the monitoring': isLate,
+            'confetd was stopped meanwhile': host.daemon?.process !== process,
+            'a file operation has failed': diskFaults.mayStall(loadedAtMs),
+            'the service has changed meanwhile': service.loadedByHandAtMs >= loadedAtMs,
+            'the file was edited meanwhile': file.editedAtMs >= loadedAtMs,
+            'an edit of conf.d is taking effect': file.movedAtMs >= loadedAtMs,
+          },
+        );
     };
     return () => {
       const leftMs = loadedAtMs + watchedMs - clock.monotonicMs();
@@ -177,9 +187,12 @@ export class ServiceCheck {
     // A reload proves something about all files, and an update only about its own.
     const hasReadAll = actions.some((action) => !action.endsWith('update'));
     for (const file of files) {
+      const isNamed = named.includes(file.dest);
       if (status === 'unverified') world.causes.set('no proof', file, true);
-      else if (status === 'active' && (hasReadAll || named.includes(file.dest)))
-        world.causes.set('no proof', file, false);
+      if (status !== 'active' || !(hasReadAll || isNamed)) continue;
+      const wasUnproven = world.causes.has('no proof', file, Number.POSITIVE_INFINITY);
+      if (wasUnproven || isNamed) world.causes.set('earlier lack of proof', file, !isNamed);
+      world.causes.set('no proof', file, false);
     }
   }
 
@@ -215,7 +228,9 @@ export class ServiceCheck {
         stopped: service.state === 'stopped' || service.stateSinceMs >= beganAtMs,
       }[status];
       const detail = `${name} is ${service.state} after [${actions.join(', ')}], but the result is ${status}`;
-      world.check("a service's result is true", isTrue, detail, { 'confetd was stopped meanwhile': signal.aborted });
+      world.check("a service's result is true", isTrue, detail, {
+        'confetd was stopped meanwhile': signal.aborted,
+      });
       this.#noteCauses(service, named, result, actions);
       if (status !== 'active') checks.files.onFailure();
       const isFinal = status !== 'rejected' && !signal.aborted;

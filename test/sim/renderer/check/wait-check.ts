@@ -169,7 +169,8 @@ export class WaitCheck {
       `revision ${revision}: ${dest} is ${text}, ${loaded} is loaded`,
       {
         ...exemptions,
-        'a reload_cmd succeeds whatever becomes of the file': isEdited && service === undefined,
+        'a reload_cmd succeeds whatever becomes of the file':
+          service === undefined && (isEdited || (file.isForeign && revision < this.#world.keys.revision)),
         'the file was edited meanwhile': isEdited && [...file.everLoaded].some(isNew),
         'a true warning says that the file may not be loaded': mayBeInPlace && hasWarning,
         "confetd can't see what is loaded": mayBeInPlace && [...file.believed].some(isNew),
