@@ -5,6 +5,7 @@ import type { SimulatedProcess } from '../../unit/render/service/simulated-host.
 import { mainFileOf, type ProgramConfig } from './confd.js';
 import { hasDefect, startupSettingOf } from './content.js';
 import type { Dice } from './dice.js';
+import { MAX_RETRY_MS } from './files.js';
 import type { ManagedFile, Text } from './managed-file.js';
 import { type Contents, Program } from './program.js';
 import type { World } from './world.js';
@@ -12,6 +13,12 @@ import type { World } from './world.js';
 const WORKER = 'worker';
 /** With four old workers, reloads are delayed. */
 const WORKER_BYTES = 2 ** 26;
+
+/** How long a change may go on after an activation, as with a rollback and its check. */
+const END_OF_CHANGE_MS = 1_000;
+
+/** confetd sees no crash loop once a main process has run for this long. */
+const STABLE_MS = 10_000;
 
 /** Each service with workers listens on a port of its own, from this one on. */
 const FIRST_PORT = 8_000;
@@ -53,6 +60,10 @@ export class SimulatedService extends Program {
   #hasRejected = false;
   /** When it last left each state. */
   readonly #leftAtMs = new Map<Program['state'], number>();
+  /** When its last main process was started, the length of that series, and when a series last had three. */
+  #spawnedAtMs = Number.NEGATIVE_INFINITY;
+  #replacements = 0;
+  #loopedAtMs = Number.NEGATIVE_INFINITY;
   /** When its last slow start ended. */
   #startedSlowlyAtMs = Number.NEGATIVE_INFINITY;
   /** Another process on the same port, which runs with the files that were in place at its start. */
@@ -107,10 +118,20 @@ export class SimulatedService extends Program {
     return this.state === state || (this.#leftAtMs.get(state) ?? -1) >= sinceMs;
   }
 
+  /** Whether, from `sinceMs` on, its main process has been a young one that was the third replacement in quick succession. */
+  seemsToLoop(sinceMs: number): boolean {
+    return this.#loopedAtMs + STABLE_MS >= sinceMs;
+  }
+
   /** Whether it has been starting, or confetd has been changing it, at some time from `sinceMs` on. */
   wasInTransition(sinceMs: number): boolean {
     const isStarting = this.#starting !== undefined || this.#startedSlowlyAtMs >= sinceMs;
-    return isStarting || this.world.checks.reloads.hasReloadedSince(this, sinceMs);
+    const { checks, diskFaults } = this.world;
+    const isSlow = this.fault === 'hanging' || diskFaults.mayStall(sinceMs);
+    return (
+      isStarting ||
+      checks.reloads.hasReloadedSince(this, sinceMs - (isSlow ? MAX_RETRY_MS : END_OF_CHANGE_MS))
+    );
   }
 
   override start(): void {
@@ -313,7 +334,11 @@ export class SimulatedService extends Program {
   }
 
   #spawn(process?: SimulatedProcess): void {
-    const { system } = this.world;
+    const { system, clock } = this.world;
+    const nowMs = clock.monotonicMs();
+    this.#replacements = nowMs - this.#spawnedAtMs > 2 * STABLE_MS ? 1 : this.#replacements + 1;
+    this.#spawnedAtMs = nowMs;
+    if (this.#replacements >= 3) this.#loopedAtMs = nowMs;
     this.#main = process ?? system.start('nginx', { title: this.#commandLine });
     this.#main.handlesSignalsAtMs = 0;
     this.#main.onSignal = (signal) => this.#onSignal(signal);

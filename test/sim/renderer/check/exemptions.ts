@@ -8,6 +8,7 @@ type Limit =
   | 'a doubt costs one reload'
   | 'a crash delays a good change'
   | 'a stop during a change passes for a crash'
+  | 'three quick restarts pass for a crash loop'
   | 'a file stays unverified until its own next reload'
   | "a write that wasn't recorded passes for an edit"
   | 'a wait first loads an edit of conf.d'
@@ -41,6 +42,7 @@ type Ambiguity =
   | 'the file was edited meanwhile'
   | 'the service has changed meanwhile'
   | 'a wait needs the source of the keys'
+  | 'a wait that times out may not have looked'
   | 'not all items are known yet'
   | 'a snapshot has merged the revision with others'
   | "the file hadn't been applied before the wait"

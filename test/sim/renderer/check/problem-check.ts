@@ -6,16 +6,22 @@ import type { World } from '../world.js';
 import type { Cause } from './causes.js';
 import type { Exemptions } from './exemptions.js';
 
+/** A check that fails with the files in place is repeated once a minute, and takes some time itself. */
+const RECHECK_MS = 65_000;
+
 /** The warnings that say that a service may not have the file. */
 export const NOT_LOADED: readonly string[] = ['Unverified', 'NotRunning'];
+const OF_SERVICE: readonly string[] = [...NOT_LOADED, 'ServiceCrashed', 'StartWouldFail'];
+const OF_GROUP: readonly string[] = ['GroupBlocked', 'GroupRolledBack'];
 
 /** A request for the status, a wait or a one-shot. Its answer may describe any moment since it was asked. */
 export interface Question {
   readonly askedAtMs: number;
   /** When each file was last known to be up to date. No earlier failure may be reported. */
   readonly fineAtMs: ReadonlyMap<ManagedFile, number>;
-  /** Whether the answer has to come after a restart that confetd itself is making. */
-  readonly outlastsRestarts?: boolean;
+  /** Whether confetd has to repeat a failed check for the answer, and to outlast a restart that it is making itself. */
+  readonly isFresh?: boolean;
+  readonly hasTimedOut?: boolean;
 }
 
 /** What the truth about one file is, as far as one question is concerned. */
@@ -73,6 +79,8 @@ const PROBLEMS: Partial<Record<ReasonCode, Truth>> = {
 const WARNINGS: Partial<Record<ReasonCode, Truth>> = {
   NotRunning: ({ file, question }) => file.service?.hasBeen('stopped', question.askedAtMs) === true,
   Unverified: (evidence) => evidence.is('no proof') || mayBeUnknown(evidence),
+  StartWouldFail: ({ world, file, question: { askedAtMs, isFresh } }) =>
+    world.causes.has('failed check', file, isFresh ? askedAtMs : Math.max(0, askedAtMs - RECHECK_MS)),
   KeysDeleted: ({ was }) => was('missing key'),
   EditOverwritten: hasEverBeenEdited,
   OtherWriter: hasEverBeenEdited,
@@ -80,9 +88,9 @@ const WARNINGS: Partial<Record<ReasonCode, Truth>> = {
 
 /** Whether a look at the file's service may have been unable to tell whether it runs. */
 function mayBeUnknown({ file: { service }, question, is }: Evidence): boolean {
-  const { askedAtMs, outlastsRestarts } = question;
+  const { askedAtMs, isFresh } = question;
   if (service === undefined) return false;
-  const isRestarted = !outlastsRestarts && service.restartedAtMs >= askedAtMs;
+  const isRestarted = !isFresh && service.restartedAtMs >= askedAtMs;
   const isDown = service.hasBeen('stopped', askedAtMs) || service.hasBeen('crashed', askedAtMs);
   return is('shortage') || isRestarted || (isDown && service.wasInTransition(askedAtMs));
 }
@@ -152,12 +160,17 @@ export class ProblemCheck {
     return codes.some((code) => this.#isTrue(code as ReasonCode, file, question));
   }
 
-  #exemptionsOf(code: ReasonCode, file: ManagedFile, { askedAtMs }: Question): Exemptions {
-    const { causes } = this.#world;
+  #exemptionsOf(code: ReasonCode, file: ManagedFile, { askedAtMs, hasTimedOut }: Question): Exemptions {
+    const { causes, destinations } = this.#world;
+    // The file that holds up a group may have left it.
+    const files = OF_GROUP.includes(code) ? destinations : [file];
     return {
-      'an edit of conf.d is taking effect': file.hasMovedSince(askedAtMs),
+      'an edit of conf.d is taking effect': files.some((one) => one.hasMovedSince(askedAtMs)),
+      'a wait that times out may not have looked': hasTimedOut === true && OF_SERVICE.includes(code),
       'a stop during a change passes for a crash':
         code === 'ServiceCrashed' && causes.has('stop during a change', file, askedAtMs),
+      'three quick restarts pass for a crash loop':
+        (code === 'ServiceCrashed' || code === 'Unverified') && file.service?.seemsToLoop(askedAtMs) === true,
       'a file stays unverified until its own next reload':
         code === 'Unverified' && causes.has('earlier lack of proof', file, askedAtMs),
       "a write that wasn't recorded passes for an edit":
@@ -166,7 +179,7 @@ export class ProblemCheck {
   }
 
   #isTrue(code: ReasonCode, file: ManagedFile, question: Question): boolean {
-    if (code !== 'GroupBlocked' && code !== 'GroupRolledBack')
+    if (!OF_GROUP.includes(code))
       return (PROBLEMS[code] ?? WARNINGS[code])?.(this.#evidence(file, question)) === true;
     const others = file.program?.files().filter((other) => other !== file) ?? [];
     return others.some((other) => {

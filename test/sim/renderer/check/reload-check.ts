@@ -273,7 +273,9 @@ export class ReloadCheck {
   }
 
   hasReloadedSince(program: Program, sinceMs: number): boolean {
-    return this.#reloading.has(program) || (this.#endedAtMs.get(program) ?? -1) >= sinceMs;
+    return (
+      this.#reloading.has(program) || (this.#endedAtMs.get(program) ?? Number.NEGATIVE_INFINITY) >= sinceMs
+    );
   }
 
   /** Allows the next reload, even if no file has changed. */

@@ -50,6 +50,7 @@ export class ServiceCheck {
       health: () => call('health', () => service.health()),
       prepare: (...args) => call('prepare', () => service.prepare(...args)),
       process: monitor && {
+        repeatProbes: (...args) => monitor.repeatProbes(...args),
         runsSupervised: async () => false,
         whyNotStopped: (...args) => call('whyNotStopped', () => monitor.whyNotStopped(...args)),
         recheck: (...args) => call('recheck', () => monitor.recheck(...args)),

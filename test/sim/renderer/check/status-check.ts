@@ -19,7 +19,7 @@ export function describeStatus(file: ResourceStatus): string {
   return [
     `${file.dest} is ${stateName(file.status)}`,
     ...(reason === undefined ? [] : [`${codeOf(file)}: ${reason.message}`]),
-    ...warnings.map(({ code }) => code),
+    ...warnings.map(({ code, message }) => `${code}: ${message}`),
     ...(retryAt ? ['with a retry'] : []),
   ].join(', ');
 }
@@ -46,7 +46,7 @@ export class StatusCheck {
     for (const status of response.resources) {
       const file = this.#world.file(status.dest);
       const codes = codesOf(status);
-      if (codes.length > 0) this.#world.trace.add('status', `${file.dest}: ${codes.join(' ')}`);
+      if (codes.length > 0) this.#world.trace.add('status', describeStatus(status).replaceAll('\n', ' '));
       problems.checkTrue(file, codes, question, 'the status');
       problems.checkNamed(file, codes, question, 'the status');
       if (stateName(status.status) !== 'up_to_date') continue;

@@ -17,6 +17,8 @@ const WAIT_MS = 120_000;
 const OVERDUE_MS = [1_000, 10_000, 100_000];
 /** See "Mounts that hang" in life-of-a-file.md: how long a wait gives one of its own files to respond. */
 const MOUNT_TIMEOUT_MS = 1_000;
+/** The time that a wait needs once its files are done: to look at their services again, and for the hooks. */
+const ANSWER_MS = 800 + HOOK_GRACE_MS;
 
 /**
  * - `revision`: for whatever the revision has changed.
@@ -96,7 +98,7 @@ export class WaitCheck {
     if (kind !== 'all files') this.#checkUnrelated(wait, response, applied);
     const isSuccess = this.isSuccess(response, strict);
     if (isSuccess) world.count(`successful ${strict ? 'strict ' : ''}waits (${kind})`);
-    const question = { ...wait.question, outlastsRestarts: !timedOut };
+    const question = { ...wait.question, isFresh: !timedOut, hasTimedOut: timedOut };
     for (const file of world.destinations) {
       const codes = named.flatMap(({ dest, reason }) => (dest === file.dest ? (reason?.code ?? '') : []));
       checks.problems.checkTrue(file, codes, question, name);
@@ -216,8 +218,7 @@ export class WaitCheck {
         };
         const detail = `revision ${revision} is still waited for`;
         const check = () => world.check('an unrelated file delays no wait', isOpen, detail, exemptions);
-        if (world.hooks === undefined) check();
-        else timers.push(process.clock.schedule(HOOK_GRACE_MS + 1, check));
+        timers.push(process.clock.schedule(ANSWER_MS, check));
       }),
     );
     return timers;
