@@ -32,7 +32,8 @@ export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[
   const { file, env, cwd } = context;
   const problems: Problem[] = [];
   const document =
-    openDocument(bytes, file, problems) ?? openDocument(withoutSetting(bytes, problems[0]?.line), file, problems);
+    openDocument(bytes, file, problems) ??
+    openDocument(withoutSetting(bytes, problems[0]?.line), file, problems);
   const unknown = unknownDraft(file, hasOnlyHookHeaders(bytes.toString()));
   if (document === undefined) return [unknown];
 
@@ -77,7 +78,9 @@ export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[
 /** Removes the line of a syntax error, such as `mode = 0644`, if it has a setting that doesn't select keys. */
 function withoutSetting(bytes: Buffer, line = 0): Buffer {
   const lines = bytes.toString().split('\n');
-  const isDispensable = /^\s*(?!keys|prefix|for_each|template|group|hook)\w+\s*=/i.test(lines[line - 1] ?? '');
+  const isDispensable = /^\s*(?!keys|prefix|for_each|template|group|hook)\w+\s*=/i.test(
+    lines[line - 1] ?? '',
+  );
   return isDispensable ? Buffer.from(lines.with(line - 1, '').join('\n')) : bytes;
 }
 

@@ -32,8 +32,8 @@ export interface FileFacts {
   readonly pending: Reason | undefined;
   /** True while a reconcile is about to replace `result`. The file then counts as pending. */
   readonly isSuperseded: boolean;
-  /** Whether a reconcile is about to look at the file, or is doing so. */
-  readonly isDirty: boolean;
+  /** Whether an unfinished reconcile has written the file on disk. Until that is recorded, the file looks edited. */
+  readonly isJustSwapped: boolean;
   /** Digest of the content on disk; '' if there is no file, and undefined if it couldn't be looked at. */
   readonly sha256: string | undefined;
   /** Set if the file on disk was seen to differ from the applied one, or couldn't be read. */
@@ -165,7 +165,8 @@ export function isNotInEffect(reason: Reason | Warning | undefined): reason is N
 }
 
 function reasonOfFile(file: FileFacts, question: Question): Reason | undefined {
-  const { result, edit, reloadFailure, hasReloadCmd } = file;
+  const { result, reloadFailure, hasReloadCmd } = file;
+  const edit = file.isJustSwapped ? undefined : file.edit;
   const editBeforeLoad = hasReloadCmd ? undefined : edit;
   if (question.about === 'present') return presentReason(file);
   if (question.about === 'run') return presentReason(result ? file : { ...file, edit: editBeforeLoad });
@@ -173,15 +174,15 @@ function reasonOfFile(file: FileFacts, question: Question): Reason | undefined {
   const { about, revision } = question;
   if (file.matchedRevision < revision)
     return result === undefined ? (reloadFailure ?? edit) : withCause(result, reloadFailure);
-  // The file has matched the revision. What a reconcile is about to examine may be the work of a later one.
-  if (about === 'change') return reloadFailure ?? (file.isDirty ? undefined : editBeforeLoad);
+  // The file has matched the revision. A later one may have failed or be pending, but hides no edit.
+  if (about === 'change') return reloadFailure ?? editBeforeLoad;
   const present = presentReason(file);
   const isOfLaterChange =
     stateOf(present) === 'Paused'
       ? !file.hasPausedEdit
       : result !== undefined && file.causeRevision > revision;
   const isCounted = stateOf(present) !== 'Pending' && (!isOfLaterChange || file.dueReload !== undefined);
-  return isCounted ? present : reloadFailure;
+  return isCounted ? present : (reloadFailure ?? edit);
 }
 
 /** Undefined only if the file is as desired, on disk, and known to be loaded. */

@@ -17,7 +17,7 @@ export type FactOptions = Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>;
 
 export function factsOfFile(
   file: ManagedFile,
-  { isDebouncing, deferral, dueReload, loop }: Schedule,
+  { isDebouncing, isJustSwapped, deferral, dueReload, loop }: Schedule,
   options: FactOptions,
 ): FileFacts {
   const { reason, reloadFailure, finished, pendingRevision, running, resource, destination } = file;
@@ -33,7 +33,7 @@ export function factsOfFile(
     pending: isPending ? (deferral?.code === 'Applying' ? waiting : (deferral ?? waiting)) : undefined,
     // After a restart, a saved failure applies until the first attempt has ended.
     isSuperseded: file.isSuperseded && finished !== undefined,
-    isDirty: file.isDirty,
+    isJustSwapped,
     sha256: destination.isOverdue ? undefined : destination.disk?.sha256,
     edit: editOf(file),
     hasReloadCmd: resource.service === undefined && resource.reloadCmd !== undefined,

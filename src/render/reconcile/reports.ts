@@ -25,6 +25,8 @@ export interface GroupReport {
 /** What the controller and the group of a file add to its status. */
 export interface Schedule {
   readonly isDebouncing: boolean;
+  /** See `FileFacts.isJustSwapped`. */
+  readonly isJustSwapped: boolean;
   /** What a deferred file waits for, and why a file waits for a reload. */
   readonly deferral: Reason | undefined;
   readonly dueReload: Reason | undefined;

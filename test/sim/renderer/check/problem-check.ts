@@ -161,11 +161,13 @@ export class ProblemCheck {
   }
 
   #exemptionsOf(code: ReasonCode, file: ManagedFile, { askedAtMs, hasTimedOut }: Question): Exemptions {
-    const { causes, destinations } = this.#world;
+    const { causes, destinations, diskFaults } = this.#world;
     // The file that holds up a group may have left it.
     const files = OF_GROUP.includes(code) ? destinations : [file];
     return {
       'an edit of conf.d is taking effect': files.some((one) => one.hasMovedSince(askedAtMs)),
+      // The check can't be repeated then.
+      'a file operation has failed': code === 'StartWouldFail' && diskFaults.lastAtMs >= askedAtMs,
       'a wait that times out may not have looked': hasTimedOut === true && OF_SERVICE.includes(code),
       'a stop during a change passes for a crash':
         code === 'ServiceCrashed' && causes.has('stop during a change', file, askedAtMs),

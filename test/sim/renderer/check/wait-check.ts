@@ -172,7 +172,8 @@ export class WaitCheck {
       {
         ...exemptions,
         'a reload_cmd succeeds whatever becomes of the file':
-          service === undefined && (isEdited || (file.isForeign && revision < this.#world.keys.revision)),
+          service === undefined &&
+          (isEdited || (file.isForeign && kind !== 'all files' && revision < this.#world.keys.revision)),
         'the file was edited meanwhile': isEdited && [...file.everLoaded].some(isNew),
         'a true warning says that the file may not be loaded': mayBeInPlace && hasWarning,
         "confetd can't see what is loaded": mayBeInPlace && [...file.believed].some(isNew),

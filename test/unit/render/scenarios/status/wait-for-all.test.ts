@@ -1,7 +1,7 @@
 // A wait for all files judges them at its end, for its revision.
 import { expect, test } from 'vitest';
 import { judgeRevision, type WaitOptions } from '../../../../../src/render/status/index.js';
-import type { Rig } from '../support/rig.js';
+import { Rig, resource, sourceOf } from '../support/rig.js';
 import { pair, started } from '../support/service-pair.js';
 
 async function waitForAll(rig: Rig, revision: number, options: WaitOptions = {}, otherWork?: Promise<void>) {
@@ -72,3 +72,50 @@ test.each([
     expect((await waitForAll(rig, 1, {}, hooks)).problems).toEqual(problems);
   },
 );
+
+test.each([
+  ['has failed', (rig: Rig) => rig.put({ '/a': 'bad' })],
+  [
+    'is paused',
+    async (rig: Rig) => {
+      await rig.renderer.controls.pause('/out/x', 0);
+      await rig.put({ '/a': '3' });
+    },
+  ],
+])("a later change that %s doesn't hide an edit by hand", async (_, change) => {
+  const rig = await started();
+  const revision = await rig.put({ '/a': '2' });
+  await change(rig);
+  rig.files.put('/out/x', 'edited');
+  expect((await waitForAll(rig, revision)).problems).toEqual(['/out/x Modified']);
+});
+
+test("a later change that waits for its turn doesn't hide an edit by hand", async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+  await rig.start(resource('x', { wait: { minMs: 5_000, maxMs: 5_000 } }));
+  rig.files.put('/out/x', 'edited');
+  await rig.put({ '/a': '2' });
+  expect((await rig.wait(1, 1_000, { keys: ['/a'] })).errors).toEqual([
+    expect.stringContaining('edited by hand'),
+  ]);
+});
+
+test('a file that confetd is replacing for a later change is not taken for edited', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+  const verification = () =>
+    new Promise<(exitCode: number) => void>((begin) => {
+      rig.onRun = () => new Promise((end) => begin(end));
+    });
+  const first = verification();
+  const starting = rig.start(resource('x', { verifyCmd: 'verify' }));
+  const endFirst = await first;
+  // The file is busy, so it doesn't learn that it matches this revision.
+  const revision = rig.source.put({ '/other': '1' });
+  rig.source.put({ '/a': '2' });
+  const second = verification();
+  endFirst(0);
+  const endSecond = await second;
+  expect((await waitForAll(rig, revision)).problems).toEqual([]);
+  endSecond(0);
+  await starting;
+});
