@@ -43,6 +43,7 @@ type Ambiguity =
   | 'the service has changed meanwhile'
   | 'a wait needs the source of the keys'
   | 'a wait that times out may not have looked'
+  | 'a service that is down has no removed file'
   | 'not all items are known yet'
   | 'a snapshot has merged the revision with others'
   | "the file hadn't been applied before the wait"

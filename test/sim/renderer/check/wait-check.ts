@@ -175,6 +175,8 @@ export class WaitCheck {
           service === undefined &&
           (isEdited || (file.isForeign && kind !== 'all files' && revision < this.#world.keys.revision)),
         'the file was edited meanwhile': isEdited && [...file.everLoaded].some(isNew),
+        'a service that is down has no removed file':
+          text === undefined && isNew(text) && service !== undefined && service.state !== 'running',
         'a true warning says that the file may not be loaded': mayBeInPlace && hasWarning,
         "confetd can't see what is loaded": mayBeInPlace && [...file.believed].some(isNew),
       },
