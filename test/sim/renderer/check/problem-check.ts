@@ -161,7 +161,7 @@ export class ProblemCheck {
   }
 
   #exemptionsOf(code: ReasonCode, file: ManagedFile, { askedAtMs, hasTimedOut }: Question): Exemptions {
-    const { causes, destinations, diskFaults } = this.#world;
+    const { causes, destinations, diskFaults, host } = this.#world;
     // The file that holds up a group may have left it.
     const files = OF_GROUP.includes(code) ? destinations : [file];
     return {
@@ -177,6 +177,9 @@ export class ProblemCheck {
         code === 'Unverified' && causes.has('earlier lack of proof', file, askedAtMs),
       "a write that wasn't recorded passes for an edit":
         (code === 'EditOverwritten' || code === 'Modified') && causes.has('unrecorded write', file, 0),
+      // A shutdown ends a wait, and leaves an interrupted change to the next process.
+      'confetd was stopped meanwhile':
+        code === 'Modified' && hasTimedOut === true && host.daemon === undefined,
     };
   }
 
