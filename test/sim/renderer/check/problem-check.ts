@@ -30,9 +30,9 @@ interface Evidence {
   readonly file: ManagedFile;
   readonly question: Question;
   /** Whether a cause has applied since the question was asked. */
-  is(cause: Cause): boolean;
+  readonly is: (cause: Cause) => boolean;
   /** Whether a cause has applied since the file was last up to date. */
-  was(cause: Cause): boolean;
+  readonly was: (cause: Cause) => boolean;
   readonly hasDiskFailed: boolean;
   readonly fineAtMs: number;
 }
