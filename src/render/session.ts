@@ -131,7 +131,7 @@ export class RendererSession {
     const staleLists = await this.#deps.staleLists?.();
     const otherDigest = [this.#reloader.digest, digestBefore].find((loaded) => loaded !== (digest ?? loaded));
     const timedOut = waited.timedOut || otherDigest !== undefined;
-    return judgeRevision({ ...waited, timedOut, otherDigest }, staleLists);
+    return judgeRevision({ ...waited, timedOut, otherDigest }, staleLists, options);
   }
 
   /** Like {@link Renderer.wait}, but also waits for a changed configuration before the files, and for the hooks beside them. */

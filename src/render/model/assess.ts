@@ -213,8 +213,10 @@ function doubtAboutLoad(record: FileRecord, facts: ServiceFacts, isPending: bool
   if (record.isExcluded) return { code: 'NotIncluded', service, assumedConfig };
   const last = record.service?.restored ?? record.service;
   const atChange = last && activationWarning(service, last, last.probeDoubt?.text);
-  const unproven = atChange?.code === 'Unverified' ? atChange : undefined;
   const unverified = (detail: string): Warning => ({ code: 'Unverified', service, detail });
+  // A change that was refused before the reload has left the previous version running, with its doubt.
+  const earlier = last?.status === 'rejected' ? last.probeDoubt : undefined;
+  const unproven = atChange?.code === 'Unverified' ? atChange : earlier && unverified(earlier.text);
   switch (health?.status) {
     case undefined:
       return isPending ? undefined : unverified("it hasn't answered whether it runs");

@@ -172,7 +172,8 @@ export class InclusionTracker {
   }
 
   #setUses(files: readonly ManagedFile[], uses: FileUses | undefined): void {
-    if (uses === undefined) return;
+    // With `--sync-only` nothing has looked, so the records of earlier runs stay as they are.
+    if (uses === undefined || !this.#deps.policy.runsCommands) return;
     // conf.d may have taken a file away during the look.
     for (const file of files) if (this.#managedFiles.get(file.dest) === file) this.#setUse(file, uses);
   }

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import type { ProbeDoubt, RecordUpdate } from '../model/index.js';
 import { type Probe, probeKey, redactQuotes } from '../service/index.js';
@@ -103,12 +105,20 @@ export class Rechecks {
     });
   }
 
-  /** The file at `dest`, or else another one of the service. A command may fail merely because its file doesn't exist. */
+  /** The file at `dest`. A command may fail merely because that doesn't exist, so one with the same command takes its place. */
   #standIn(dest: string): ManagedFile | undefined {
     const { managedFiles } = this.#deps;
-    const files = [managedFiles.get(dest) ?? [], ...managedFiles].flat();
+    const failed = managedFiles.get(dest);
+    const hasSameCommand = ({ resource }: ManagedFile): boolean =>
+      failed === undefined ||
+      isDeepStrictEqual(verifyCommandsOf(resource), verifyCommandsOf(failed.resource));
+    const files = [failed ?? [], ...managedFiles].flat().filter(hasSameCommand);
     return files.find(({ destination }) => destination.disk?.sha256) ?? files[0];
   }
+}
+
+function verifyCommandsOf({ verifyCmd, combinedVerifyCmd }: Resource): unknown {
+  return [verifyCmd, combinedVerifyCmd];
 }
 
 /** The probe that has left the doubt about a file. If conf.d no longer has that one, the file's own takes its place. */

@@ -7,6 +7,7 @@ import {
   Status_State,
 } from '../../proto/generated/render.js';
 import { caveatOf, type Finding, isWarning, sortedBySeverity } from '../../success/index.js';
+import type { WaitOptions } from './waits.js';
 
 /** Judges a wait for one change. Problems that don't fail it become warnings of one line. */
 export function judgeChange(waited: RenderWaitResponse): RenderWaitResponse {
@@ -21,11 +22,12 @@ export function judgeChange(waited: RenderWaitResponse): RenderWaitResponse {
 export function judgeRevision(
   waited: RenderWaitResponse,
   staleLists: RenderStatusResponse['staleLists'] = [],
+  { acceptsOldFiles }: Pick<WaitOptions, 'acceptsOldFiles'> = {},
 ): RenderWaitResponse {
   // Without an answer from DNS, a file isn't known to be current.
   const failed = new Set(waited.problems.map(({ dest }) => dest));
   const unanswered = waited.notices.filter(
-    ({ dest, reason }) => reason?.code === 'LookupUnanswered' && !failed.has(dest),
+    ({ dest, reason }) => reason?.code === 'LookupUnanswered' && !acceptsOldFiles && !failed.has(dest),
   );
   const problems = [
     ...waited.problems,

@@ -26,7 +26,11 @@ export async function diagnose(
   const previous = await checker.repeat(verification, isRemoved).catch(() => 'not run' as const);
   if (stopping.aborted) return STOPPING;
   if (previous === undefined) return { ...failure, reason };
-  const [file] = verification.command.files;
+  // A command that the resource of a new file sets itself may fail merely because that file is missing again.
+  const file = verification.command.files.find(
+    ({ dest, resource: { verifyCmd, ownCommands } }) =>
+      !isRemoved(dest) || verifyCmd === undefined || ownCommands?.includes(verifyCmd) !== true,
+  );
   if (previous === 'not run' || previous.exit.type !== 'exited' || file === undefined)
     return { ...failure, reason, cause: 'unknown' };
   service.onCheckFailed(file, previous, clock.monotonicMs());
@@ -38,28 +42,41 @@ export async function diagnose(
 }
 
 /**
- * Completes the reason of a staged file that has failed its service's check. Without a service, `check_cmd` examines only
- * new files, as in confd. Never rejects.
+ * Returns the `failures` of staged files, by destination, with what the checks of the previous files add to them. Never
+ * rejects.
  */
 export async function diagnoseStaged(
-  { file, dest, resource, observed }: Change,
-  reason: Reason,
+  failures: ReadonlyMap<string, Reason>,
   batch: Batch,
   group: InPlaceParts & Pick<GroupParts, 'disk'>,
-): Promise<Reason> {
-  if (reason.code !== 'CheckFailed' || reason.exit.type !== 'exited' || resource.service === undefined)
-    return reason;
-  // A service that is yet to get its main file has no previous configuration.
-  if (observed.file === undefined && resource.role === 'main') return reason;
-  // The previous files have passed beside this very error, so a retry needn't check them again.
-  const last = file.reason;
-  if (last?.code === 'CheckFailed' && last.output === reason.output && !last.failsWithoutChange)
-    return reason;
-  const checked = await asInPlace([file], batch, group.disk)
+): Promise<ReadonlyMap<string, Reason>> {
+  const files = batch.changes
+    .filter((change) => needsDiagnosis(change, failures.get(change.dest)))
+    .map(({ file }) => file);
+  if (files.length === 0) return failures;
+  // The files are checked together, so that a command that they share runs once.
+  const checked = await asInPlace(files, batch, group.disk)
     .then((inPlace) => checkInPlace(inPlace, group))
     .catch(() => undefined);
-  const previous = checked?.failures.get(dest);
-  return previous?.code === 'CheckFailed' && previous.exit.type === 'exited'
-    ? { ...reason, failsWithoutChange: true }
-    : reason;
+  const diagnosed = new Map(failures);
+  for (const [dest, previous] of checked?.failures ?? []) {
+    const reason = failures.get(dest);
+    if (reason?.code === 'CheckFailed' && previous.code === 'CheckFailed' && previous.exit.type === 'exited')
+      diagnosed.set(dest, { ...reason, failsWithoutChange: true });
+  }
+  return diagnosed;
+}
+
+/** Without a service, `check_cmd` examines only new files, as in confd. */
+function needsDiagnosis({ file, resource, observed }: Change, reason: Reason | undefined): boolean {
+  if (reason?.code !== 'CheckFailed' || reason.exit.type !== 'exited' || resource.service === undefined)
+    return false;
+  // Without a previous file, only the service's check of its whole configuration can be repeated. Any other command may
+  // fail merely because the file is missing, and so does that one without the main file.
+  const { role, combinedVerifyCmd, verifyCmd } = resource;
+  const needsFile = role === 'main' || combinedVerifyCmd === undefined || verifyCmd !== undefined;
+  if (observed.file === undefined && needsFile) return false;
+  // The previous files have passed beside this very error, so a retry needn't check them again.
+  const last = file.reason;
+  return last?.code !== 'CheckFailed' || last.output !== reason.output || last.failsWithoutChange === true;
 }

@@ -56,17 +56,16 @@ export async function stage(
   const unstaged = await failuresOf(changes, (change) => stageFile(change, batch, group, prepared, updates));
   const staged = changes.filter(({ dest }) => !unstaged.has(dest));
   const uncopied = await failuresOf(staged, (change) => transaction.keepEdit(change));
-  const failed = [];
-  for (const change of changes) {
-    const { dest, changeset } = change;
-    const found = unstaged.get(dest) ?? uncopied.get(dest);
-    if (found !== undefined && !stopping.aborted)
-      failed.push({ dest, changeset, reason: await diagnoseStaged(change, found, batch, group) });
-  }
+  throwIfStopping(stopping);
+  const reasons = await diagnoseStaged(new Map([...uncopied, ...unstaged]), batch, group);
   // Checks that were cancelled say nothing about the files, so they aren't recorded.
   throwIfStopping(stopping);
   records.write(updates);
 
+  const failed = changes.flatMap(({ dest, changeset }) => {
+    const reason = reasons.get(dest);
+    return reason === undefined ? [] : { dest, changeset, reason };
+  });
   // A main file may fail its check only because it needs another file, whose change has failed earlier. If it left the
   // batch like other files, it would only ever be retried alone. As a failure of the batch, it is tried together with
   // the failed changesets (rule 2 of `rules/retries.ts`).

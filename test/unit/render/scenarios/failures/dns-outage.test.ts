@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
-import { judgeChange } from '../../../../../src/render/status/verdict.js';
+import { judgeChange, judgeRevision } from '../../../../../src/render/status/verdict.js';
 import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { isFailure } from '../../../../../src/success/findings.js';
@@ -68,6 +68,19 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     asked.length = 0;
     await rig.advance(30_000);
     expect(asked).toEqual(['app']);
+  });
+
+  test.each([
+    [false, ['failed']],
+    [true, ['warned']],
+  ])('fails a wait for all files, unless that accepts old files (%s)', async (acceptsOldFiles, findings) => {
+    const { rig, dns, file } = setUp(extension);
+    dns.set('app', ['10.0.0.1']);
+    await rig.start(file('x'));
+    dns.clear();
+    const options = { includesEarlier: true, acceptsOldFiles };
+    const waited = await rig.renderer.wait(await rig.put({ '/a': '2' }), 1_000, options);
+    expect(verdictOf(judgeRevision(waited, [], options)).findings).toEqual(findings);
   });
 
   test('gets the answer that another file has had', async () => {

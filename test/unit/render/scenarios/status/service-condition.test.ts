@@ -7,6 +7,8 @@ import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
 import { SimulatedService, SPEC } from '../support/simulated-service.js';
 
+const ONCE = { templates: '/c/templates', stateDirectory: '/state', signal: new AbortController().signal };
+
 /** The codes of a file's reason and warnings. */
 function codesOf(rig: Rig, name: string): readonly string[] {
   const { reason, warnings = [] } = rig.status(name).status ?? {};
@@ -112,6 +114,17 @@ describe('a crash', () => {
     expect((await renderOnce(pair(), rig.source, rig.deps, settings)).ok).toBe(!strict);
     expect(rig.lines).toMatchObject([{ level, message: expect.stringContaining('web has crashed') }]);
   });
+
+  test.each([
+    [true, true],
+    [false, false],
+  ])('that outlasts the change of a one-shot run (starts a command: %s)', async (startsCommand, ok) => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    rig.service.status = 'is stopped';
+    rig.service.reportedHealth = { status: 'crashed', reason: 'its PID file names no process' };
+    const settings = { ...ONCE, options: { startsCommand } };
+    expect((await renderOnce([resource('x', WEB)], rig.source, rig.deps, settings)).ok).toBe(ok);
+  });
 });
 
 describe('a probe', () => {
@@ -152,6 +165,31 @@ describe('a probe', () => {
     outage.backend.isUp = true;
     expect((await waitFor(rig, '/a')).codes).toEqual([]);
   });
+
+  test.each([true, false])(
+    'still leaves its doubt after a change that was rejected (after a reload: %s)',
+    async (isNotified) => {
+      const { rig, backend } = await changedDuringOutage();
+      const { apply } = rig.service;
+      if (!isNotified)
+        rig.service.apply = async () => ({
+          status: 'rejected',
+          reason: 'its check has failed',
+          output: '',
+          steps: [],
+          notified: false,
+        });
+      await rig.put({ '/a': 'bad' });
+      rig.service.apply = apply;
+      await rig.put({ '/a': '2' });
+      expect([(await waitFor(rig, '/a', 'written')).codes, rig.status('x').loaded]).toEqual([
+        ['Unverified'],
+        undefined,
+      ]);
+      backend.isUp = true;
+      expect((await waitFor(rig, '/a')).codes).toEqual([]);
+    },
+  );
 
   test('leaves no doubt once conf.d no longer has it', async () => {
     const { rig } = await changedDuringOutage();
@@ -215,6 +253,13 @@ describe('a file that the service didn’t include', () => {
     const rig = await restart(before, sites);
     await rig.advance(1_000);
     expect([rig.service.running, codesOf(rig, 'x')]).toEqual([{ y: '1' }, ['CheckFailed', 'StartWouldFail']]);
+  });
+
+  test("isn't taken for included by a run with --sync-only, which doesn't look", async () => {
+    const { rig } = await excluded();
+    await rig.renderer.shutdown();
+    await renderOnce(sites, rig.source, rig.deps, { ...ONCE, options: { syncOnly: true } });
+    expect(rig.log).not.toContain('web now includes /out/x');
   });
 
   test('costs no reload at a restart while it stays excluded', async () => {
@@ -311,6 +356,50 @@ describe.each([
       expect([(await waitFor(rig, '/a', kind)).codes, both(rig)]).toEqual([[], ['2', '1']]);
     },
   );
+});
+
+describe('a new file', () => {
+  const verifyCmd = 'verify';
+
+  /** Adds x beside y, which has no checks. All commands fail, and take some time. */
+  async function added(settings: Partial<Resource>) {
+    const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) });
+    await rig.template('x', '$/a').template('y', '$/b').start(resource('y', WEB));
+    rig.onRun = () => {
+      rig.clock.advance(1);
+      return 1;
+    };
+    await rig.configure(resource('x', { ...WEB, ...settings }), resource('y', WEB));
+    await rig.renderer.idle();
+    return rig;
+  }
+
+  test.each([
+    ['VerifyFailed', { verifyCmd, ownCommands: [verifyCmd] }],
+    ['CheckFailed', { checkCmd: 'check {{.src}}', verifyCmd: 'verify {{.dest}}' }],
+  ])("with %s isn't excused by a command that fails because the file is missing", async (code, settings) => {
+    const rig = await added(settings);
+    expect([codesOf(rig, 'x'), codesOf(rig, 'y')]).toEqual([[code], []]);
+    expect(rig.status('x').status?.reason?.message).not.toContain('previous files');
+  });
+
+  test("has its service's failed check repeated, and not the checks of a file without that command", async () => {
+    const rig = await added({ verifyCmd });
+    await pollForAMinute(rig);
+    expect(rig.log.filter((line) => line.includes('the next start of web would fail'))).toHaveLength(1);
+    expect(codesOf(rig, 'y')).toEqual(['StartWouldFail']);
+  });
+});
+
+test('the previous files are verified once, however many new ones fail their checks', async () => {
+  const rig = await started({}, { checkCmd: 'check {{.src}}', verifyCmd: 'verify' });
+  rig.onRun = () => Number(rig.commands.length <= 2);
+  rig.ran.length = 0;
+  await rig.put({ '/a': '2', '/b': '2' });
+  expect([both(rig), rig.commands.filter((command) => command === 'verify')]).toEqual([
+    ['1', '1'],
+    ['verify'],
+  ]);
 });
 
 test('a repeated change gives a service no file again that it has rejected', async () => {
