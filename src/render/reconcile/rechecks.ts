@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { coalesced } from '../../lib/index.js';
 import type { Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import type { ProbeDoubt, RecordUpdate } from '../model/index.js';
@@ -27,6 +28,9 @@ export class Rechecks {
   #dueAtMs = 0;
   /** Whether this process has looked for a check that an earlier one has left failing. */
   #hasReadRecords = false;
+  /** The files for the next run of the probes, which all callers share who ask while one is running. */
+  readonly #toProbe = new Set<ManagedFile>();
+  readonly #runProbes = coalesced(() => this.#probe());
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -38,7 +42,7 @@ export class Rechecks {
     return this.#deps.service.failedCheck !== undefined || !this.#hasReadRecords;
   }
 
-  /** Must be called when a reconcile has tried a change. */
+  /** Must be called when a reconcile has tried a new change. */
   onChanged(): void {
     this.#dueAtMs = this.#changedAtMs = this.#deps.clock.monotonicMs();
   }
@@ -67,19 +71,32 @@ export class Rechecks {
     return true;
   }
 
-  /** Repeats the probes that have left a doubt about these files, if the service runs. May overlap with a reconcile. */
+  /** Repeats the probes that have left a doubt about these files, unless the service is down. May overlap with a reconcile. */
   async repeatProbes(files: readonly ManagedFile[]): Promise<void> {
+    for (const file of files) this.#toProbe.add(file);
+    if (files.length > 0) await this.#runProbes(this);
+  }
+
+  async #probe(): Promise<void> {
+    const files = [...this.#toProbe].filter(({ probeDoubt }) => probeDoubt !== undefined);
+    this.#toProbe.clear();
     const { managedFiles, records, service, sensitivity, stopping } = this.#deps;
     const monitor = service.reloader?.service.process;
-    if (files.length === 0 || monitor === undefined || service.health?.status !== 'running') return;
+    const isDown = service.health?.status === 'stopped' || service.health?.status === 'crashed';
+    if (files.length === 0 || monitor === undefined || isDown) return;
     const borrowed = new Map(managedFiles.probes.map((probe) => [probeKey(probe), probe]));
     const asked = files.map((file) => ({ file, doubt: file.probeDoubt, probe: probeOf(file, borrowed) }));
     const probes = new Map(asked.flatMap(({ probe }) => (probe ? [[probeKey(probe), probe]] : [])));
     const doubts = await monitor.repeatProbes([...probes.values()], stopping);
     if (stopping.aborted) return;
     const updates = asked.flatMap(({ file, doubt: before, probe }): RecordUpdate[] => {
-      // A change may have brought a newer result meanwhile.
-      if (file.probeDoubt !== before || managedFiles.get(file.dest) !== file) return [];
+      // A change may have brought a newer result meanwhile, or have a content in place that is yet to be rolled back.
+      if (
+        file.probeDoubt !== before ||
+        file.running?.kind === 'reload' ||
+        managedFiles.get(file.dest) !== file
+      )
+        return [];
       const key = probe === undefined ? '' : probeKey(probe);
       const found = doubts.get(key);
       const doubt: ProbeDoubt | undefined =

@@ -1,5 +1,5 @@
 // What confetd says about a service comes from its latest look: nothing hides a problem, and none outlasts its cause.
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../../src/render/once.js';
 import type { Probe } from '../../../../../src/render/service/types.js';
@@ -190,6 +190,21 @@ describe('a probe', () => {
       expect((await waitFor(rig, '/a')).codes).toEqual([]);
     },
   );
+
+  test('is shared by the waits that ask for it at the same time', async () => {
+    const { rig } = await changedDuringOutage();
+    const repeatProbes = vi.spyOn(rig.service, 'repeatProbes');
+    await Promise.all(Array.from({ length: 20 }, () => waitFor(rig, '/a')));
+    expect(repeatProbes.mock.calls.length).toBeLessThanOrEqual(2);
+  });
+
+  test("is repeated although confetd can't look the service up", async () => {
+    const { rig, backend } = await changedDuringOutage();
+    rig.service.reportedHealth = { status: 'unknown', reason: 'no /proc' };
+    backend.isUp = true;
+    await pollForAMinute(rig);
+    expect(rig.status('x').status?.warnings).toMatchObject([{ message: 'unverified: web: no /proc' }]);
+  });
 
   test('leaves no doubt once conf.d no longer has it', async () => {
     const { rig } = await changedDuringOutage();
@@ -420,4 +435,22 @@ test('the warning that no key is left ends when the keys are back, although the 
   expect(codesOf(rig, 'x')).toEqual(['ServiceRejected', 'KeysDeleted']);
   await rig.put({ '/web/a': '1' });
   expect(codesOf(rig, 'x')).toEqual([]);
+});
+
+test("a check whose program is missing says nothing about the service's next start", async () => {
+  const rig = await started({}, { verifyCmd: 'lint' });
+  rig.onRun = () => 127;
+  await rig.put({ '/a': '2' });
+  expect([codesOf(rig, 'x'), codesOf(rig, 'y')]).toEqual([['VerifyFailed'], []]);
+});
+
+test('the retries of a change don’t speed up the repetitions of a failed check', async () => {
+  const rig = await started({}, { verifyCmd: 'verify' });
+  rig.onRun = () => 1;
+  await rig.put({ '/a': '2' });
+  for (let minute = 0; minute < 5; minute++) await pollForAMinute(rig);
+  const before = rig.ran.length;
+  for (let minute = 0; minute < 10; minute++) await pollForAMinute(rig);
+  // Each minute has one repetition, and at most two retries, which check the new and the previous files.
+  expect(rig.ran.length - before).toBeLessThanOrEqual(50);
 });

@@ -1,5 +1,5 @@
 // A wait for all files judges them at its end, for its revision.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { judgeRevision, type WaitOptions } from '../../../../../src/render/status/index.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { pair, started } from '../support/service-pair.js';
@@ -118,4 +118,31 @@ test('a file that confetd is replacing for a later change is not taken for edite
   expect((await waitForAll(rig, revision)).problems).toEqual([]);
   endSecond(0);
   await starting;
+});
+
+test('a restart that begins while the files are examined is outlasted', async () => {
+  const rig = await started();
+  const revision = await rig.put({ '/other': '1' });
+  const health = rig.service.health.bind(rig.service);
+  let looks = 0;
+  let endRestart = (): void => {};
+  rig.service.health = async () => {
+    // The second look is the last one of the wait.
+    if (++looks === 2)
+      await new Promise<void>((onStopped) => {
+        rig.service.during = () =>
+          new Promise((end) => {
+            rig.service.running = undefined;
+            endRestart = end;
+            onStopped();
+          });
+        rig.source.put({ '/a': '2' });
+      });
+    return health();
+  };
+  const waited = waitForAll(rig, revision);
+  await vi.waitUntil(() => rig.service.running === undefined);
+  await rig.clock.yield();
+  endRestart();
+  expect(await waited).toMatchObject({ problems: [], notices: [] });
 });
