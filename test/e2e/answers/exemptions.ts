@@ -1,0 +1,39 @@
+/** The answers that are wrong or unhelpful, but documented. Each use is counted. `page` is a path below docs/. */
+export const EXEMPTIONS = {
+  /** The cause of a failure is gone, but the file hasn't been tried again, and still isn't served. */
+  'file awaits its retry': {
+    page: 'explanation/life-of-a-file.md',
+    says: 'are also retried on a timer',
+  },
+  'hook awaits its retry': {
+    page: 'reference/conf.d.md',
+    says: 'confetd runs it again, with growing delays',
+  },
+  /** The test runs the advised `retry` instead of waiting. */
+  'retry is far off': {
+    page: 'explanation/reloads.md',
+    says: 'with delays that grow to an hour',
+  },
+  'rejected content needs retry': {
+    page: 'reference/states.md',
+    says: 'only if the cause may lie outside the file',
+  },
+  'stopped service keeps the last good file': {
+    page: 'explanation/life-of-a-file.md',
+    says: 'While the service is stopped, the last good file stays, whatever the keys now say',
+  },
+  'rolled back with another file': {
+    page: 'known-limits.md',
+    says: 'The wait then reports all as rolled back',
+  },
+  'slow status shows what it last knew': {
+    page: 'known-limits.md',
+    says: 'An overloaded host shows what it last knew about a service',
+  },
+  'readiness misses an edit by hand': {
+    page: 'how-to/monitor.md',
+    says: 'An edit by hand shows in health checks and metrics only after',
+  },
+} as const;
+
+export type Exemption = keyof typeof EXEMPTIONS;

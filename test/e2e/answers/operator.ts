@@ -1,0 +1,141 @@
+import type { Result } from '../../support/child.js';
+import { isAtRest, readStatus, readWait, type StatusAnswer, summaryOf, type WaitAnswer } from './answers.js';
+import type { Dice } from './dice.js';
+import type { Host } from './host.js';
+import { get } from './http.js';
+import { Judge, type Question } from './judge.js';
+import type { RunRecord } from './record.js';
+import type { Service } from './services.js';
+import type { Target } from './targets.js';
+import { Evidence, isNginxValid, observe } from './truth.js';
+
+/** A bound for what hangs. */
+const WAIT_TIMEOUT = '--timeout=90s';
+
+/** Runs commands on the host. Each goes into the trace, and each answer goes to the judge. */
+export class Operator {
+  readonly host: Host;
+  readonly record: RunRecord;
+  readonly #dice: Dice;
+  readonly #judge: Judge;
+  #texts = 0;
+  /** How much of confetd's log is in the trace. */
+  #logged: number;
+
+  constructor(host: Host, dice: Dice, record: RunRecord) {
+    this.host = host;
+    this.record = record;
+    this.#dice = dice;
+    this.#judge = new Judge(host.targets, record);
+    this.#logged = host.daemon.process.stderr.length;
+  }
+
+  /** Runs `put --wait`, or `del --wait` if there is no value. */
+  set(
+    target: Target,
+    name: string,
+    value: string | undefined,
+    { isDrain = false } = {},
+  ): Promise<WaitAnswer> {
+    const { store } = this.host;
+    const key = `/${target.name}/${name}`;
+    const isChange = store.get(key) !== value;
+    if (value === undefined) store.delete(key);
+    else store.set(key, value);
+    const args = [
+      ...(value === undefined ? ['del', key] : ['put', key, value]),
+      isDrain ? '--drain' : '--wait',
+    ];
+    return this.#wait(args, { target, isChange, isDrain, isStrict: this.#dice.chance(0.5) });
+  }
+
+  /** Gives the key `text` a value that no key has had. */
+  change(target: Target): Promise<WaitAnswer> {
+    return this.set(target, 'text', `v${++this.#texts}`);
+  }
+
+  /** Puts a value that a key already has, as when a deployment is run again. */
+  repeat(target: Target): Promise<WaitAnswer> {
+    const keys = this.host.keysOf(target);
+    const name = keys.has('text') ? 'text' : [...keys.keys()][0];
+    return name === undefined ? this.change(target) : this.set(target, name, keys.get(name));
+  }
+
+  waitForAll(isStrict = this.#dice.chance(0.5)): Promise<WaitAnswer> {
+    return this.#wait(['wait'], { isChange: false, isDrain: false, isStrict });
+  }
+
+  async status({ followsWait = false, flags = ['--local'] } = {}): Promise<StatusAnswer> {
+    const before = await observe(this.host);
+    const startMs = performance.now();
+    const answer = readStatus(await this.confetctl('status', ...flags, '-w', 'json'), this.host.targets);
+    const durationMs = performance.now() - startMs;
+    this.record.log(`    ${summaryOf(answer)}`);
+    this.#judge.status(answer, new Evidence(before, await observe(this.host)), { durationMs, followsWait });
+    return answer;
+  }
+
+  /** The status for polling, which is neither judged nor traced. */
+  async glance(): Promise<StatusAnswer> {
+    return readStatus(await this.host.daemon.confetctl('status', '--local', '-w', 'json'), this.host.targets);
+  }
+
+  /** Asks in every way how the host is. The answers must agree, unless confetd has done something meanwhile. */
+  async survey(): Promise<void> {
+    const wait = await this.waitForAll();
+    const local = await this.status({ followsWait: true });
+    const all = await this.status({ followsWait: true, flags: [] });
+    const succeedsAsText = (await this.confetctl('status')).code === 0;
+    const isReady = (await get(this.host.daemon.clientPort, '/readyz/render'))?.status === 200;
+    if (isAtRest(local, await this.glance()))
+      this.#judge.agreement({ wait, local, all, succeedsAsText, isReady });
+  }
+
+  /** Runs an advised command, and learns what it has done to the keys. */
+  async follow(advice: readonly string[]): Promise<Result> {
+    this.record.count('followed advice');
+    const result = await this.confetctl(...advice);
+    const lines = (await this.host.daemon.confetctl('get', '--prefix', '/')).stdout.split('\n');
+    this.host.store.clear();
+    for (let at = 1; at < lines.length; at += 2) this.host.store.set(lines[at - 1] ?? '', lines[at] ?? '');
+    return result;
+  }
+
+  async restartConfetd(): Promise<void> {
+    await this.host.daemon.stop();
+    this.log('restart confetd');
+    this.#logged = 0;
+    await this.host.daemon.restart();
+  }
+
+  /** Like `nginx -t && nginx -s reload`. */
+  async reload(service: Service): Promise<void> {
+    if (service.state !== 'running' || (service === this.host.nginx && !isNginxValid(this.host))) return;
+    this.log(`reload ${service.name} by hand`);
+    await service.reload();
+  }
+
+  async confetctl(...args: readonly string[]): Promise<Result> {
+    this.log(`$ confetctl ${args.join(' ')}`);
+    const result = await this.host.daemon.confetctl(...args);
+    this.log(`    exit ${result.code}\n${result.stderr}`);
+    return result;
+  }
+
+  /** Adds a line to the trace, after what confetd has logged meanwhile. */
+  log(text: string): void {
+    const { stderr } = this.host.daemon.process;
+    const news = stderr.slice(this.#logged).trimEnd();
+    this.#logged = stderr.length;
+    if (news !== '') this.record.log(`    ${news.replace(/^/gm, '| ')}`);
+    this.record.log(text);
+  }
+
+  async #wait(command: readonly string[], question: Question): Promise<WaitAnswer> {
+    const before = await observe(this.host);
+    const flags = [...(question.isStrict ? ['--strict'] : []), WAIT_TIMEOUT, '-w', 'json'];
+    const answer = readWait(await this.confetctl(...command, ...flags), this.host.targets);
+    this.#judge.wait(question, answer, new Evidence(before, await observe(this.host)));
+    return answer;
+  }
+}

@@ -1,0 +1,118 @@
+// What is really the case on the host, from requests, processes and the disk. Nothing here asks confetd.
+import { NGINX } from '../services/proxies.js';
+import { type Host, INCLUDE_SITES } from './host.js';
+import { readIfPresent } from './services.js';
+import { BAD_LIMIT, HOOK_FAILS, SNIPPET, serversIn, type Target } from './targets.js';
+
+/** An invalid file that confetd doesn't manage. */
+export const FOREIGN_SITE = 'sites-enabled/foreign';
+/** A resource that has never been valid. */
+export const NEW_RESOURCE = 'conf.d/new.toml';
+/** Part of each edit by hand. */
+export const EDIT = '# edited by hand';
+
+/** Everything that can be wrong with a target, and how to tell. */
+const CONDITIONS = {
+  stopped: (_, { service }) => service?.state === 'stopped',
+  crashed: (_, { service }) => service?.state === 'crashed',
+  'check fails': (host, { service }) => service === host.nginx && !isNginxValid(host),
+  'not included': (host, target) => target.service === host.nginx && !isIncluded(host, target),
+  edited: (_, { dest }) => readIfPresent(dest).includes(EDIT),
+  paused: (host, target) => host.paused.has(target),
+  unloadable: (host, { sources }) => Object.entries(sources).some(([name, text]) => host.read(name) !== text),
+  'bad value': (host, target) => host.keysOf(target).get('limit') === BAD_LIMIT,
+  'empty list': (host, target) => target.servers !== undefined && serversIn(host.keysOf(target)).length === 0,
+  'port taken': (host, target) => host.strangers.has(Number(host.keysOf(target).get('port'))),
+  'backend down': (host, target) => {
+    const backend = host.keysOf(target).get('backend');
+    return backend !== undefined && !host.backends.has(Number(backend.split(':')[1]));
+  },
+  'command fails': (host, target) => target === host.hook && host.has(HOOK_FAILS),
+} satisfies Record<string, (host: Host, target: Target) => boolean>;
+
+export type Condition = keyof typeof CONDITIONS;
+
+export interface Facts {
+  readonly wanted: string;
+  readonly served: string;
+  readonly conditions: readonly Condition[];
+}
+
+export interface Truth {
+  readonly facts: ReadonlyMap<Target, Facts>;
+  readonly hasInvalidResource: boolean;
+}
+
+export async function observe(host: Host): Promise<Truth> {
+  const facts = await Promise.all(
+    host.targets.map(async (target): Promise<[Target, Facts]> => {
+      const keys = host.keysOf(target);
+      const conditions = conditionsOf(host, target);
+      return [target, { conditions, wanted: target.wanted(keys), served: await target.served(keys) }];
+    }),
+  );
+  return { facts: new Map(facts), hasInvalidResource: host.has(NEW_RESOURCE) };
+}
+
+export function conditionsOf(host: Host, target: Target): Condition[] {
+  return (Object.keys(CONDITIONS) as Condition[]).filter((name) => CONDITIONS[name](host, target));
+}
+
+/** Reads the files instead of running `nginx -t`, which would open the ports and the PID file under confetd's eyes. */
+export function isNginxValid(host: Host): boolean {
+  if (!host.read(NGINX.file).includes(INCLUDE_SITES)) return true;
+  const isInvalid = ({ dest }: Target): boolean =>
+    new RegExp(`size ${BAD_LIMIT};|upstream \\w+ \\{\\s*\\}`).test(readIfPresent(dest));
+  return (
+    host.has(SNIPPET) &&
+    !host.has(FOREIGN_SITE) &&
+    !host.sites.some((site) => isIncluded(host, site) && isInvalid(site))
+  );
+}
+
+function isIncluded(host: Host, { name }: Target): boolean {
+  return host.read(NGINX.file).includes(INCLUDE_SITES) && host.has(`sites-enabled/${name}`);
+}
+
+/**
+ * The truth before and after a command. confetd also works between commands, so a fact is only certain if both
+ * observations agree, and possible if one has it.
+ */
+export class Evidence {
+  readonly #before: Truth;
+  readonly #after: Truth;
+
+  constructor(before: Truth, after: Truth) {
+    this.#before = before;
+    this.#after = after;
+  }
+
+  get hasInvalidResource(): boolean {
+    return this.#after.hasInvalidResource;
+  }
+
+  certainly(target: Target, ...anyOf: readonly Condition[]): boolean {
+    return this.#both(target).every(({ conditions }) => conditions.some((one) => anyOf.includes(one)));
+  }
+
+  possibly(target: Target, ...anyOf: readonly Condition[]): boolean {
+    return this.#both(target).some(({ conditions }) => conditions.some((one) => anyOf.includes(one)));
+  }
+
+  /** Whether the target has served something else than its keys say. */
+  isBehind(target: Target, when: 'before' | 'after'): boolean {
+    const facts = (when === 'before' ? this.#before : this.#after).facts.get(target);
+    return facts?.served !== facts?.wanted;
+  }
+
+  describe(target: Target): string {
+    const [before, after] = this.#both(target).map(({ served, conditions }) =>
+      [`"${served}"`, ...conditions].join(', '),
+    );
+    return `wanted "${this.#after.facts.get(target)?.wanted}"; before: ${before}; after: ${after}`;
+  }
+
+  #both(target: Target): Facts[] {
+    return [this.#before, this.#after].flatMap(({ facts }) => facts.get(target) ?? []);
+  }
+}
