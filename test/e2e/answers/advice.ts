@@ -1,6 +1,6 @@
 // Does what confetd advises, and judges whether that helps.
 import { eventually } from '../../support/daemon.js';
-import { isAtRest, type StatusAnswer, summaryOf, type TargetStatus } from './answers.js';
+import { failedIn, isAtRest, type StatusAnswer, summaryOf, type TargetStatus } from './answers.js';
 import type { Operator } from './operator.js';
 import { conditionsOf } from './truth.js';
 
@@ -11,28 +11,28 @@ const PATIENCE_MS = 10_000;
 /** confetd looks at everything once a minute. */
 const PROGRESS_MS = 90_000;
 
-/** If the first advice for a file is a rollback, runs it. The keys that it restores must have been the cause. */
-export async function followRollback(operator: Operator): Promise<void> {
+/** If the first advice for a file is a rollback, runs the advised rollbacks until one has removed the cause. */
+export async function followRollbacks(operator: Operator, hasRestarted: boolean): Promise<void> {
   const { host, record } = operator;
   const problems = (await operator.status()).targets.flatMap((status) => status.problems);
   const {
     target,
     code,
-    advice: [rollback] = [],
-  } = problems.find(({ advice }) => advice[0]?.[0] === 'rollback') ?? {};
-  if (target === undefined || rollback === undefined) return;
+    advice = [],
+  } = problems.find((problem) => problem.advice[0]?.[0] === 'rollback') ?? {};
+  if (target === undefined) return;
 
   const before = conditionsOf(host, target);
-  const result = await operator.follow(rollback);
-  await operator.waitForAll();
-  const after = conditionsOf(host, target);
-  const hasRemovedCause = before.some((condition) => !after.includes(condition));
-  if (result.code !== 0) record.wrong('useless advice', `${rollback.join(' ')} fails`);
-  else if (!hasRemovedCause && code === 'VerifyFailed')
-    record.wrong(
-      'useless advice',
-      `${target.name} still has "${after.join(', ')}" after ${rollback.join(' ')}`,
-    );
+  for (const rollback of advice.filter(([command]) => command === 'rollback')) {
+    if ((await operator.follow(rollback)).code !== 0)
+      record.wrong('useless advice', `${rollback.join(' ')} fails`);
+    const { problems: left } = await operator.waitForAll();
+    const after = conditionsOf(host, target);
+    if (before.some((condition) => !after.includes(condition))) return;
+    if (!left.some((problem) => problem.target === target && problem.code === code)) return;
+  }
+  if (hasRestarted && before.includes('empty list')) record.exempt('rollback misses a deletion');
+  else record.wrong('useless advice', `${target.name} still has ${code} after the advised rollbacks`);
 }
 
 /** All troubles are gone, so `wait --strict` must come to succeed. */
@@ -91,6 +91,3 @@ function makesProgress(operator: Operator, since: StatusAnswer): Promise<boolean
   };
   return eventually(hasMoved, { timeoutMs: PROGRESS_MS }).catch(() => false);
 }
-
-const failedIn = ({ targets }: StatusAnswer): TargetStatus[] =>
-  targets.filter(({ state }) => state === 'failed' || state === 'blocked');

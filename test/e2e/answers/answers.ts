@@ -131,3 +131,6 @@ function problemOf(
     advice: commands.map((text) => text.replaceAll("'", '').split(' ').slice(1)),
   };
 }
+
+export const failedIn = ({ targets }: StatusAnswer): TargetStatus[] =>
+  targets.filter(({ state }) => state === 'failed' || state === 'blocked');

@@ -1,5 +1,5 @@
 // An episode begins up to three troubles, makes changes, ends the troubles, and expects the host to recover.
-import { followRollback, recover } from './advice.js';
+import { followRollbacks, recover } from './advice.js';
 import type { Dice } from './dice.js';
 import type { Operator } from './operator.js';
 import { serversIn, type Target } from './targets.js';
@@ -21,6 +21,7 @@ export async function runEpisode(
   troubles: readonly Trouble[],
 ): Promise<void> {
   const ongoing: Ongoing[] = [];
+  const confetd = operator.host.daemon.process;
   const nowAndThen = async (): Promise<void> => {
     if (dice.chance(RESTART_CHANCE)) await operator.restartConfetd();
     if (dice.chance(0.3)) await operator.status();
@@ -38,7 +39,7 @@ export async function runEpisode(
     }
   }
   await operator.survey();
-  if (dice.chance(0.5)) await followRollback(operator);
+  if (dice.chance(0.5)) await followRollbacks(operator, operator.host.daemon.process !== confetd);
 
   const rank = ({ trouble }: Ongoing): number => (trouble.endsLast ? 1 : 0);
   for (const { trouble, victim, repair } of dice.shuffled(ongoing).sort((a, b) => rank(a) - rank(b))) {

@@ -30,6 +30,26 @@ export const EXEMPTIONS = {
     page: 'known-limits.md',
     says: 'An overloaded host shows what it last knew about a service',
   },
+  'status misses a new link': {
+    page: 'reference/states.md',
+    says: 'Then reload the service, or run `confetctl wait`, which does that',
+  },
+  'status repeats the last check': {
+    page: 'reference/states.md',
+    says: 'TODO',
+  },
+  'status repeats the last probe': {
+    page: 'reference/conf.d.md',
+    says: 'TODO',
+  },
+  'rollback misses a deletion': {
+    page: 'reference/states.md',
+    says: 'After a restart, confetd only knows the keys that exist, so the suggestion misses a deletion',
+  },
+  "drain can't observe a site": {
+    page: 'reference/exit-codes.md',
+    says: "A load balancer that confetd can't observe fails the drain",
+  },
   'readiness misses an edit by hand': {
     page: 'how-to/monitor.md',
     says: 'An edit by hand shows in health checks and metrics only after',

@@ -1,7 +1,7 @@
 // Compares answers with the truth, in both directions: a success must be served, and a problem must have its cause.
-import { type Problem, type StatusAnswer, summaryOf, type WaitAnswer } from './answers.js';
+import { failedIn, type Problem, type StatusAnswer, summaryOf, type WaitAnswer } from './answers.js';
 import type { Exemption } from './exemptions.js';
-import type { RunRecord } from './record.js';
+import type { RunRecord, WrongAnswer } from './record.js';
 import type { Target } from './targets.js';
 import type { Condition, Evidence } from './truth.js';
 
@@ -34,6 +34,7 @@ const CAUSES: Readonly<Record<string, readonly Condition[]>> = {
   NotIncluded: ['not included'],
   Unverified: ['backend down'],
   KeysDeleted: ['empty list'],
+  StartWouldFail: ['check fails'],
   Modified: ['edited'],
   EditOverwritten: ['edited'],
   Paused: ['paused'],
@@ -41,11 +42,16 @@ const CAUSES: Readonly<Record<string, readonly Condition[]>> = {
   TemplateFailed: ['unloadable'],
 };
 
-const SERVICE_IS_DOWN = ['NotRunning', 'ServiceCrashed'];
+/** The codes that say that a service doesn't serve a file. */
+const NOT_SERVED = ['NotRunning', 'ServiceCrashed', 'NotIncluded'];
 /** The warnings with which a file that is up to date may not be served. */
-const NOT_LOADED = [...SERVICE_IS_DOWN, 'NotIncluded', 'Unverified'];
-/** The warnings that a wait looks into again, while the status may repeat the last result. */
-const RENEWED_BY_WAITS = ['Unverified'];
+const NOT_LOADED = [...NOT_SERVED, 'Unverified'];
+/** The warnings that each wait looks into again, while the status may repeat the last result. */
+const RENEWED_BY_WAITS: Readonly<Record<string, Exemption>> = {
+  NotIncluded: 'status misses a new link',
+  StartWouldFail: 'status repeats the last check',
+  Unverified: 'status repeats the last probe',
+};
 /** A status that takes longer may have given up looking at a service. */
 const STATUS_LOOKS_MS = 1_000;
 
@@ -78,11 +84,45 @@ export class Judge {
         this.#record.wrong('false alarm', `${code} of ${target.name} fails a change that it doesn't read`);
       else this.#problem(target, code, evidence, question.isChange && target === question.target);
     }
-    if (!succeeded) {
-      if (!problems.some(({ isWarning }) => !isWarning || question.isStrict))
+    if (succeeded) this.#success(asked, question, problems, evidence);
+    else this.#failure(question, problems, evidence);
+  }
+
+  #failure(
+    { target, isChange, isStrict, isDrain }: Question,
+    problems: readonly Problem[],
+    evidence: Evidence,
+  ): void {
+    if (!problems.some(({ isWarning }) => !isWarning || isStrict)) {
+      if (isDrain && target !== undefined && evidence.possibly(target, 'not included'))
+        this.#record.exempt("drain can't observe a site");
+      else
         this.#record.wrong('false alarm', 'the command fails, but names no problem that would make it fail');
-      return;
     }
+    const failedCheck = problems.find(
+      (problem) => problem.target === target && problem.code === 'VerifyFailed',
+    );
+    const advisesRollback = failedCheck?.advice.some(([command]) => command === 'rollback');
+    if (
+      isChange &&
+      advisesRollback &&
+      target !== undefined &&
+      evidence.certainly(target, 'check fails without it')
+    )
+      this.#wrong(
+        'useless advice',
+        target,
+        "a rollback is advised, but the change isn't why the check fails",
+        evidence,
+      );
+  }
+
+  #success(
+    asked: readonly Target[],
+    question: Question,
+    problems: readonly Problem[],
+    evidence: Evidence,
+  ): void {
     if (question.target === undefined && evidence.hasInvalidResource)
       this.#record.wrong('false success', 'conf.d has an error');
     for (const target of asked) {
@@ -93,7 +133,7 @@ export class Judge {
 
   status({ targets }: StatusAnswer, evidence: Evidence, { durationMs, followsWait }: StatusContext): void {
     this.#record.count('answers');
-    const report = (kind: 'false success' | 'false alarm', target: Target, what: string): void =>
+    const report = (kind: WrongAnswer, target: Target, what: string): void =>
       durationMs < STATUS_LOOKS_MS
         ? this.#wrong(kind, target, what, evidence)
         : this.#record.exempt('slow status shows what it last knew');
@@ -101,16 +141,19 @@ export class Judge {
     for (const { target, state, problems } of targets) {
       if (state === 'pending') continue;
       const isBehind = evidence.isBehind(target, 'before') && evidence.isBehind(target, 'after');
-      if (evidence.certainly(target, 'stopped', 'crashed') && !names(problems, target, SERVICE_IS_DOWN))
+      const naming = evidence.certainly(target, 'crashed') ? ['ServiceCrashed'] : NOT_SERVED;
+      if (evidence.certainly(target, 'stopped', 'crashed') && !names(problems, target, naming))
         report('false success', target, 'the status hides that its service is down');
       else if (state === 'up_to_date' && isBehind && !names(problems, target, NOT_LOADED))
         report('false success', target, "is up to date, but isn't served");
 
       for (const { code } of problems) {
         // An overwritten edit is an event, and not a claim about the present.
-        if (code === 'EditOverwritten' || (RENEWED_BY_WAITS.includes(code) && !followsWait)) continue;
-        if (code in FAILED_ATTEMPTS) this.#problem(target, code, evidence, false);
-        else if (!hasCause(target, code, evidence)) report('false alarm', target, `${code} has no cause`);
+        if (code === 'EditOverwritten' || hasCause(target, code, evidence)) continue;
+        const stale = followsWait ? undefined : RENEWED_BY_WAITS[code];
+        if (stale !== undefined) this.#record.exempt(stale);
+        else if (code in FAILED_ATTEMPTS) this.#problem(target, code, evidence, false);
+        else report('false alarm', target, `${code} has no cause`);
       }
     }
   }
@@ -120,15 +163,15 @@ export class Judge {
     this.#record.count('comparisons');
     const disagree = (what: string): void =>
       this.#record.wrong('disagreement', `${what}, while status --local says: ${summaryOf(local)}`);
-    const failing = local.targets.filter(({ state }) => state === 'failed' || state === 'blocked');
+    const isFailing = local.hasConfigError || failedIn(local).length > 0;
     const isUpToDate = !local.hasConfigError && local.targets.every(({ state }) => state === 'up_to_date');
 
     if (summaryOf(all) !== summaryOf(local)) disagree(`status says: ${summaryOf(all)}`);
     if (all.succeeded !== local.succeeded || succeedsAsText !== local.succeeded)
       disagree('the exit codes of status differ');
-    if (local.succeeded && (failing.length > 0 || local.hasConfigError)) disagree('status exits with 0');
-    if (!local.succeeded && isUpToDate) disagree('status exits with 1');
-    if (wait.succeeded && !isUpToDate) disagree('wait succeeds');
+    if (local.succeeded && isFailing) disagree('status exits with 0');
+    if (!local.succeeded && !isFailing) disagree('status exits with 1');
+    if (wait.succeeded && isFailing) disagree('wait succeeds');
     if (isReady === isUpToDate) return;
     const isOnlyEdited = local.targets.every(
       ({ state, problems }) => state === 'up_to_date' || problems[0]?.code === 'Modified',
@@ -173,7 +216,7 @@ export class Judge {
     this.#record.wrong('false alarm', `${code} in conf.d doesn't concern this command`);
   }
 
-  #wrong(kind: 'false success' | 'false alarm', target: Target, what: string, evidence: Evidence): void {
+  #wrong(kind: WrongAnswer, target: Target, what: string, evidence: Evidence): void {
     this.#record.wrong(kind, `${target.name}: ${what}`, evidence.describe(target));
   }
 }

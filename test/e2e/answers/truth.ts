@@ -16,6 +16,7 @@ const CONDITIONS = {
   stopped: (_, { service }) => service?.state === 'stopped',
   crashed: (_, { service }) => service?.state === 'crashed',
   'check fails': (host, { service }) => service === host.nginx && !isNginxValid(host),
+  'check fails without it': (host, { service }) => service === host.nginx && hasForeignError(host),
   'not included': (host, target) => target.service === host.nginx && !isIncluded(host, target),
   edited: (_, { dest }) => readIfPresent(dest).includes(EDIT),
   paused: (host, target) => host.paused.has(target),
@@ -60,14 +61,16 @@ export function conditionsOf(host: Host, target: Target): Condition[] {
 
 /** Reads the files instead of running `nginx -t`, which would open the ports and the PID file under confetd's eyes. */
 export function isNginxValid(host: Host): boolean {
-  if (!host.read(NGINX.file).includes(INCLUDE_SITES)) return true;
-  const isInvalid = ({ dest }: Target): boolean =>
-    new RegExp(`size ${BAD_LIMIT};|upstream \\w+ \\{\\s*\\}`).test(readIfPresent(dest));
+  const invalid = new RegExp(`size ${BAD_LIMIT};|upstream \\w+ \\{\\s*\\}`);
   return (
-    host.has(SNIPPET) &&
-    !host.has(FOREIGN_SITE) &&
-    !host.sites.some((site) => isIncluded(host, site) && isInvalid(site))
+    !hasForeignError(host) &&
+    !host.sites.some((site) => isIncluded(host, site) && invalid.test(readIfPresent(site.dest)))
   );
+}
+
+/** Whether nginx's check fails whatever the keys are. */
+function hasForeignError(host: Host): boolean {
+  return host.read(NGINX.file).includes(INCLUDE_SITES) && (host.has(FOREIGN_SITE) || !host.has(SNIPPET));
 }
 
 function isIncluded(host: Host, { name }: Target): boolean {
