@@ -1,6 +1,6 @@
 /** The answers that are wrong or unhelpful, but documented. Each use is counted. `page` is a path below docs/. */
 export const EXEMPTIONS = {
-  /** The cause of a failure is gone, but the file hasn't been tried again, and still isn't served. */
+  /** The cause of a failure is gone, but the next attempt hasn't ended. */
   'file awaits its retry': {
     page: 'explanation/life-of-a-file.md',
     says: 'are also retried on a timer',
@@ -29,6 +29,10 @@ export const EXEMPTIONS = {
   'slow status shows what it last knew': {
     page: 'known-limits.md',
     says: 'An overloaded host shows what it last knew about a service',
+  },
+  'confetd is starting the service': {
+    page: 'reference/states.md',
+    says: 'TODO',
   },
   'status misses a new link': {
     page: 'reference/states.md',

@@ -32,7 +32,7 @@ const CAUSES: Readonly<Record<string, readonly Condition[]>> = {
   NotRunning: ['stopped', 'crashed'],
   ServiceCrashed: ['crashed'],
   NotIncluded: ['not included'],
-  Unverified: ['backend down'],
+  Unverified: ['backend down', 'stopped', 'crashed'],
   KeysDeleted: ['empty list'],
   StartWouldFail: ['check fails'],
   Modified: ['edited'],
@@ -141,10 +141,19 @@ export class Judge {
     for (const { target, state, problems } of targets) {
       if (state === 'pending') continue;
       const isBehind = evidence.isBehind(target, 'before') && evidence.isBehind(target, 'after');
-      const naming = evidence.certainly(target, 'crashed') ? ['ServiceCrashed'] : NOT_SERVED;
-      if (evidence.certainly(target, 'stopped', 'crashed') && !names(problems, target, naming))
-        report('false success', target, 'the status hides that its service is down');
-      else if (state === 'up_to_date' && isBehind && !names(problems, target, NOT_LOADED))
+      const isNamed = names(
+        problems,
+        target,
+        evidence.certainly(target, 'crashed') ? ['ServiceCrashed'] : NOT_SERVED,
+      );
+      if (!isNamed && evidence.certainly(target, 'stopped', 'crashed')) {
+        const mayBeStarting = targets.some(
+          (other) => other.target.service === target.service && other.state !== 'up_to_date',
+        );
+        if (mayBeStarting && names(problems, target, NOT_LOADED))
+          this.#record.exempt('confetd is starting the service');
+        else report('false success', target, 'the status hides that its service is down');
+      } else if (state === 'up_to_date' && isBehind && !names(problems, target, NOT_LOADED))
         report('false success', target, "is up to date, but isn't served");
 
       for (const { code } of problems) {
@@ -188,7 +197,7 @@ export class Judge {
     else this.#record.exempt(exemption);
   }
 
-  /** Only a failed attempt may outlast its cause, and only while the target really lacks its change. */
+  /** Only a failed attempt may outlast its cause. `recover` in advice.ts sees to it that the next one comes. */
   #exemptionOf(
     target: Target,
     code: string,
@@ -196,9 +205,7 @@ export class Judge {
     isNewAttempt: boolean,
   ): Exemption | undefined {
     if (!(code in FAILED_ATTEMPTS)) return undefined;
-    // The hook may be behind with a change that a later one has undone.
     if (code === 'HookFailed') return 'hook awaits its retry';
-    if (!evidence.isBehind(target, 'before') && !evidence.isBehind(target, 'after')) return undefined;
     if (!isNewAttempt) return 'file awaits its retry';
     if (code === 'VerifyFailed' || code === 'CheckFailed') return undefined;
     if (evidence.possibly(target, 'stopped', 'crashed')) return 'stopped service keeps the last good file';

@@ -41,6 +41,8 @@ export class Service {
         if (this.state !== 'running' && !started?.running) started = this.#kind.start(this.#directory);
         expect(await this.#worker()).toBeDefined();
         expect(this.state).toBe('running');
+        // If confetd was faster, this process goes on trying to open the ports, and would succeed after the next stop.
+        if (started?.running) expect(this.#master()).toBe(started.pid);
       },
       { what: () => `${this.name} doesn't start: ${started?.output}` },
     );

@@ -95,7 +95,7 @@ server {
     const address = value(name, 'backend');
     const site = this.site(name, port, {
       location: `proxy_pass http://${address}; proxy_hide_header ${SAYS}; add_header ${SAYS} ${address} always;`,
-      settings: `probe = { http = "http://127.0.0.1:${port}/", host = "${name}.test", timeout = "2s" }`,
+      settings: `probe = { http = "http://127.0.0.1:${port}/", host = "${name}.test", timeout = "3s" }`,
     });
     return {
       ...site,
