@@ -37,6 +37,14 @@ describe('a paused destination', () => {
     expect([problems, rig.out('x')]).toEqual([[], '2']);
   });
 
+  test('is pending in the status while it catches up after it is resumed', async () => {
+    const rig = await rigOf();
+    await rig.renderer.controls.pause('/out/x', 0);
+    await rig.put({ '/a': '2' });
+    await rig.renderer.controls.resume('/out/x');
+    expect(rig.status('x')).toMatchObject({ state: 'pending' });
+  });
+
   test('emits an event when it is resumed without a change, so that reports of the host follow', async () => {
     const rig = await rigOf();
     await rig.renderer.controls.pause('/out/x', 0);
