@@ -5,7 +5,7 @@
 //   troubles, episode         what happens there
 //   operator, advice          the commands that are run
 //   truth, answers            what is the case, and what confetctl says
-//   judge, exemptions         which differences are wrong, and which are documented
+//   judge/                    which differences are wrong, and which are documented
 //
 // A seed fixes the choices, but not confetd's timers, so a failure may take a few runs to repeat.
 import { test } from 'vitest';

@@ -3,7 +3,9 @@ import { isAtRest, readStatus, readWait, type StatusAnswer, summaryOf, type Wait
 import type { Dice } from './dice.js';
 import type { Host } from './host.js';
 import { get } from './http.js';
-import { Judge, type Question } from './judge.js';
+import { judgeAgreement } from './judge/agreement.js';
+import { judgeStatus } from './judge/status.js';
+import { judgeWait, type Question } from './judge/wait.js';
 import type { RunRecord } from './record.js';
 import type { Service } from './services.js';
 import type { Target } from './targets.js';
@@ -17,7 +19,6 @@ export class Operator {
   readonly host: Host;
   readonly record: RunRecord;
   readonly #dice: Dice;
-  readonly #judge: Judge;
   #texts = 0;
   /** How much of confetd's log is in the trace. */
   #logged: number;
@@ -26,7 +27,6 @@ export class Operator {
     this.host = host;
     this.record = record;
     this.#dice = dice;
-    this.#judge = new Judge(host.targets, record);
     this.#logged = host.daemon.process.stderr.length;
   }
 
@@ -71,7 +71,8 @@ export class Operator {
     const answer = readStatus(await this.confetctl('status', ...flags, '-w', 'json'), this.host.targets);
     const durationMs = performance.now() - startMs;
     this.record.log(`    ${summaryOf(answer)}`);
-    this.#judge.status(answer, new Evidence(before, await observe(this.host)), { durationMs, followsWait });
+    const evidence = new Evidence(before, await observe(this.host));
+    this.record.judged(judgeStatus(answer, evidence, { durationMs, followsWait }), evidence);
     return answer;
   }
 
@@ -88,7 +89,7 @@ export class Operator {
     const succeedsAsText = (await this.confetctl('status')).code === 0;
     const isReady = (await get(this.host.daemon.clientPort, '/readyz/render'))?.status === 200;
     if (isAtRest(local, await this.glance()))
-      this.#judge.agreement({ wait, local, all, succeedsAsText, isReady });
+      this.record.judged(judgeAgreement({ wait, local, all, succeedsAsText, isReady }));
   }
 
   /** Runs an advised command, and learns what it has done to the keys. */
@@ -135,7 +136,8 @@ export class Operator {
     const before = await observe(this.host);
     const flags = [...(question.isStrict ? ['--strict'] : []), WAIT_TIMEOUT, '-w', 'json'];
     const answer = readWait(await this.confetctl(...command, ...flags), this.host.targets);
-    this.#judge.wait(question, answer, new Evidence(before, await observe(this.host)));
+    const evidence = new Evidence(before, await observe(this.host));
+    this.record.judged(judgeWait(question, answer, evidence), evidence);
     return answer;
   }
 }

@@ -1,8 +1,6 @@
-import type { Exemption } from './exemptions.js';
-
-const WRONG_ANSWERS = ['false success', 'false alarm', 'disagreement', 'useless advice'] as const;
-
-export type WrongAnswer = (typeof WRONG_ANSWERS)[number];
+import type { Exemption } from './judge/exemptions.js';
+import { type Verdict, WRONG_ANSWERS, type WrongAnswer } from './judge/verdict.js';
+import type { Evidence } from './truth.js';
 
 /** What has happened in one seed: a trace for people to read, and the counts. */
 export class RunRecord {
@@ -28,10 +26,21 @@ export class RunRecord {
     this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
   }
 
-  wrong(kind: WrongAnswer, what: string, evidence = ''): void {
+  /** Takes the verdicts on one answer. */
+  judged(verdicts: Iterable<Verdict>, evidence?: Evidence): void {
+    const before = this.wrongAnswers.length;
+    this.count('answers');
+    for (const verdict of verdicts)
+      if (typeof verdict === 'string') this.exempt(verdict);
+      else this.wrong(verdict.kind, verdict.what);
+    if (evidence !== undefined && this.wrongAnswers.length > before)
+      this.log(`the truth:\n${evidence.describe()}`);
+  }
+
+  wrong(kind: WrongAnswer, what: string): void {
     this.count(kind);
     this.wrongAnswers.push(`${kind}: ${what}`);
-    this.log(`!!! ${kind}: ${what}\n${evidence}`);
+    this.log(`!!! ${kind}: ${what}`);
   }
 
   exempt(name: Exemption): void {

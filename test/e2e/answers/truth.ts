@@ -90,6 +90,10 @@ export class Evidence {
     this.#after = after;
   }
 
+  get targets(): Target[] {
+    return [...this.#after.facts.keys()];
+  }
+
   get hasInvalidResource(): boolean {
     return this.#after.hasInvalidResource;
   }
@@ -108,11 +112,14 @@ export class Evidence {
     return facts?.served !== facts?.wanted;
   }
 
-  describe(target: Target): string {
-    const [before, after] = this.#both(target).map(({ served, conditions }) =>
-      [`"${served}"`, ...conditions].join(', '),
-    );
-    return `wanted "${this.#after.facts.get(target)?.wanted}"; before: ${before}; after: ${after}`;
+  describe(): string {
+    const lines = this.targets.map((target) => {
+      const [before, after] = this.#both(target).map(({ served, conditions }) =>
+        [`"${served}"`, ...conditions].join(', '),
+      );
+      return `${target.name} should serve "${this.#after.facts.get(target)?.wanted}"; before: ${before}; after: ${after}`;
+    });
+    return lines.join('\n');
   }
 
   #both(target: Target): Facts[] {
