@@ -5,6 +5,7 @@ import type { SimulatedProcess } from '../../unit/render/service/simulated-host.
 import { mainFileOf, type ProgramConfig } from './confd.js';
 import { hasDefect, startupSettingOf } from './content.js';
 import type { Dice } from './dice.js';
+import { MAX_RETRY_MS } from './files.js';
 import type { ManagedFile, Text } from './managed-file.js';
 import { type Contents, Program } from './program.js';
 import type { World } from './world.js';
@@ -12,6 +13,12 @@ import type { World } from './world.js';
 const WORKER = 'worker';
 /** With four old workers, reloads are delayed. */
 const WORKER_BYTES = 2 ** 26;
+
+/** How long a change may go on after an activation, as with a rollback and its check. */
+const END_OF_CHANGE_MS = 1_000;
+
+/** confetd sees no crash loop once a main process has run for this long. */
+const STABLE_MS = 10_000;
 
 /** Each service with workers listens on a port of its own, from this one on. */
 const FIRST_PORT = 8_000;
@@ -34,6 +41,8 @@ export class SimulatedService extends Program {
   readonly port: number | undefined;
   /** Called once, when confetd next stops it. */
   onStop: (() => void) | undefined;
+  /** When a restart by confetd last ended. */
+  restartedAtMs = Number.NEGATIVE_INFINITY;
   /** Whether it exits on files that it can't load, instead of keeping the old ones. */
   readonly #isFragile: boolean;
   /** Whether a reload replaces its workers. If not, it reopens its socket, and only a start shows in its generation. */
@@ -49,6 +58,14 @@ export class SimulatedService extends Program {
   #reload: { readonly timer: Timer; next?: Request } | undefined;
   #crash: Timer | undefined;
   #hasRejected = false;
+  /** When it last left each state. */
+  readonly #leftAtMs = new Map<Program['state'], number>();
+  /** When its last main process was started, the length of that series, and when a series last had three. */
+  #spawnedAtMs = Number.NEGATIVE_INFINITY;
+  #replacements = 0;
+  #loopedAtMs = Number.NEGATIVE_INFINITY;
+  /** When its last slow start ended. */
+  #startedSlowlyAtMs = Number.NEGATIVE_INFINITY;
   /** Another process on the same port, which runs with the files that were in place at its start. */
   #second: { readonly process: SimulatedProcess; readonly contents: Contents } | undefined;
   /** A slow start that hasn't ended. The service counts as stopped until then. */
@@ -96,6 +113,27 @@ export class SimulatedService extends Program {
     return this.#hasRejected;
   }
 
+  /** Whether it has been in this state at some time from `sinceMs` on. A restart that confetd has completed is no stop. */
+  hasBeen(state: Program['state'], sinceMs: number): boolean {
+    return this.state === state || (this.#leftAtMs.get(state) ?? -1) >= sinceMs;
+  }
+
+  /** Whether, from `sinceMs` on, its main process has been a young one that was the third replacement in quick succession. */
+  seemsToLoop(sinceMs: number): boolean {
+    return this.#loopedAtMs + STABLE_MS >= sinceMs;
+  }
+
+  /** Whether it has been starting, or confetd has been changing it, at some time from `sinceMs` on. */
+  wasInTransition(sinceMs: number): boolean {
+    const isStarting = this.#starting !== undefined || this.#startedSlowlyAtMs >= sinceMs;
+    const { checks, diskFaults } = this.world;
+    const isSlow = this.fault === 'hanging' || diskFaults.mayStall(sinceMs);
+    return (
+      isStarting ||
+      checks.reloads.hasReloadedSince(this, sinceMs - (isSlow ? MAX_RETRY_MS : END_OF_CHANGE_MS))
+    );
+  }
+
   override start(): void {
     this.stop();
     this.beforeLoadByHand();
@@ -125,6 +163,7 @@ export class SimulatedService extends Program {
     const finish = (): void => {
       this.#starting?.timer.cancel();
       this.#starting = undefined;
+      this.#startedSlowlyAtMs = clock.monotonicMs();
       this.beforeLoadByHand();
       this.#start({ by: 'hand', named: [] }, contents, process);
     };
@@ -145,16 +184,10 @@ export class SimulatedService extends Program {
     );
   }
 
-  /** Whether clients can get an earlier version of a file than the one that confetd has last had the service load. */
-  hasStaleInstance(file: ManagedFile): boolean {
+  /** When the second instance has started, if clients can get another version of the file from it. */
+  staleInstanceSinceMs(file: ManagedFile): number | undefined {
     const second = this.#second;
-    if (second === undefined || second.contents.get(file) === file.text) return false;
-    const { startedAtMs } = second.process;
-    if (startedAtMs >= file.activatedAtMs) return false;
-    // See known-limits.md: the second instance has loaded an edit that was made and undone by hand.
-    const hasUndoneEdit = file.writtenAtMs < startedAtMs && startedAtMs < file.editedAtMs;
-    if (hasUndoneEdit) this.world.countLimit("confetd can't see what is loaded");
-    return !hasUndoneEdit;
+    return second?.contents.get(file) === file.text ? undefined : second?.process.startedAtMs;
   }
 
   /** Ends what somebody else has left running. */
@@ -214,7 +247,9 @@ export class SimulatedService extends Program {
 
   #endSlowStart(): void {
     this.#starting?.timer.cancel();
-    if (this.#starting !== undefined) this.world.system.kill(this.#starting.process.pid);
+    if (this.#starting === undefined) return;
+    this.world.system.kill(this.#starting.process.pid);
+    this.#startedSlowlyAtMs = this.world.clock.monotonicMs();
     this.#starting = undefined;
   }
 
@@ -299,7 +334,11 @@ export class SimulatedService extends Program {
   }
 
   #spawn(process?: SimulatedProcess): void {
-    const { system } = this.world;
+    const { system, clock } = this.world;
+    const nowMs = clock.monotonicMs();
+    this.#replacements = nowMs - this.#spawnedAtMs > 2 * STABLE_MS ? 1 : this.#replacements + 1;
+    this.#spawnedAtMs = nowMs;
+    if (this.#replacements >= 3) this.#loopedAtMs = nowMs;
     this.#main = process ?? system.start('nginx', { title: this.#commandLine });
     this.#main.handlesSignalsAtMs = 0;
     this.#main.onSignal = (signal) => this.#onSignal(signal);
@@ -344,7 +383,13 @@ export class SimulatedService extends Program {
   #become(state: Program['state']): void {
     if (state === this.state) return;
     this.world.trace.add(this.name, `is ${state}`);
-    this.state = state;
     this.stateSinceMs = this.world.clock.monotonicMs();
+    if (this.state === 'stopped' && this.world.checks.services.hasStopped(this))
+      this.restartedAtMs = this.stateSinceMs;
+    else this.#leftAtMs.set(this.state, this.stateSinceMs);
+    this.state = state;
+    const { causes, checks } = this.world;
+    const isDuringChange = state === 'stopped' && checks.services.isActivating(this);
+    for (const file of this.files()) causes.set('stop during a change', file, isDuringChange);
   }
 }
