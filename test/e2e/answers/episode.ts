@@ -29,6 +29,7 @@ export async function runEpisode(
 
   for (const trouble of troubles) {
     const victim = dice.pick(trouble.victims(operator.host));
+    await operator.awaitLull();
     operator.log(`BEGIN ${trouble.name} (${victim.name})`);
     ongoing.push({ trouble, victim, repair: await trouble.begin(operator, victim) });
     for (let steps = 1 + dice.below(MAX_STEPS); steps > 0; steps--) {

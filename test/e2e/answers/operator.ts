@@ -1,5 +1,15 @@
+import { expect } from 'vitest';
 import type { Result } from '../../support/child.js';
-import { isAtRest, readStatus, readWait, type StatusAnswer, summaryOf, type WaitAnswer } from './answers.js';
+import { eventually } from '../../support/daemon.js';
+import {
+  isAtRest,
+  readStatus,
+  readWait,
+  type StatusAnswer,
+  summaryOf,
+  type TargetStatus,
+  type WaitAnswer,
+} from './answers.js';
 import type { Dice } from './dice.js';
 import type { Host } from './host.js';
 import { get } from './http.js';
@@ -13,6 +23,8 @@ import { Evidence, isNginxValid, observe } from './truth.js';
 
 /** A bound for what hangs. */
 const WAIT_TIMEOUT = '--timeout=90s';
+/** The time that a trouble needs to begin. */
+const LULL_MS = 1_000;
 
 /** Runs commands on the host. Each goes into the trace, and each answer goes to the judge. */
 export class Operator {
@@ -79,6 +91,19 @@ export class Operator {
   /** The status for polling, which is neither judged nor traced. */
   async glance(): Promise<StatusAnswer> {
     return readStatus(await this.host.daemon.confetctl('status', '--local', '-w', 'json'), this.host.targets);
+  }
+
+  /** Waits for a pause between confetd's attempts. A stop during an attempt, for example, would pass for a crash. */
+  async awaitLull(): Promise<void> {
+    await eventually(
+      async () => {
+        const { targets } = await this.glance();
+        const isBusy = ({ target, state, retryAtMs = Number.POSITIVE_INFINITY }: TargetStatus): boolean =>
+          target.service !== undefined && (state === 'pending' || retryAtMs < Date.now() + LULL_MS);
+        expect(targets.filter(isBusy).map(({ target }) => target.name)).toEqual([]);
+      },
+      { timeoutMs: 90_000 },
+    );
   }
 
   /** Asks in every way how the host is. The answers must agree, unless confetd has done something meanwhile. */

@@ -6,8 +6,8 @@ export const EXEMPTIONS = {
     says: 'are also retried on a timer',
   },
   'hook awaits its retry': {
-    page: 'reference/conf.d.md',
-    says: 'confetd runs it again, with growing delays',
+    page: 'explanation/life-of-a-file.md',
+    says: 'A hook keeps its schedule, unless you run `confetctl retry`',
   },
   /** The test runs the advised `retry` instead of waiting. */
   'retry is far off': {
@@ -32,19 +32,19 @@ export const EXEMPTIONS = {
   },
   'confetd is starting the service': {
     page: 'reference/states.md',
-    says: 'TODO',
+    says: 'While confetd starts the service again, its files are `Unverified` instead',
   },
   'status misses a new link': {
     page: 'reference/states.md',
-    says: 'Then reload the service, or run `confetctl wait`, which does that',
+    says: 'Then run `confetctl wait`, which checks and loads the file',
   },
   'status repeats the last check': {
-    page: 'reference/states.md',
-    says: 'TODO',
+    page: 'explanation/reloads.md',
+    says: 'That check is repeated just as often, until it passes',
   },
   'status repeats the last probe': {
     page: 'reference/conf.d.md',
-    says: 'TODO',
+    says: 'confetd repeats the probe at least once a minute, and for each wait',
   },
   'rollback misses a deletion': {
     page: 'reference/states.md',
