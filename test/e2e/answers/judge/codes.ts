@@ -15,7 +15,7 @@ export const OBSTACLES: readonly Condition[] = [
 
 /** The reasons that tell of an attempt, and so stay until the next one. */
 const FAILED_ATTEMPTS: Readonly<Record<string, readonly Condition[]>> = {
-  CheckFailed: ['bad value'],
+  CheckFailed: ['bad value', 'empty list', 'check fails'],
   VerifyFailed: ['bad value', 'empty list', 'check fails'],
   ServiceConflict: ['port taken'],
   ServiceRejected: OBSTACLES,
