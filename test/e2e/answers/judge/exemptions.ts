@@ -1,0 +1,63 @@
+/** The answers that are wrong or unhelpful, but documented. Each use is counted. `page` is a path below docs/. */
+export const EXEMPTIONS = {
+  /** The cause of a failure is gone, but the next attempt hasn't ended. */
+  'file awaits its retry': {
+    page: 'explanation/life-of-a-file.md',
+    says: 'are also retried on a timer',
+  },
+  'hook awaits its retry': {
+    page: 'explanation/life-of-a-file.md',
+    says: 'A hook keeps its schedule, unless you run `confetctl retry`',
+  },
+  /** The test runs the advised `retry` instead of waiting. */
+  'retry is far off': {
+    page: 'explanation/reloads.md',
+    says: 'with delays that grow to an hour',
+  },
+  'rejected content needs retry': {
+    page: 'reference/states.md',
+    says: 'only if the cause may lie outside the file',
+  },
+  'stopped service keeps the last good file': {
+    page: 'explanation/life-of-a-file.md',
+    says: 'While the service is stopped, the last good file stays, whatever the keys now say',
+  },
+  'rolled back with another file': {
+    page: 'known-limits.md',
+    says: 'The wait then reports all as rolled back',
+  },
+  'slow status shows what it last knew': {
+    page: 'known-limits.md',
+    says: 'An overloaded host shows what it last knew about a service',
+  },
+  'confetd is starting the service': {
+    page: 'reference/states.md',
+    says: 'While confetd starts the service again, its files are `Unverified` instead',
+  },
+  'status misses a new link': {
+    page: 'reference/states.md',
+    says: 'Then run `confetctl wait`, which checks and loads the file',
+  },
+  'status repeats the last check': {
+    page: 'explanation/reloads.md',
+    says: 'That check is repeated just as often, until it passes',
+  },
+  'status repeats the last probe': {
+    page: 'reference/conf.d.md',
+    says: 'confetd repeats the probe at least once a minute, and for each wait',
+  },
+  'rollback misses a deletion': {
+    page: 'reference/states.md',
+    says: 'After a restart, confetd only knows the keys that exist, so the suggestion misses a deletion',
+  },
+  "drain can't observe a site": {
+    page: 'reference/exit-codes.md',
+    says: "A load balancer that confetd can't observe fails the drain",
+  },
+  'readiness misses an edit by hand': {
+    page: 'how-to/monitor.md',
+    says: 'An edit by hand shows in health checks and metrics only after',
+  },
+} as const;
+
+export type Exemption = keyof typeof EXEMPTIONS;
