@@ -11,7 +11,7 @@ import {
   type Reload,
   reasonOf,
 } from '../../model/index.js';
-import { probeKey, type ServiceSpec } from '../../service/index.js';
+import { type Preparation, probeKey, type ServiceSpec } from '../../service/index.js';
 import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.js';
 import {
   type Activated,
@@ -205,6 +205,7 @@ async function reloadInPlace(
   const files = await Promise.all(due.map((file) => describeInPlace(file, batch, reloader, group)));
   const purpose = isRestored ? 'rollback' : 'change';
   const isResumed = !isRollback || !batch.hasReloaded;
+  const preparation = isRestored ? undefined : await probeBeforeReload(batch, reloader, group);
   // A rollback can only bring back what has worked before the change. A probe that was failing then must not fail it.
   const { probed } = batch;
   const probes = service
@@ -212,8 +213,27 @@ async function reloadInPlace(
     .filter(
       (probe) => !isRollback || probed.size === 0 || (probed.get(probeKey(probe)) ?? 'failed') !== 'failed',
     );
-  return (await observedReload({ reloader, files, purpose, probes, isResumed }, batch, group, due, undefined))
-    .reload;
+  const request = { reloader, files, purpose, probes, isResumed, preparation } as const;
+  return (await observedReload(request, batch, group, due, undefined)).reload;
+}
+
+/** Runs the probes of a reload that changes no file, so that one which is failing already isn't taken for a rejection. */
+async function probeBeforeReload(
+  batch: Batch,
+  { service: { process } }: Reloader,
+  { service, stopping }: LoadParts,
+): Promise<Preparation | undefined> {
+  const probes = service.probesFor([], 'not yet run');
+  if (probes.length === 0 || process === undefined || (await service.look())?.status !== 'running')
+    return undefined;
+  const doubts = await process.repeatProbes(probes, stopping);
+  batch.probed = new Map(probes.map(probeKey).map((key) => [key, doubts.has(key) ? 'failed' : 'passed']));
+  return {
+    method: 'reload',
+    pressure: undefined,
+    conflicts: new Map(),
+    baseline: { polls: new Map(), probes: batch.probed },
+  };
 }
 
 /**

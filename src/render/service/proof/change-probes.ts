@@ -50,11 +50,11 @@ export async function probeBaseline(probes: readonly Probe[], deps: ProbeDeps): 
 
 export function planProbes(
   spec: ServiceSpec,
-  { probes = defaultProbes(spec), purpose, isResumed }: ServiceChange,
+  { probes = defaultProbes(spec), purpose }: ServiceChange,
   baseline: ProbeBaseline | undefined,
 ): readonly PlannedProbe[] {
-  // Before a rollback or a resumed change, a probe may have failed with other files than the previous ones.
-  const failed = purpose === 'change' && isResumed !== true ? 'failed' : undefined;
+  // Before a rollback, a probe has failed with the rejected files, which says nothing about the previous ones.
+  const failed = purpose === 'change' ? 'failed' : undefined;
   return probes.map((one) => {
     const before = baseline?.get(probeKey(one));
     return { ...one, before: before === 'failed' ? failed : before && 'passed' };

@@ -50,7 +50,7 @@ describe('without /proc', () => {
   test.each([
     [{}, { status: 'unverified' }],
     [{ requiresProbe: true }, { status: 'rejected', mayHeal: true }],
-    [{ isResumed: true }, { status: 'rejected', hasFailedProbe: true }],
+    [{ isResumed: true }, { status: 'unverified' }],
   ])('a probe that has failed before is judged as for other services: %o', async (change, result) => {
     const probe = { http: 'http://a/', tcp: undefined, command: undefined, timeoutMs: 1_000 };
     setSpec({ ...webSpec, probe });

@@ -223,6 +223,22 @@ describe('a probe', () => {
     expect([rig.out('y'), (await waitFor(rig, '/b', 'written')).codes]).toEqual(['2', []]);
   });
 
+  test('that was failing already only leaves a doubt about a file that is merely reloaded', async () => {
+    const { rig, backend } = await probed();
+    backend.isUp = false;
+    rig.renderer.controls.retry('/out/x');
+    await rig.renderer.idle();
+    expect([rig.service.reloads, codesOf(rig, 'x')]).toEqual([2, ['Unverified']]);
+  });
+
+  test("that was failing already doesn't roll back another file whose reload its own file shares", async () => {
+    const { rig, backend } = await probed();
+    backend.isUp = false;
+    rig.renderer.controls.retry('/out/x');
+    await rig.put({ '/b': '2' });
+    expect([rig.out('y'), codesOf(rig, 'x'), codesOf(rig, 'y')]).toEqual(['2', ['Unverified'], []]);
+  });
+
   test('that another file borrows rejects that file if it has passed before', async () => {
     const { rig } = await probed();
     rig.service.passesProbe = ({ y }) => y !== '2';

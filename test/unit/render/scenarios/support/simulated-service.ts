@@ -85,6 +85,7 @@ export class SimulatedService implements Service, ProcessMonitor {
   refuses = (contents: Contents): boolean =>
     Object.values(contents).some((content) => content.replace(PEM_BLOCK, '').includes('bad'));
   #baseline: ProbeBaseline = new Map();
+  #hasProbes = false;
   /** Undefined if it has no probe. */
   passesProbe: ((contents: Contents, probe: Probe) => boolean) | undefined;
   /** Set by {@link withIncludes}. */
@@ -153,6 +154,7 @@ export class SimulatedService implements Service, ProcessMonitor {
     const defersCheck = this.checks !== 'first';
     const staysStopped = this.status === 'is stopped';
     const { pressure } = this;
+    this.#hasProbes ||= probes.length > 0;
     const all = probes.length > 0 ? probes : [IMPLICIT_PROBE];
     const failures = await this.repeatProbes(all);
     const isProbed = this.running !== undefined && this.passesProbe !== undefined;
@@ -181,7 +183,7 @@ export class SimulatedService implements Service, ProcessMonitor {
 
   /** Without probes of the resources, any failure rejects a change. */
   async #judgeByProbes(result: ServiceResult, change: ServiceChange): Promise<ServiceResult> {
-    const isImplicit = this.#baseline.has(probeKey(IMPLICIT_PROBE)) || this.#baseline.size === 0;
+    const isImplicit = !this.#hasProbes;
     const probes = isImplicit ? [IMPLICIT_PROBE] : (change.probes ?? []);
     const planned = planProbes(this.spec, { ...change, probes }, this.#baseline);
     const doubts = await this.repeatProbes(probes);
@@ -198,8 +200,10 @@ export class SimulatedService implements Service, ProcessMonitor {
 
   async activate(
     change: ServiceChange,
-    { passesCheck, onRestart, signal }: ActivationContext,
+    { passesCheck, onRestart, preparation, signal }: ActivationContext,
   ): Promise<ServiceResult> {
+    if (this.passesProbe !== undefined && change.probes?.length)
+      this.#baseline = preparation?.baseline?.probes ?? new Map();
     const check = new DeferredCheck(passesCheck, new NodeClock());
     if (this.checks === 'beside' && !(await check.passes())) return check.overrule(REFUSED);
     if (this.isRestartedFor(change)) await onRestart();
