@@ -259,7 +259,7 @@ export interface ServiceChange {
   readonly purpose: 'change' | 'rollback';
   /**
    * Whether confetd exited during an earlier attempt, so that the service may already have read these files or newer
-   * ones. A probe before the reload is then no valid baseline.
+   * ones.
    */
   readonly isResumed?: boolean;
   /** The probes that judge the files; by default that of the spec. */
