@@ -185,12 +185,12 @@ function withServers(target: Target, servers: readonly string[]): Target {
     ...target,
     servers,
     firstKeys: { ...target.firstKeys, 'servers/s0': servers[0] ?? '' },
-    wanted: (keys) => `${target.wanted(keys)} ${serversIn(keys)}`,
+    wanted: (keys) => `${target.wanted(keys)} ${serversIn(keys).join()}`,
     async served(keys) {
       const inUse = new Set<string>();
       for (let sent = 0; sent < 3 * servers.length; sent++)
         inUse.add(await ask(Number(keys.get('port')), '/'));
-      return `${await target.served(keys)} ${[...inUse].sort()}`;
+      return `${await target.served(keys)} ${[...inUse].sort().join()}`;
     },
   };
 }

@@ -170,7 +170,7 @@ describe('a probe', () => {
     'still leaves its doubt after a change that was rejected (after a reload: %s)',
     async (isNotified) => {
       const { rig, backend } = await changedDuringOutage();
-      const { apply } = rig.service;
+      const apply = rig.service.apply.bind(rig.service);
       if (!isNotified)
         rig.service.apply = async () => ({
           status: 'rejected',
