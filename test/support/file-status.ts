@@ -29,6 +29,14 @@ export const UNVERIFIED = {
   message: 'nginx: its workers can not be seen',
 };
 
+export const START_WOULD_FAIL = {
+  code: 'StartWouldFail',
+  caveat: 'warned',
+  summary: "its service's next start would fail",
+  message: 'unknown directive\nthe test has failed',
+  steps: [{ text: 'Repair it' }],
+};
+
 /** A file in a host's report, at revision 3. Its resource is named like the file. */
 export function reportedFile(
   dest: string,

@@ -9,6 +9,7 @@ import {
   type Occurrence,
   type Replies,
 } from '../../../fleet/index.js';
+import { groupsOf } from '../../../lib/index.js';
 import { type GoJsonObject, printableLine, truncatedList } from '../../../lib/text/index.js';
 import type { PossibleReads, RenderProblem } from '../../../proto/generated/render.js';
 import { mainSteps, type PreviousFile, warningLabel } from '../../../proto/index.js';
@@ -171,13 +172,18 @@ function linesByFile(
       ...cause.consequences.map(({ occurrences }) => messageLine(occurrences)),
       ...previousFileLines(cause),
     ]),
-    ...warnings.flatMap((warning) => [
-      `${warningLabel(warning.reason)}: ${messageLine([warning])}`,
+    ...groupsOf(warnings, sharedText).flatMap((alike) => [
+      `${warningLabel(alike[0].reason)}: ${messageLine(alike)}`,
       // The problems of files that the change doesn't concern are only mentioned.
-      ...stepLines(warning.state === 'warning' ? (warning.reason.steps ?? []) : [], connection),
+      ...stepLines(alike[0].state === 'warning' ? (alike[0].reason.steps ?? []) : [], connection),
     ]),
     ...(more > 0 ? [`warning: and ${more} more: see ${suggest(connection, 'status')}`] : []),
   ];
+}
+
+/** A warning of several lines, such as the output of a check, is printed once for all files that have it. */
+function sharedText(warning: Message): unknown {
+  return warning.reason.message.includes('\n') ? warning.reason.message : warning;
 }
 
 /** Names the files only if the same can't be said of all that the cause holds back. */

@@ -10,7 +10,7 @@ import {
 } from '../../../../../src/proto/generated/render.js';
 import { judgeRevision } from '../../../../../src/render/status/verdict.js';
 import { confetctl } from '../../../../support/confetctl.js';
-import { failed, paused, pending, upToDate } from '../../../../support/file-status.js';
+import { failed, paused, pending, START_WOULD_FAIL, upToDate } from '../../../../support/file-status.js';
 import { NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../../../support/messages.js';
 import { serve } from '../../../client/servers.js';
 
@@ -162,6 +162,12 @@ describe('wait', () => {
     expect(run.stderr).toContain(
       '/etc/a: check failed: exit 1\n/etc/c: reload failed: exit 2\n/etc/b: paused\n',
     );
+  });
+
+  test('a warning of several lines that many files share is printed once', async () => {
+    const notices = ['/a', '/b', '/c'].map((dest) => ({ dest, reason: START_WOULD_FAIL }));
+    const { stderr } = await wait({ response: RenderWaitResponse.fromPartial({ notices }) });
+    expect(stderr).toBe('warning: /a, /b, /c: unknown directive\nthe test has failed\n    Repair it.\n');
   });
 
   test('a timeout has its own message, which lists the pending files', async () => {

@@ -19,6 +19,7 @@ test.each([
 ] as const)('the status shows that a service is %s, until it runs', async (status, expected) => {
   const rig = await started();
   expect(await statusWhen(rig, status)).toMatchObject(expected);
+  expect(rig.status('x').loaded === true).toBe(status === 'running');
   expect(await statusWhen(rig, 'running')).toMatchObject({ state: State.UP_TO_DATE, warnings: [] });
 });
 
@@ -30,6 +31,7 @@ test.each([
   rig.service.status = atChange;
   await rig.put({ '/a': '2' });
   expect((await statusWhen(rig, 'running'))?.warnings).toMatchObject(warnings);
+  expect(rig.status('x').loaded === true).toBe(warnings.length === 0);
 });
 
 test.each([true, false])(

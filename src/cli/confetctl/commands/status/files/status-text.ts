@@ -53,6 +53,7 @@ export function statusText(
   const causes = groupByCause(
     rows.filter(hasProblem).map((row) => ({ ...row, ...occurrenceOf(row.dest, row.status) })),
   );
+  const explained = new Set<string>();
   const isHealthyLocalStore = source === 'embedded' && (sourceState === '' || sourceState === 'connected');
   const lines = [
     // The source (where the keys come from) is omitted if it is the member's own store, except when the member is cut
@@ -62,10 +63,10 @@ export function statusText(
     ...staleListLines(response, connection),
     ...causes
       .flatMap((cause) => [cause, ...cause.consequences])
-      .flatMap(({ occurrences, steps }) => rowLines(occurrences, steps, connection)),
+      .flatMap(({ occurrences, steps }) => rowLines(occurrences, steps, connection, explained)),
     ...rows
       .filter((row) => !hasProblem(row))
-      .flatMap((row) => rowLines([row], row.status?.reason?.steps ?? [], connection)),
+      .flatMap((row) => rowLines([row], row.status?.reason?.steps ?? [], connection, explained)),
     ...wrap(unlistedFilesNote(response), ''),
     ...wrap(hiddenHooksNote(response), ''),
     ...warnings.flatMap((warning) => wrap(`warning: ${warning}`, '')),
@@ -80,17 +81,26 @@ function fileRow(resource: ResourceStatus, width: number, indicators: Indicators
   return { dest, status, heading: labeled(label, describeProgress(resource, nowMs)), change };
 }
 
-/** Rows that have the same reason. The first one has the explanation, so that it isn't hidden below hundreds of files. */
+/**
+ * Rows that have the same reason. The first one has the explanation, so that it isn't hidden below hundreds of files.
+ * `explained` collects the warnings of several lines, such as the output of a check, which are printed only once too.
+ */
 function rowLines(
   [first, ...others]: readonly [Row, ...Row[]],
   steps: readonly Step[],
   connection: ConnectionContext,
+  explained: Set<string>,
 ): string[] {
   const warningLines = ({ status }: Row): string[] =>
-    (status?.warnings ?? []).flatMap((warning) => [
-      ...wrap(`${warningLabel(warning)}: ${warning.message}`, INDENT),
-      ...stepLines(warning.steps, connection),
-    ]);
+    (status?.warnings ?? []).flatMap((warning) => {
+      const { message, summary } = warning;
+      if (explained.has(message)) return wrap(`${warningLabel(warning)}: ${summary}, as above`, INDENT);
+      if (message.includes('\n')) explained.add(message);
+      return [
+        ...wrap(`${warningLabel(warning)}: ${message}`, INDENT),
+        ...stepLines(warning.steps, connection),
+      ];
+    });
   return [
     ...first.heading,
     ...wrap(shortenPathsIn(first.status?.reason?.message ?? ''), INDENT),

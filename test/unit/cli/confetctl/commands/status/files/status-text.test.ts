@@ -18,6 +18,7 @@ import {
   failed,
   paused,
   pending,
+  START_WOULD_FAIL,
   UNVERIFIED,
   upToDate,
 } from '../../../../../../support/file-status.js';
@@ -129,10 +130,12 @@ test('shows the error and the cause of a change that a service has rejected', ()
   );
 });
 
-test('says "loaded" only if no warning casts doubt on it', () => {
+test('says "loaded" only if the daemon does', () => {
   const service = ServiceStatus.fromPartial({ name: 'nginx', result: ServiceStatus_Result.ACTIVE });
-  expect(text([{ ...good, service }])).toBe('✓ up to date out/haproxy.cfg  rev 4, loaded by nginx\n');
-  expect(text([{ ...good, service: { ...service, name: 'varnish' } }])).toContain(
+  expect(text([{ ...good, service, loaded: true }])).toBe(
+    '✓ up to date out/haproxy.cfg  rev 4, loaded by nginx\n',
+  );
+  expect(text([{ ...good, service: { ...service, name: 'varnish' }, loaded: true }])).toContain(
     'rev 4, varnish has reloaded\n',
   );
   expect(text([{ ...good, service, status: upToDate({ ...at4, warnings: [UNVERIFIED] }) }])).toBe(
@@ -184,4 +187,11 @@ test('explains an empty conf.d, and replaces control characters', () => {
   );
   expect(text([], undefined, { configErrors: ['a.toml: wrong'] })).toBe('config error: a.toml: wrong\n');
   expect(text([failing('a\u001b[2Jb')])).toContain('a\u{fffd}[2Jb');
+});
+
+test('a warning of several lines that many files share is explained once', () => {
+  const status = upToDate({ appliedRevision: 4, warnings: [START_WOULD_FAIL] });
+  const shown = text(['/a', '/b', '/c'].map((dest) => ({ dest, status, wantedRevision: 4 })));
+  expect(shown.match(/unknown directive|Repair/g)).toEqual(['unknown directive', 'Repair']);
+  expect(shown).toContain("/c  rev 4\n    warning: its service's next start would fail, as above\n");
 });
