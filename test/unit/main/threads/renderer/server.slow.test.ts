@@ -18,6 +18,7 @@ import { HookSet } from '../../../../../src/render/hooks/hook-set.js';
 import type { RenderEvent } from '../../../../../src/render/model/events.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { nodeResolver } from '../../../../../src/render/template/resolver.js';
+import { keysMeantForUnloadable } from '../../../../../src/success/index.js';
 import { FeedStore } from '../../../render/backends/embedded/feed-store.js';
 import { summarizeWait } from '../../../render/scenarios/support/summaries.js';
 
@@ -272,7 +273,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await shutDown(connection, 1000);
   });
 
-  test('a wait for a key fails if a broken resource may read it, and doesn’t mention that otherwise', async () => {
+  test('a wait for a key fails if a broken resource may read it, and otherwise only warns', async () => {
     await declare('a', '{{getv "/app/v"}}');
     store.put({ '/app/v': '1' });
     const connection = connect();
@@ -286,7 +287,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     });
     expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/app/other'] }))).toMatchObject({
       errors: [],
-      warnings: [],
+      warnings: [error],
     });
     expect(summarizeWait(await connection.call('wait', 1, 10_000, {}))).toMatchObject({
       errors: [error],
@@ -297,9 +298,9 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     // The keys of a file that was never valid are unknown.
     await writeFile(join(directory, 'conf.d/new.toml'), 'broken');
     await connection.call('reload');
-    expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/elsewhere'] })).errors).toEqual([
-      expect.stringContaining('new.toml:1:'),
-    ]);
+    const unread = await connection.call('wait', 1, 10_000, { keys: ['/elsewhere'] });
+    expect(keysMeantForUnloadable(unread.possibleReads, unread)).toEqual(['/elsewhere']);
+    expect(summarizeWait(unread).warnings).toContainEqual(expect.stringContaining('new.toml:1:'));
     await shutDown(connection, 1000);
   });
 
