@@ -2,11 +2,19 @@ import { phrase, plain } from '../../phrase.js';
 import type { CompileOptions } from '../../template-engine.js';
 import { isMap, isTruthy, Time, type Value } from '../../values.js';
 import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.js';
+import { type IsUsedWord, testedOperands } from './conditions.js';
 import { argumentsError, evaluateField, orTopLevel, timeMethods } from './fields.js';
 import { type CompiledCommand, type Evaluate, type Frame, UNSET } from './frame.js';
 import { findFunction } from './functions.js';
 import { checkingOrder, isTrue } from './mistakes.js';
-import { type CommandNode, formatNode, type Node, type OperandNode, type PipeNode } from './parse/nodes.js';
+import {
+  type BranchNode,
+  type CommandNode,
+  formatNode,
+  type Node,
+  type OperandNode,
+  type PipeNode,
+} from './parse/nodes.js';
 import type { VariableScope } from './scope.js';
 
 /**
@@ -22,6 +30,8 @@ type Chain = (frame: Frame, receiver: Value, boxed: boolean, piped: Value) => Va
 export class PipelineCompiler {
   readonly #scope: VariableScope;
   readonly #functions: CompileOptions['functions'];
+  /** The operands of the condition that is being compiled. */
+  #tested: ReadonlyMap<OperandNode, IsUsedWord> | undefined;
 
   constructor(scope: VariableScope, functions: CompileOptions['functions']) {
     this.#functions = functions;
@@ -49,6 +59,14 @@ export class PipelineCompiler {
       assign?.(frame, value);
       return value;
     };
+  }
+
+  /** Compiles the condition of an `if`. Variables that it declares stay in scope. */
+  condition(node: BranchNode): (frame: Frame) => boolean {
+    this.#tested = testedOperands(node);
+    const evaluate = this.#operand(node.pipe) as Evaluate;
+    this.#tested = undefined;
+    return (frame) => isTrue(frame.run, evaluate(frame), node.pipe);
   }
 
   /** Returns the slots of a compiled pipeline's variables, in order. */
@@ -145,6 +163,17 @@ export class PipelineCompiler {
 
   /** Compiles an operand as an argument; returns undefined for a literal. */
   readonly #operand = (node: OperandNode): Evaluate | undefined => {
+    const evaluate = this.#valueOf(node);
+    const isUsedWord = this.#tested?.get(node);
+    if (evaluate === undefined || isUsedWord === undefined) return evaluate;
+    // A condition has the same result with `true` as with the word, but gives no warning.
+    return (frame) => {
+      const value = evaluate(frame);
+      return isUsedWord(value) || value;
+    };
+  };
+
+  #valueOf(node: OperandNode): Evaluate | undefined {
     const { type } = node;
     if (type === 'bool' || type === 'number' || type === 'string' || type === 'nil') return undefined;
     if (type === 'dot') return (frame) => frame.dot;
@@ -155,7 +184,7 @@ export class PipelineCompiler {
     }
     const command = this.#command({ type: 'command', offset: node.offset, operands: [node] }, false);
     return (frame) => command(frame, undefined);
-  };
+  }
 
   #call(name: string, errorNode: Node, args: readonly OperandNode[], hasPiped: boolean): Call {
     if (name === 'and') {

@@ -13,7 +13,7 @@ import {
   type Frame,
   NEXT,
 } from './frame.js';
-import { isTrue, reportNoValue } from './mistakes.js';
+import { reportNoValue } from './mistakes.js';
 import type { BranchNode, StatementNode, Statements, TemplateNode } from './parse/nodes.js';
 import type { GoRun } from './run.js';
 import { VariableScope } from './scope.js';
@@ -117,12 +117,12 @@ class StatementCompiler {
 
   #ifOrWith(node: BranchNode): CompiledStatement {
     const mark = this.#scope.mark();
-    const pipeline = this.#expressions.pipeline(node.pipe);
+    const pipeline =
+      node.type === 'if' ? this.#expressions.condition(node) : this.#expressions.pipeline(node.pipe);
     const body = this.#scoped(node.list);
     const elseBody = this.list(node.elseList);
     this.#scope.pop(mark);
-    if (node.type === 'if')
-      return (frame) => (isTrue(frame.run, pipeline(frame), node.pipe) ? body(frame) : elseBody(frame));
+    if (node.type === 'if') return (frame) => (pipeline(frame) ? body(frame) : elseBody(frame));
     return (frame) => {
       const value = pipeline(frame);
       return isTruthy(value) ? withDot(frame, value, false, body) : elseBody(frame);

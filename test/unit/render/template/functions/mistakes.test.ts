@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { render } from '../../../../../src/main/library/library.js';
 import { goReferences } from '../../../../../src/render/preview/go-references.js';
 import { ADD_SLASH, OUTSIDE_KEYS } from '../../../../support/messages.js';
@@ -195,6 +195,44 @@ describe('a Go template', () => {
     ['{{.Env.PW | hasPrefix "s" | ternary "a" "b"}} {{.Env.PW | required "set PW"}}', 'a secret'],
   ])('has no warning: %s', async (source, text) => {
     expect(await go(source)).toEqual({ text, warnings: [] });
+  });
+
+  describe('with a word such as "Off" in a condition', () => {
+    const onWarning = vi.fn();
+    const withWords = (source: string) =>
+      render({ text: source, language: 'go', keys, env: { N: '0', TLS: 'false' }, onWarning });
+    beforeEach(() => void onWarning.mockClear());
+
+    test.each([
+      ['{{if getenv "N"}}n={{getenv "N"}}{{end}}', 'n=0'],
+      ['{{if (getenv "N")}}{{printf "n=%s" (getenv "N")}}{{end}}', 'n=0'],
+      ['{{if .Env.N}}{{range 1}}{{$.Env.N}}{{end}}{{end}}{{if .Env.N}}{{getenv "N"}}{{end}}', '00'],
+      ['{{if getv "/app/tls" ""}}{{getv "/app/tls" | toLower}}{{end}}', 'off'],
+      ['{{if $n := getenv "N"}}{{$n}}{{end}}', '0'],
+      ['{{if $n := or .Env.NONE .Env.N}}{{$n}}{{end}}', '0'],
+      ['{{$n := getenv "N"}}{{if $n}}{{$n}}{{end}}', '0'],
+      ['{{range gets "/app/tl*"}}{{if .Value}}{{.Value}}{{end}}{{end}}', 'Off'],
+      ['{{if .Env.NONE}}{{else if .Env.N}}{{.Env.N}}{{end}}', '0'],
+      ['{{if and .Env.N (getenv "TLS")}}{{.Env.N}} {{.Env.TLS}}{{end}}', '0 false'],
+      ['{{if or .Env.NONE .Env.N}}{{or .Env.NONE .Env.N}}{{end}}', '0'],
+      ['{{if not .Env.N}}none{{else}}{{.Env.N}}{{end}}', '0'],
+    ])('has no warning if the block prints it: %s', async (source, text) => {
+      expect([await withWords(source), onWarning.mock.calls]).toEqual([text, []]);
+    });
+
+    test.each([
+      ['{{if getenv "TLS"}}n={{getenv "N"}}{{end}}', 'n=0'],
+      ['{{if .Env.TLS}}.Env.TLS{{end}} {{.Env.TLS}}', '.Env.TLS false'],
+      ['{{if .Env.TLS}}on{{else}}{{.Env.TLS}}{{end}}', 'on'],
+      ['{{if not .Env.TLS}}{{.Env.TLS}}{{end}}', ''],
+      ['{{if and .Env.TLS .Env.N}}{{.Env.N}}{{end}}', '0'],
+      ['{{if .Env.TLS}}{{if .Env.TLS}}on{{end}}{{end}}', 'on'],
+    ])('warns if it is only a switch: %s', async (source, text) => {
+      expect([await withWords(source), onWarning.mock.calls]).toEqual([
+        text,
+        [[expect.stringContaining('counts as true')]],
+      ]);
+    });
   });
 
   test('suggests the field of a pair', async () => {
