@@ -36,6 +36,8 @@ interface HookRunEvent {
 export type RenderEvent =
   /** Something isn't as the resource requests, but the file is rendered. Reported once. */
   | { readonly type: 'warning'; readonly resource: string; readonly dest: string; readonly message: string }
+  /** A one-shot has changed a file that has a note: a warning that is no sign of a mistake. */
+  | { readonly type: 'note'; readonly dest: string; readonly message: string }
   /** The previous files were restored, because a verify command failed, or a reload with rollback_on_reload_failure. */
   | {
       readonly type: 'restored';

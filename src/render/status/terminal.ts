@@ -65,6 +65,9 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
       case 'warning':
         line(short(event.dest), c.yellow('warning'), event.message);
         return;
+      case 'note':
+        line(short(event.dest), 'note', event.message);
+        return;
       case 'service':
         line(event.status === 'crashed' ? c.red('failed') : '', event.message);
         return;

@@ -3,6 +3,7 @@ import { Status_State as State } from '../../../../../src/proto/generated/render
 import { renderOnce } from '../../../../../src/render/once.js';
 import { checkProposedKeys } from '../../../../../src/render/preview/check-proposal.js';
 import { Previewer } from '../../../../../src/render/preview/previewer.js';
+import { terminal } from '../../../../../src/render/status/terminal.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { findingOfProposal } from '../../../../../src/success/proposal.js';
 import { readOnlyDisk } from '../../template/support.js';
@@ -59,6 +60,40 @@ describe('a loop without an else part over a directory without keys', () => {
     const settings = { templates: '/c/templates', stateDirectory, signal };
     const { files } = await renderOnce([LB], rig.source, rig.deps, settings);
     expect([files[0]?.error, rig.out('lb')]).toEqual(['', 'web=1 api=']);
+  });
+
+  describe('in the output of a one-shot', () => {
+    async function printed(rig: Rig): Promise<readonly string[]> {
+      const lines: string[] = [];
+      const onEvent = terminal({ write: (text) => lines.push(text), color: false, cwd: '/' });
+      const settings = { templates: '/c/templates', stateDirectory: undefined, onEvent, signal };
+      expect((await renderOnce([LB], rig.source, rig.deps, settings)).ok).toBe(true);
+      return lines;
+    }
+
+    test('is a note when the file changes, and not while it stays the same', async () => {
+      const { rig } = setUp({ '/lb/web/a': '1' });
+      rig.files.put(LB.dest, 'web=1 api=2');
+      expect(await printed(rig)).toEqual([
+        expect.stringContaining('written'),
+        expect.stringMatching(/^\/out\/lb +note .*"\/lb\/api".*if the list may be empty\n$/),
+      ]);
+      expect(await printed(rig)).toEqual([]);
+    });
+
+    test('is no note once the loop has an else part', async () => {
+      const { rig, write } = setUp({ '/lb/web/a': '1' });
+      write('{{#each api}}{{this}}{{else}}none{{/each}}');
+      expect(await printed(rig)).toEqual([expect.stringContaining('created')]);
+    });
+
+    test('is only a warning beside a similar name', async () => {
+      const { rig } = setUp({ '/lb/wbe/a': '1', '/lb/api/a': '2' });
+      expect(await printed(rig)).toEqual([
+        expect.stringMatching(/^\/out\/lb +warning /),
+        expect.stringContaining('created'),
+      ]);
+    });
   });
 
   test.each([true, false])('is a warning in a preview; by a daemon: %s', async (isForClient) => {
