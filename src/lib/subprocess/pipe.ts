@@ -1,6 +1,10 @@
+// The pipes that are a command's standard streams. Node.js would give it sockets instead, which can't be opened by name:
+// nginx, whose log is /dev/stdout in its container image, would fail every check, and `cat /dev/stdin` would read nothing.
+
 import { spawn } from 'node:child_process';
 import { closeSync, constants, fchownSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { Readable } from 'node:stream';
 import { errnoName, libc } from '../linux/libc.js';
 import { searchPath } from './environment.js';
 
@@ -22,10 +26,62 @@ function createPipe(): readonly [number, number] {
   return [readEnd, writeEnd];
 }
 
-/**
- * The pipe that is a command's standard output and standard error. Node.js would give it sockets instead, which can't be
- * opened by name: nginx, whose log is /dev/stdout in its container image, would fail every check.
- */
+type Owner = { readonly uid: number; readonly gid: number };
+
+/** Lets a command of another account open a pipe by name. Needs root. */
+function changeOwner(end: number, { uid, gid }: Owner): void {
+  try {
+    fchownSync(end, uid, gid);
+  } catch {
+    // Without CAP_CHOWN, the command can still use the descriptors that it inherits.
+  }
+}
+
+/** The pipe that is a command's standard input. */
+export class InputPipe {
+  readonly #readEnd: number;
+  readonly #writer: Socket;
+  #source: Readable | undefined;
+
+  /**
+   * Throws if descriptors have run out. Call {@link connect} once, and {@link close} at the end. `owner` is the command's
+   * account, if that isn't the account of this process.
+   */
+  constructor(owner: Owner | undefined) {
+    const [readEnd, writeEnd] = createPipe();
+    if (owner !== undefined) changeOwner(readEnd, owner);
+    this.#readEnd = readEnd;
+    // A command may exit without reading its input.
+    this.#writer = new Socket({ fd: writeEnd, readable: false, writable: true }).on('error', () => {});
+  }
+
+  /** What the input has thrown, if it has. */
+  get error(): Error | undefined {
+    return this.#source?.errored ?? undefined;
+  }
+
+  /** Passes the read end to `start`, which starts the command, and then closes this process's copy of it. */
+  connect<T>(start: (readEnd: number) => T): T {
+    try {
+      return start(this.#readEnd);
+    } finally {
+      closeSync(this.#readEnd);
+    }
+  }
+
+  /** Writes the whole input with backpressure, and then closes the pipe. */
+  write(input: Iterable<string>): void {
+    this.#source = Readable.from(input).on('error', () => this.close());
+    this.#source.pipe(this.#writer);
+  }
+
+  /** Discards the input that hasn't been written yet. */
+  close(): void {
+    this.#writer.destroy();
+  }
+}
+
+/** The pipe that is a command's standard output and standard error. */
 export class OutputPipe {
   readonly #readEnd: number;
   readonly #writeEnd: number;
@@ -42,12 +98,8 @@ export class OutputPipe {
   }
 
   /** Lets a command of another account open the pipe by name. Needs root. */
-  giveTo({ uid, gid }: { readonly uid: number; readonly gid: number }): void {
-    try {
-      fchownSync(this.#writeEnd, uid, gid);
-    } catch {
-      // Without CAP_CHOWN, the command can still write to the descriptors that it inherits.
-    }
+  giveTo(owner: Owner): void {
+    changeOwner(this.#writeEnd, owner);
   }
 
   /** Passes the write end to `start`, which starts the command, and then closes this process's copy of it. */

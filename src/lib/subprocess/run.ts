@@ -1,9 +1,8 @@
-import { Readable, type Writable } from 'node:stream';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
 import { spawnSpecOf } from './context.js';
 import type { Exit } from './exit.js';
-import { OutputPipe } from './pipe.js';
+import { InputPipe, OutputPipe } from './pipe.js';
 import { killProcessGroup } from './process-group.js';
 import { loadSpawn } from './spawn.js';
 import type { CommandOptions, CommandSpec, RunCommand } from './types.js';
@@ -48,20 +47,27 @@ async function run(
   const { argv, env } = spawnSpecOf(spec, options.env, options.context);
   const pipe = new OutputPipe(onOutput);
   let stdoutPipe: OutputPipe | undefined;
+  let stdinPipe: InputPipe | undefined;
   try {
+    const { input } = options;
     const credentials = options.context?.credentials;
     if (credentials !== undefined) pipe.giveTo(credentials);
-    const start = (stdout: number, stderr: number) =>
+    const spawnWith = (stdin: number | 'ignore', stdout: number, stderr: number) =>
       spawn(argv, {
         detached: true,
         env,
         ...(options.uid !== undefined && { uid: options.uid }),
         ...(options.gid !== undefined && { gid: options.gid }),
-        stdin: options.input === undefined ? 'ignore' : 'pipe',
         // Any descriptor works, but the types know only those up to 9.
+        stdin: stdin as 0,
         stdout: stdout as 1,
         stderr: stderr as 1,
       });
+    const start = (stdout: number, stderr: number) => {
+      if (input === undefined) return spawnWith('ignore', stdout, stderr);
+      stdinPipe = new InputPipe(credentials);
+      return stdinPipe.connect((stdin) => spawnWith(stdin, stdout, stderr));
+    };
     const { child, failure } = pipe.connect((stderr) => {
       stdoutPipe = options.onStdout && new OutputPipe(options.onStdout);
       return stdoutPipe === undefined
@@ -72,7 +78,7 @@ async function run(
     const exit = new Promise<ChildExit>((resolve) => {
       child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
     });
-    const input = child.stdin && writeInput(options.input ?? '', child.stdin);
+    if (input !== undefined) stdinPipe?.write(input);
 
     const cancelWatchdog = options.leavesNoProcesses ? signalAtExit(spawn, -child.pid, 'SIGKILL') : undefined;
     const stopped = await stopOrExit(exit, options, clock);
@@ -84,21 +90,14 @@ async function run(
     if (stopped === 'cancelled') return { type: 'cancelled' };
     if (stopped === 'timeout') return { type: 'timedOut', timeoutMs: options.timeoutMs };
     // The command can't distinguish truncated input from complete input, so its exit code means nothing.
-    if (input?.errored) throw input.errored;
+    if (stdinPipe?.error !== undefined) throw stdinPipe.error;
     if (exitCode === null) return { type: 'killed', signal: signal ?? '' };
     return { type: 'exited', code: exitCode };
   } finally {
+    stdinPipe?.close();
     stdoutPipe?.close();
     pipe.close();
   }
-}
-
-/** Writes the input with backpressure, and closes `stdin`. The returned stream has the error if the input throws. */
-function writeInput(input: Iterable<string>, stdin: Writable): Readable {
-  const source = Readable.from(input).on('error', () => stdin.destroy());
-  // A command may exit without reading its input.
-  source.pipe(stdin.on('error', () => {}));
-  return source;
 }
 
 /** Resolves with undefined when the child exits, or with the reason for killing it. */

@@ -33,8 +33,8 @@ export interface CommandOptions {
   /** Variables added to this process's environment. PATH also gets the directories of daemons, such as /usr/sbin. */
   readonly env?: Readonly<Record<string, string>>;
   /**
-   * Text for standard input, which is then closed; without it, standard input is /dev/null. The pieces of an iterable are
-   * requested only as fast as the command reads them.
+   * Text for standard input, a pipe that is then closed; without it, standard input is /dev/null. The pieces of an iterable
+   * are requested only as fast as the command reads them.
    */
   readonly input?: string | Iterable<string>;
   /** The account and its only group. Only root can set these. */

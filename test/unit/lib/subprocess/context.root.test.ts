@@ -55,4 +55,9 @@ describe('a command with a context', () => {
       expect(await outputOf('id -u; id -G >/dev/stderr', { credentials })).toBe('1234\n1235 1236\n');
     },
   );
+
+  test.skipIf(process.getuid?.() !== 0)('can open its input by name as another account', async () => {
+    const options = { timeoutMs: 30_000, input: 'text', context: { ...CONTEXT, credentials } };
+    expect((await commandRunner(new NodeClock())('cat /dev/stdin', options)).output).toBe('text');
+  });
 });

@@ -22,22 +22,28 @@ function exhaust(free: number): readonly number[] {
   }
 }
 
-test('a command fails without free descriptors, leaks none, and works again when there are some', async () => {
-  const limit = prlimit('--nofile', '--output=SOFT', '--noheadings');
-  prlimit('--nofile=256:');
-  onTestFinished(() => void prlimit(`--nofile=${limit}:`));
-  const echo = () => run('echo out > /dev/stdout', { timeoutMs: 30_000 });
-  await echo();
-  const open = readdirSync('/proc/self/fd').length;
-  const outcomes: string[] = [];
-  for (const free of [0, 1, 2, 3, 16]) {
-    const held = exhaust(free);
-    try {
-      outcomes.push(describeExit((await echo()).exit));
-    } finally {
-      for (const descriptor of held) closeSync(descriptor);
+test.each([
+  ['without input', {}, [0, 1, 2, 3]],
+  ['with input', { input: 'x'.repeat(1 << 20) }, [0, 1, 2, 3, 4, 5]],
+])(
+  'a command %s fails without free descriptors, leaks none, and works again when there are some',
+  async (_what, options, tooFew) => {
+    const limit = prlimit('--nofile', '--output=SOFT', '--noheadings');
+    prlimit('--nofile=256:');
+    onTestFinished(() => void prlimit(`--nofile=${limit}:`));
+    const echo = () => run('echo out > /dev/stdout', { timeoutMs: 30_000, ...options });
+    await echo();
+    const open = readdirSync('/proc/self/fd').length;
+    const outcomes: string[] = [];
+    for (const free of [...tooFew, 16]) {
+      const held = exhaust(free);
+      try {
+        outcomes.push(describeExit((await echo()).exit));
+      } finally {
+        for (const descriptor of held) closeSync(descriptor);
+      }
     }
-  }
-  expect(outcomes).toEqual([...Array(4).fill(expect.stringMatching(/^can't run .*EMFILE/)), 'exit 0']);
-  expect(readdirSync('/proc/self/fd')).toHaveLength(open);
-});
+    expect(outcomes).toEqual([...tooFew.map(() => expect.stringMatching(/^can't run .*EMFILE/)), 'exit 0']);
+    expect(readdirSync('/proc/self/fd')).toHaveLength(open);
+  },
+);

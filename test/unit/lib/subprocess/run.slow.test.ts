@@ -64,6 +64,26 @@ describe('a command', () => {
     expect(await run('cat; echo end', { timeoutMs: 5000 })).toMatchObject({ ok: true, output: 'end\n' });
   });
 
+  test.each([
+    ['no', 0],
+    ['a short', 10],
+    ['a long', 4 << 20],
+  ])('may open its standard input by name, with %s text', async (_what, bytes) => {
+    const options = { timeoutMs: 30_000, input: 'x'.repeat(bytes) };
+    const { ok, output } = await run('test -p /dev/stdin && cat /dev/stdin | wc -c', options);
+    expect([ok, output.trim()]).toEqual([true, String(bytes)]);
+  });
+
+  test('waits for the rest of its input, and sees its end while other commands run', async () => {
+    const input = 'x'.repeat(1 << 20);
+    const controller = new AbortController();
+    const reading = run([node, '-p', 'fs.readFileSync(0).length'], { timeoutMs: 30_000, input });
+    const other = run('sleep 300', { timeoutMs: 300_000, input, signal: controller.signal });
+    const { output } = await reading;
+    controller.abort();
+    expect([output, (await other).exit]).toEqual([`${1 << 20}\n`, { type: 'cancelled' }]);
+  });
+
   test('may leave its input unread', async () => {
     const input = 'x'.repeat(4 << 20);
     expect(await run('exit 0', { timeoutMs: 5000, input })).toMatchObject({ ok: true });
