@@ -42,6 +42,7 @@ export { mayBeCut } from './os/log-tail.js';
 export type { OperatingSystem, ProcessInfo } from './os/operating-system.js';
 export type { SupervisedProgram } from './os/supervised-program.js';
 export { findMainProcess, type ProcessLookup } from './process/find.js';
+export { programNames } from './process/search.js';
 export type { ProcessId } from './process/tree.js';
 export type { ProbeBaseline } from './proof/change-probes.js';
 export { type ComparedService, compareFiles } from './proof/compare.js';

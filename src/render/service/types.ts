@@ -26,8 +26,8 @@ export interface ServiceSpec {
   /** The main configuration file. A process whose command line names a different one belongs to another instance. */
   readonly config?: string | undefined;
   /**
-   * Possible program names of the main process, as in /proc/PID/comm. A PID file that names any other program is
-   * ignored.
+   * Possible program names of the main process, as in /proc/PID/comm, or paths that end in one. A PID file that
+   * names any other program is ignored.
    */
   readonly programs: readonly string[];
   readonly pidFile: string | undefined;

@@ -3,6 +3,7 @@ import { sleep } from '../../lib/io/index.js';
 import type { StartInspector } from './check/inspector.js';
 import { type ReloadResult, reloadByCommand } from './control/reload.js';
 import type { OperatingSystem } from './os/operating-system.js';
+import { programNames } from './process/search.js';
 import { judgeByProbe, type PlannedProbe, recordProbes, runProbes } from './proof/change-probes.js';
 import { type Load, planLoads } from './recipe/roles.js';
 import type { StepRecorder } from './report/steps.js';
@@ -160,7 +161,7 @@ async function lookUpPidFile(
     return { state: 'doubtful', reason: `${names}, but belongs to user ${file.untrustedUid}` };
   // On macOS, this prints a path or a title. On Linux, it fails without /proc.
   const ps = await os.run(['ps', '-o', 'comm=', '-p', String(pid)], { timeoutMs: PS_TIMEOUT_MS, signal });
-  if (ps.ok && programs.length > 0 && !programs.some((program) => ps.output.includes(program)))
+  if (ps.ok && programs.length > 0 && !programNames({ programs }).some((name) => ps.output.includes(name)))
     return { state: 'stopped', reason: `${names}, which is another program` };
   return { state: 'running', pid, owner: file.untrustedUid };
 }

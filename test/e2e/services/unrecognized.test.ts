@@ -46,6 +46,27 @@ describe.skipIf(peer('nginx') === undefined)('nginx', () => {
     // With `reuseport`, a second nginx would have started, and replaced the PID file.
     expect(await nginx.nginxMaster()).toBe(nginx.master.pid);
   });
+
+  test('is reloaded, and its warnings are read, if `program` is a path with another name', async () => {
+    const nginx = await startAnsweringProxy({
+      ...renamed(NGINX, 'tengine'),
+      service: (directory) =>
+        NGINX.service(directory).replace(/ }$/, `, program = "${directory}/bin/tengine" }`),
+    });
+    expect(await nginx.change('--strict')).toMatchObject({ code: 0, stderr: '' });
+    expect(await nginx.answers()).toEqual(['new']);
+    expect(await nginx.nginxMaster()).toBe(nginx.master.pid);
+
+    const duplicateType = 'new"; gzip_types "text/html';
+    const { code, stdout } = await nginx.daemon.confetctl(
+      'put',
+      '--check',
+      '--strict',
+      '/main/text',
+      duplicateType,
+    );
+    expect([code, stdout]).toEqual([1, expect.stringContaining('nginx warns')]);
+  });
 });
 
 for (const kind of [NGINX, HAPROXY]) {

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { type CommandSpec, commandText } from '../../../lib/subprocess/index.js';
 import type { FoundWarning } from '../../model/index.js';
-import type { Service, ServiceSpec, WarningSource } from '../../service/index.js';
+import { programNames, type Service, type ServiceSpec, type WarningSource } from '../../service/index.js';
 
 /** Bounds on the distinct warnings of one output, and on the text of each. */
 const MAX_WARNINGS = 1_000;
@@ -12,10 +12,11 @@ const QUOTED = /(?<=^|\s)(["'])([^\s"']+)\1/g;
  * Whether a check has the service parse its configuration, so that its output has all warnings. Another one, such as that
  * of a password file, prints none although they still exist.
  */
-export function isParse(command: CommandSpec, { programs }: ServiceSpec): boolean {
+export function isParse(command: CommandSpec, spec: ServiceSpec): boolean {
+  const names = programNames(spec);
   return commandText(command)
     .split(/[\s/]/)
-    .some((word) => programs.includes(word));
+    .some((word) => names.includes(word));
 }
 
 /** The distinct warnings in an output, whose texts aren't redacted yet. Undefined if the service's driver recognizes none. */

@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { isWithin } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
 import type { OperatingSystem, Processes, ProcessInfo } from '../os/operating-system.js';
@@ -7,9 +7,14 @@ import type { ServiceSpec } from '../types.js';
 /** The kernel truncates program names to this length (TASK_COMM_LEN - 1). */
 const MAX_NAME_BYTES = 15;
 
+/** The names of a service's programs, without their directories. */
+export function programNames({ programs }: Pick<ServiceSpec, 'programs'>): readonly string[] {
+  return programs.map((program) => basename(program));
+}
+
 /** Whether a process runs the program of a service. */
 export function runsProgram(spec: ServiceSpec, { program }: ProcessInfo): boolean {
-  return spec.programs.some((name) => name.slice(0, MAX_NAME_BYTES) === program);
+  return programNames(spec).some((name) => name.slice(0, MAX_NAME_BYTES) === program);
 }
 
 /**

@@ -100,6 +100,13 @@ describe('without /proc', () => {
     expect(signals()).toEqual([]);
   });
 
+  test('a program that is given as a path is recognized by the name that ps shows', async () => {
+    setSpec({ ...webSpec, programs: ['/opt/sbin/web'] });
+    host.commands.set(`ps -o comm= -p ${web.main?.pid}`, () => ({ output: 'web\n' }));
+    await apply('second');
+    expect(signals()).toHaveLength(1);
+  });
+
   test("root signals with the account of the PID file's owner", async () => {
     host.owners.set(PID_FILE, 33);
     const run = vi.spyOn(host, 'run');

@@ -5,7 +5,7 @@ import { selectArguments } from '../../check/arguments.js';
 import { UNIT_USER } from '../../check/context.js';
 import type { StartInspector } from '../../check/inspector.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import { runsProgram } from '../../process/search.js';
+import { programNames, runsProgram } from '../../process/search.js';
 import { ifAlive } from '../../process/tree.js';
 import type { ServiceSpec } from '../../types.js';
 import { readTopLevel } from './configuration.js';
@@ -147,7 +147,10 @@ export class Instance {
     const { config, checkArgs = [] } = spec;
     if (config === undefined) return undefined;
     const own = plainCommandLine(this.#os.command ?? '');
-    if (spec.programs.includes(basename(own.split(' ')[0] ?? '')) || own.startsWith(`${spec.programs[0]} `)) {
+    if (
+      programNames(spec).includes(basename(own.split(' ')[0] ?? '')) ||
+      own.startsWith(`${spec.programs[0]} `)
+    ) {
       const build = await this.#build(spec);
       if (mainFileOf(parseOptions(own, resolve(), build), build) === config)
         return { args: selectArguments(checkArgs, own, resolve()) };

@@ -33,6 +33,15 @@ describe('the main process', () => {
     expect(await find()).toMatchObject({ state: 'running', main: { pid } });
   });
 
+  test.each([
+    ['web', true],
+    ['sbin', false],
+  ])('of the program /opt/sbin/web can be one that is called %s: %s', async (name, isMain) => {
+    host.installed.add('/opt/sbin/web');
+    host.texts.set(PID_FILE, `${host.start(name).pid}\n`);
+    expect((await find({ programs: ['/opt/sbin/web'] })).state === 'running').toBe(isMain);
+  });
+
   test('is searched for if the PID file can’t be read', async () => {
     host.files.read = () => Promise.reject(systemError('EACCES'));
     const { pid } = host.start('web');
