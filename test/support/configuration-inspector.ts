@@ -3,7 +3,7 @@ import type { ConfigurationInspector } from '../../src/render/service/service.js
 /** The base of a fake inspector. Its callers treat each of these answers like a service that has no inspector. */
 export const NO_FINDINGS: Omit<ConfigurationInspector, 'checkContext'> = {
   readWarnings: () => undefined,
-  predictRejections: async () => new Map(),
+  predict: async () => ({ rejections: new Map() }),
   keyPairs: async () => [],
   findShadowed: async () => new Map(),
   findUses: async () => undefined,

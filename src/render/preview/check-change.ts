@@ -31,10 +31,7 @@ export async function checkChange(
       untouched: without(request.untouched ?? [], batch),
       isChecked: ({ resource }) => dests.has(resource.dest),
     };
-    const found = new Map(await previewer.check(proposal));
-    for (const [dest, conflict] of await previewer.conflicts(proposal))
-      if (found.get(dest)?.result !== 'failed') found.set(dest, conflict);
-    return found;
+    return new Map(await previewer.checkOnHost(proposal));
   };
 
   const laggingNearby = without(files, changed).filter(isLagging);

@@ -5,9 +5,10 @@ import { withoutVolatile } from '../../lib/text/index.js';
 import { inRole, type Resource } from '../confdir/index.js';
 import { type Redact, sharingGroups } from '../desired/index.js';
 import { tryReadDestination } from '../disk/index.js';
-import { describeReason } from '../model/index.js';
+import { causesOf, describeReason, newWarnings } from '../model/index.js';
 import {
   checkFailure,
+  distinctWarnings,
   firstPosition,
   isParse,
   lastLines,
@@ -81,7 +82,7 @@ export async function checkFiles(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Verdict>> {
   const { sandbox, accounts, services } = deps;
-  const { files, untouched = [], isChecked, secret, revision } = request;
+  const { files, untouched = [], isChecked, revision } = request;
   const run = async (placed: readonly ProposedFile[], commands: readonly SandboxCommand[]) =>
     sandbox(await withOwners(placed, accounts), commands, signal, async () =>
       withOwners(await readFromDisk(without(untouched, placed), deps.files), accounts),
@@ -97,13 +98,8 @@ export async function checkFiles(
   const ran = runnable.length === 0 ? [] : await run(files, runnable);
   let next = 0;
   const results = commands.map((command) => ('command' in command ? ran[next++] : command));
-  const sensitive = files.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource);
-  const secrets = [...secret, ...sensitive];
-  const secretGroups = new Set(secrets.flatMap(sharingGroups));
-  const redactorOf = (examined: readonly FileContent[]): Redact =>
-    examined.some(({ resource }) => sharingGroups(resource).some((group) => secretGroups.has(group)))
-      ? request.redact
-      : unredacted;
+  const secrets = secretsOf(request);
+  const redactorOf = redactors(request);
   const shown = publicDests(request);
   let repeats = 0;
   const repeat = async (command: SandboxCommand, emptied: readonly ProposedFile[]) =>
@@ -137,14 +133,35 @@ export async function checkFiles(
     const content = files.find((file) => file.resource.dest === dest)?.content;
     const position = firstPosition(text, [{ path: dest, dest, content, isPublic: shown.has(dest) }]);
     const output = redactorOf([{ resource, content }])(text, position);
-    const line = describeReason(
-      { code: 'ServiceWarning', service: resource.service?.name ?? '', output, since: 0 },
-      resource.dest,
-    );
-    const warnings = verdict.warnings === undefined ? line : `${verdict.warnings}\n${line}`;
-    verdicts.set(resource.dest, { result: 'passed', warnings });
+    verdicts.set(dest, withWarning(verdict, resource, output));
   }
   return verdicts;
+}
+
+function secretsOf({ files, secret }: CheckRequest): readonly Resource[] {
+  return [...secret, ...files.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource)];
+}
+
+/** Returns a function that chooses the redaction for a text about some files, which may quote any file of their service. */
+function redactors(request: CheckRequest): (examined: readonly FileContent[]) => Redact {
+  const secretGroups = new Set(secretsOf(request).flatMap(sharingGroups));
+  return (examined) =>
+    examined.some(({ resource }) => sharingGroups(resource).some((group) => secretGroups.has(group)))
+      ? request.redact
+      : unredacted;
+}
+
+/** `output` is the redacted text of the warning. */
+function withWarning(
+  { warnings }: Extract<Verdict, { result: 'passed' }>,
+  { service, dest }: Resource,
+  output: string,
+): Verdict {
+  const line = describeReason(
+    { code: 'ServiceWarning', service: service?.name ?? '', output, since: 0 },
+    dest,
+  );
+  return { result: 'passed', warnings: warnings === undefined ? line : `${warnings}\n${line}` };
 }
 
 /** The `files` whose destinations aren't among the `excluded`. */
@@ -315,27 +332,42 @@ function describeFailure(
   return `verify failed: ${describeExit(result.exit)}${output && `: ${output}`}`;
 }
 
-/** Returns a failure for each file that the running service of this host is known to reject, whatever its check says. */
-export async function checkConflicts(
+/**
+ * Adds to the verdicts of the checks what confetd itself knows about the services of this host: a failure for each file
+ * that a running service would reject, and the new warnings of its driver.
+ */
+export async function withPredictions(
   services: RenderDeps['services'],
-  { files, previous, untouched = [], isChecked, secret, redact }: CheckRequest,
+  request: CheckRequest,
+  ofChecks: ReadonlyMap<string, Verdict>,
 ): Promise<ReadonlyMap<string, Verdict>> {
+  const { files, previous, untouched = [], isChecked, secret, redact } = request;
   const checked = files.filter(isChecked);
   const contents = new Map(previous.map(({ resource, content }) => [resource.dest, content]));
   const specs = new Map(checked.map(({ resource: { service } }) => [service?.id, service]));
   const shown = publicDests({ files, untouched, secret });
-  const verdicts = new Map<string, Verdict>();
+  const redactorOf = redactors(request);
+  const verdicts = new Map(ofChecks);
   for (const spec of specs.values()) {
     if (spec === undefined || spec.isSupervised === true) continue;
-    const changes = checked
-      .filter(({ resource }) => resource.service?.id === spec.id)
-      .map(({ resource, content: after }): FileChange => {
-        const before = contents.get(resource.dest);
-        const { dest, role, allowsRestart } = inRole(resource, [after, before]);
-        return { dest, role, allowsRestart, before, after, isNew: before === undefined };
-      });
+    const own = checked.filter(({ resource }) => resource.service?.id === spec.id);
+    const changes = own.map(({ resource, content: after }): FileChange => {
+      const before = contents.get(resource.dest);
+      const { dest, role, allowsRestart } = inRole(resource, [after, before]);
+      return { dest, role, allowsRestart, before, after, isNew: before === undefined };
+    });
     const hasSecrets = secret.some(({ service }) => service?.id === spec.id);
-    for (const [dest, conflict] of (await services(spec).configuration?.predictRejections(changes)) ?? []) {
+    const { rejections = [], warnings = [] } = (await services(spec).configuration?.predict(changes)) ?? {};
+    const changed = own.map(({ resource, content }) => ({ resource, content, dest: resource.dest }));
+    const brought = distinctWarnings(warnings.filter(({ isOwn }) => isOwn));
+    for (const warning of newWarnings(brought, undefined, changed))
+      for (const file of causesOf(warning, changed)) {
+        const verdict = verdicts.get(file.dest);
+        if (verdict?.result === 'passed')
+          verdicts.set(file.dest, withWarning(verdict, file.resource, redactorOf([file])(warning.text)));
+      }
+    for (const [dest, conflict] of rejections) {
+      if (verdicts.get(dest)?.result === 'failed') continue;
       const detail = redactQuotes(conflict, (quote, source = '') =>
         hasSecrets && !shown.has(source) ? redact(quote) : quote,
       );

@@ -16,7 +16,7 @@ export { type PlannedCheck, planProposal } from './commands/check-plan.js';
 export { Checker, checkFailure } from './commands/checker.js';
 export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram, skippedProgram, skippingMissingPrograms } from './commands/output.js';
-export { findWarnings, isParse } from './commands/warnings.js';
+export { distinctWarnings, findWarnings, isParse } from './commands/warnings.js';
 export { Controller, type ControllerDeps } from './controller.js';
 export { editOf } from './facts.js';
 export { changesetOf, groupKeyOf } from './group-files.js';

@@ -72,6 +72,7 @@ export type {
   ServiceResult,
   ServiceSpec,
   ServiceStep,
+  ServiceWarning,
   ShadowedFiles,
   WarningSource,
 } from './types.js';

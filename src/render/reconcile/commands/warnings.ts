@@ -1,7 +1,13 @@
 import { hash } from 'node:crypto';
 import { type CommandSpec, commandText } from '../../../lib/subprocess/index.js';
 import type { FoundWarning } from '../../model/index.js';
-import { programNames, type Service, type ServiceSpec, type WarningSource } from '../../service/index.js';
+import {
+  programNames,
+  type Service,
+  type ServiceSpec,
+  type ServiceWarning,
+  type WarningSource,
+} from '../../service/index.js';
 
 /** Bounds on the distinct warnings of one output, and on the text of each. */
 const MAX_WARNINGS = 1_000;
@@ -26,7 +32,11 @@ export function findWarnings(
   source: WarningSource,
 ): readonly FoundWarning[] | undefined {
   const warnings = service.configuration?.readWarnings(output, source);
-  if (warnings === undefined) return undefined;
+  return warnings && distinctWarnings(warnings);
+}
+
+/** Counts the repetitions of each warning, and bounds their number and their texts. */
+export function distinctWarnings(warnings: readonly ServiceWarning[]): readonly FoundWarning[] {
   const found = new Map<string, FoundWarning>();
   for (const { text, path, fingerprint, isOwn = false } of warnings) {
     const id = hash('sha256', fingerprint).slice(0, 16);

@@ -123,7 +123,7 @@ export class SimulatedService implements Service, ProcessMonitor {
     this.configuration = {
       checkContext: () => Promise.reject(new Error('no test has a check_user')),
       readWarnings: () => undefined,
-      predictRejections: async () => new Map(),
+      predict: async () => ({ rejections: new Map() }),
       keyPairs: async () => [],
       findShadowed: async () => new Map(),
       findPossiblyUnused: async () => undefined,
