@@ -16,6 +16,7 @@ import type { WarningSource } from '../service/index.js';
 import type { Batch } from './batch.js';
 import type { Checker } from './commands/checker.js';
 import { firstPosition } from './commands/diagnostics.js';
+import { distinctWarnings } from './commands/warnings.js';
 import type { GroupFiles } from './group-files.js';
 import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
@@ -66,7 +67,17 @@ export class GroupWarnings {
     }
     const found = await checker.readWarningsInPlace(files);
     if (found !== undefined) this.#update('check', found, [], undefined);
+    await this.#refreshAnalysis();
     await this.#save();
+  }
+
+  /** Ends the warnings of the driver whose causes are no longer in the files in place. */
+  async #refreshAnalysis(): Promise<void> {
+    const { managedFiles, service } = this.#deps;
+    const shown = [...managedFiles.warned].flatMap(({ record }) => record.value.warnings);
+    if (!shown.some(({ source }) => source === 'analysis')) return;
+    const { warnings } = (await service.reloader?.service.configuration?.predict([])) ?? {};
+    if (warnings !== undefined) this.#update('analysis', distinctWarnings(warnings), [], undefined);
   }
 
   async onReconciled(batch: Batch, reports: readonly FileReport[]): Promise<void> {

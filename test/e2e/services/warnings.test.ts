@@ -1,5 +1,7 @@
 // What nginx and HAProxy have to say about files that they accept: their warnings, and that they don't include a file.
+
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { get } from 'node:http';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Child } from '../../support/child.js';
@@ -67,7 +69,7 @@ ${settings}
   await expect.poll(() => fetch(`http://127.0.0.1:${port}/`).then(() => true)).toBe(true);
   const reload = (): void =>
     void process.kill(Number(readFileSync(join(directory, 'nginx.pid'), 'utf8')), 'SIGHUP');
-  return { directory, site, reload };
+  return { directory, port, site, reload };
 }
 
 describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
@@ -171,6 +173,62 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
       expect(stdout + stderr).not.toContain('MIME');
       expect((await run('--strict')).code).toBe(1);
     }
+  });
+});
+
+describe.skipIf(!peers('nginx'))('a site before the catch-all server of its address', () => {
+  const DISPLACED = warns('nginx', '"staging.test" comes before the catch-all server in ');
+
+  /** `enabled/main` has the catch-all server, and so follows the managed files `a` and `b`. */
+  async function start() {
+    const { directory, port, reload } = await nginxHost('enabled');
+    const server = (name: string, status: number, options = ''): string =>
+      `server { listen 127.0.0.1:${port} ${options}; server_name ${name}; return ${status}; }\n`;
+    const statusOfOtherNames = () =>
+      new Promise((resolve, reject) => {
+        const request = { host: '127.0.0.1', port, agent: false };
+        get(request, (response) => resolve(response.resume().statusCode)).on('error', reject);
+      });
+    const setMain = async (status: number, options = ''): Promise<void> => {
+      writeFiles(directory, { 'enabled/main': server('_', status, options) });
+      reload();
+      await expect.poll(statusOfOtherNames).toBe(status);
+    };
+    await setMain(201);
+    return { ...(await startDaemon(directory)), directory, server, statusOfOtherNames, setMain };
+  }
+
+  test('gets a warning from the check and from the wait, until a reload by hand has brought a default_server', async () => {
+    const { confetctl, put, status, directory, server, statusOfOtherNames, setMain } = await start();
+    const staging = server('staging.test', 202);
+    const checked = await confetctl('put', '--check', '--strict', '/b', staging);
+    expect(checked).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining(`${DISPLACED}${directory}/enabled/main`),
+    });
+    await expect.poll(statusOfOtherNames).toBe(201);
+
+    const warned = { code: 1, stderr: expect.stringContaining(`enabled/b: ${DISPLACED}`) };
+    expect(await put('/b', staging, '--strict')).toMatchObject(warned);
+    await expect.poll(statusOfOtherNames).toBe(202);
+    // This site takes the requests from a named one.
+    const quiet = { code: 0, stderr: '' };
+    expect(await put('/a', server('a.test', 203), '--check', '--strict')).toMatchObject(quiet);
+    expect(await put('/b', staging, '--strict')).toMatchObject(warned);
+
+    await setMain(200, 'default_server');
+    await expect.poll(() => put('/b', staging, '--strict')).toMatchObject(quiet);
+    expect(await status()).not.toContain('warns');
+  });
+
+  test('is silent if that server has default_server', async () => {
+    const { put, server, statusOfOtherNames, setMain } = await start();
+    await setMain(200, 'default_server');
+    expect(await put('/b', server('staging.test', 202), '--check', '--strict')).toMatchObject({
+      code: 0,
+      stderr: '',
+    });
+    expect(await statusOfOtherNames()).toBe(200);
   });
 });
 

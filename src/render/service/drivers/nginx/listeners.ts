@@ -77,13 +77,18 @@ export function isWildcard({ host }: Listen): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
-function listensOf(server: NginxStatement, defaultPort: number | undefined): readonly NginxStatement[] {
+/** The `listen` directives of a server, or else the one that `defaultPort` implies. */
+export function listensOf(
+  server: NginxStatement,
+  defaultPort: number | undefined,
+): readonly NginxStatement[] {
   const stated = childrenOf(server, 'listen');
   if (stated.length > 0 || defaultPort === undefined) return stated;
   return [{ name: 'listen', args: [String(defaultPort)], block: undefined, dest: server.dest }];
 }
 
-function parseListen([address = '', ...parameters]: readonly string[]) {
+/** Undefined unless the arguments name an IP address or a host, and its ports from `first` to `last`. */
+export function parseListen([address = '', ...parameters]: readonly string[]) {
   const [, ipv6, name = '', ports = String(HTTP_PORT)] =
     ADDRESS.exec(PORTS.test(address) ? `*:${address}` : address) ?? [];
   const [first = 0, last = first] = ports.split('-').map(Number);

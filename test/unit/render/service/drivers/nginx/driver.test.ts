@@ -81,6 +81,62 @@ test('the digests cover the other files of the configuration, also those that on
   expect(await digests()).not.toEqual(before);
 });
 
+describe('a catch-all server', () => {
+  const server = (listen: string, name = '') =>
+    `server { ${listen && `listen ${listen};`} ${name && `server_name ${name};`} }`;
+  const NAMED = server('80', 'a.test');
+  /** As root, nginx gives a server without `listen` the port 80. */
+  const start = {
+    uid: 0,
+    gid: 0,
+    groups: [],
+    hasChangedUser: false,
+    mayBindLowPorts: true,
+    environment: [],
+    commandLine: '',
+    argv: [],
+    directory: '/',
+  };
+  /** For each warning about a change of the first site, whether the change has brought it. */
+  async function warningsOf(later: string, file: Partial<FileChange>) {
+    host.texts.set(SITE, '');
+    host.texts.set('/etc/nginx/sites/z', later);
+    const { warnings } = await analyze([{ ...change(SITE, '', NAMED), ...file }], startMaster('', { start }));
+    return warnings?.map(({ isOwn }) => isOwn);
+  }
+
+  test.each([
+    [server('80', '_'), NAMED, [true]],
+    [server('*:80'), NAMED, [true]],
+    [server('', '""'), NAMED, [true]],
+    [server('[::]:443 ssl', 'z.test _'), server('[::0]:443 ssl', 'a.test'), [true]],
+    [server('80', 'z.test'), NAMED, []],
+    [server('80 default_server', '_'), NAMED, []],
+    [server('80 default', '_'), NAMED, []],
+    [server('80', '_') + server('80 default_server', 'z.test'), NAMED, []],
+    [server('80', '_'), server('80 default_server', 'a.test'), []],
+    [server('80', '_'), server('81', 'a.test'), []],
+    [server('80', '_'), server('10.0.0.1:80', 'a.test'), []],
+    [server('80', '_'), server('80'), []],
+    [server('80', 'y.test') + server('80', '_'), NAMED, [false]],
+    [`${server('80', '_')} include missing;`, NAMED, undefined],
+  ])('in %j, after the new site %j, gives the warnings %j', async (later, site, expected) => {
+    expect(await warningsOf(later, { after: Buffer.from(site) })).toEqual(expected);
+  });
+
+  test.each([
+    ['is new', { before: undefined, isNew: true }, true],
+    ['had an unknown content', { before: undefined }, false],
+    ['had another name', { before: Buffer.from(server('80', 'b.test')) }, false],
+    ['had the same server', { before: Buffer.from(`${NAMED}\n`) }, false],
+  ])(
+    'after a file that %s counts as displaced by the change only if that is certain',
+    async (_what, file, isOwn) => {
+      expect(await warningsOf(server('80', '_'), file)).toEqual([isOwn]);
+    },
+  );
+});
+
 describe('an nginx outside of /etc/nginx', () => {
   const specAt = (config: string) => ({ ...SPEC, id: config, config, checkArgs: ['-p', '-g', '-e'] });
   beforeEach(() => void host.installed.add('nginx'));
