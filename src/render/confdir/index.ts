@@ -39,7 +39,7 @@ export { fillService, readService } from './recipes/service.js';
 export { type Recipe, type RecipeOrError, SCRIPT_ROLE } from './recipes/types.js';
 export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';
 export { BLIND_CHECK, MAX_OUTPUT_BYTES } from './resource.js';
-export { checkUserOf, inRole } from './roles.js';
+export { checkUserOf, inRole, withUsedRole } from './roles.js';
 export { confdSchema } from './schema/schema.js';
 export {
   envsubstPlaceholder,

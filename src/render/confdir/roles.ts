@@ -37,6 +37,11 @@ export function inRole(resource: Resource, contents: readonly (Buffer | undefine
   return { ...checked, verifyCmd: wholeCmd ?? displacedCmd, roleVerifyCmd: role.verifyCmd };
 }
 
+/** Gives a file the role that its service's configuration shows, unless its resource states one. See `FileUses.roles`. */
+export function withUsedRole(resource: Resource, role: string | undefined): Resource {
+  return role === undefined || resource.role !== undefined ? resource : { ...resource, role };
+}
+
 /**
  * The `check_user` for one of the commands of a resource in its role. Undefined for a command of the resource itself,
  * which runs with the account and the variables of confetd.

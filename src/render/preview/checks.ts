@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import { messageOf } from '../../lib/index.js';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
 import { withoutVolatile } from '../../lib/text/index.js';
-import { inRole, type Resource } from '../confdir/index.js';
+import { inRole, type Resource, withUsedRole } from '../confdir/index.js';
 import { type Redact, sharingGroups } from '../desired/index.js';
 import { tryReadDestination } from '../disk/index.js';
 import { causesOf, describeReason, newWarnings } from '../model/index.js';
@@ -75,9 +75,52 @@ export function publicDests({
   );
 }
 
+type CheckDeps = { readonly sandbox: Sandbox } & Pick<RenderDeps, 'accounts' | 'files' | 'services'>;
+
 /** Runs `check_cmd` and `verify_cmd` in a sandbox. Returns a verdict for each destination that has such a command. */
 export async function checkFiles(
-  deps: { readonly sandbox: Sandbox } & Pick<RenderDeps, 'accounts' | 'files' | 'services'>,
+  deps: CheckDeps,
+  request: CheckRequest,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, Verdict>> {
+  const verdicts = await runChecks(deps, request, signal);
+  // Finding the roles takes a read of the whole configuration, so only a file that nginx's check hasn't read pays for it.
+  const unread = request.files.filter(({ resource }) => verdicts.get(resource.dest) === NOT_INCLUDED);
+  const roles = await findUsedRoles(unread, request.files, deps.services);
+  if (roles.size === 0) return verdicts;
+  const files = request.files.map((file) => ({
+    ...file,
+    resource: withUsedRole(file.resource, roles.get(file.resource.dest)),
+  }));
+  const isChecked = (file: ProposedFile): boolean => roles.has(file.resource.dest) && request.isChecked(file);
+  return new Map([...verdicts, ...(await runChecks(deps, { ...request, files, isChecked }, signal))]);
+}
+
+/** Returns the `FileUses.roles` of the services of the `wanted` files, if those had `all` proposed files. */
+async function findUsedRoles(
+  wanted: readonly ProposedFile[],
+  all: readonly ProposedFile[],
+  services: RenderDeps['services'],
+): Promise<ReadonlyMap<string, string>> {
+  const roles = new Map<string, string>();
+  for (const spec of new Map(wanted.map(({ resource: { service } }) => [service?.id, service])).values()) {
+    if (spec === undefined) continue;
+    const files = all
+      .filter(({ resource }) => resource.service?.id === spec.id)
+      .map(({ resource, content }) => ({
+        dest: resource.dest,
+        role: inRole(resource, [content]).role,
+        before: content,
+        after: content,
+      }));
+    for (const [dest, role] of (await services(spec).configuration?.findUses(files))?.roles ?? [])
+      roles.set(dest, role);
+  }
+  return roles;
+}
+
+async function runChecks(
+  deps: CheckDeps,
   request: CheckRequest,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Verdict>> {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { inRole, type Resource } from '../confdir/index.js';
+import { inRole, type Resource, withUsedRole } from '../confdir/index.js';
 import { type Desired, type Dirty, fingerprint, type ManagedFile } from '../desired/index.js';
 import { type JournalEntry, type Observed, sha256 } from '../disk/index.js';
 import type { ChangeFacts } from '../model/index.js';
@@ -9,8 +9,9 @@ import { changesetOf } from './group-files.js';
 /** A file that differs from what its template yields. The same object goes from the evaluation to the record. */
 export interface Change extends ChangeFacts {
   readonly file: ManagedFile;
-  /** The file's resource, with the role and the checks that apply to this change. */
-  readonly resource: Resource;
+  /** The file's resource, with the role and the checks that apply to this change. See {@link assignRoles}. */
+  resource: Resource;
+  hasCombinedCheck: boolean;
   /** Why the file was evaluated. */
   readonly dirty: Dirty;
   /** What the file should be, and what was found at its destination. */
@@ -61,6 +62,19 @@ export function newChange(
     recheckCmd: undefined,
     swappedAtMs: undefined,
   };
+}
+
+/** Gives changes the roles that their service has found for their files, and with those, other checks. */
+export function assignRoles(
+  changes: readonly Change[],
+  roles: ReadonlyMap<string, string> | undefined,
+): void {
+  for (const change of changes) {
+    const resource = withUsedRole(change.file.resource, roles?.get(change.dest));
+    if (resource === change.file.resource) continue;
+    change.resource = inRole(resource, []);
+    change.hasCombinedCheck = change.resource.combinedVerifyCmd !== undefined;
+  }
 }
 
 /** The change that an earlier process has begun. `content` is what is at the destination now. */

@@ -24,12 +24,14 @@ export async function findUses(
   configuration: NginxConfiguration,
   snapshot: Snapshot,
   isCertain: boolean,
-): Promise<Required<Pick<FileUses, 'unused' | 'unverified' | 'uncompiled' | 'readDirectly'>>> {
+): Promise<Required<Pick<FileUses, 'unused' | 'unverified' | 'uncompiled' | 'readDirectly' | 'roles'>>> {
   const { leftOut } = configuration;
   const unverified = new Map<string, string>();
   const doubt = (dest: string, question: string) =>
     unverified.set(dest, `it isn't known ${question}, because confetd can't examine ${leftOut}`);
-  const others = files.filter(({ dest }) => !configuration.included.has(dest));
+  const notIncluded = files.filter(({ dest }) => !configuration.included.has(dest));
+  const roles = await findRoles(notIncluded, configuration, snapshot);
+  const others = notIncluded.map((file) => ({ ...file, role: roles.get(file.dest) ?? file.role }));
   const [unused, uncompiled] = [new Set<string>(), new Set<string>()];
   let namedBy: Awaited<ReturnType<typeof findNames>> | undefined;
   for (const { dest, role, after } of others) {
@@ -50,7 +52,26 @@ export async function findUses(
   if (others.some(({ role }) => role === 'certificate'))
     for (const path of namedPaths(configuration.statements, configuration.directory))
       readDirectly.delete(path);
-  return { unused, unverified, uncompiled, readDirectly };
+  return { unused, unverified, uncompiled, readDirectly, roles };
+}
+
+/** See `FileUses.roles`. A path with variables doesn't count, because it may also match pages and other files. */
+async function findRoles(
+  files: readonly FileChange[],
+  { references, directory }: NginxConfiguration,
+  snapshot: Snapshot,
+): Promise<ReadonlyMap<string, string>> {
+  const roles = new Map<string, string>();
+  const candidates = new Set(
+    files.flatMap(({ dest, role = 'fragment' }) => (role === 'fragment' ? dest : [])),
+  );
+  if (candidates.size === 0) return roles;
+  const paths = references.flatMap(({ name, args }) => (name === 'auth_basic_user_file' ? args : []));
+  for (const path of new Set(paths)) {
+    const dest = await snapshot.destinationAt(resolveFrom(directory, path)).catch(() => undefined);
+    if (dest !== undefined && candidates.has(dest)) roles.set(dest, 'passwords');
+  }
+  return roles;
 }
 
 /** The certificates and keys for which `configuration` shows neither the other half nor another purpose. */

@@ -62,6 +62,19 @@ test.each([
 });
 
 test.each([
+  ['auth_basic_user_file users;', 'fragment', true],
+  ['auth_basic_user_file other/users;', 'fragment', false],
+  ['auth_basic_user_file $host;', 'fragment', false],
+  ['ssl_password_file users;', 'fragment', false],
+  ['auth_basic_user_file users;', 'certificate', false],
+  ['auth_basic_user_file users; include users;', 'fragment', false],
+])('with %j, a %s called users is a password file: %s', async (directives, role, expected) => {
+  host.texts.set(SITE, `server { ${directives} }`);
+  const { roles } = await analyze([change('/etc/nginx/users', '', '', role)], startMaster());
+  expect([...(roles ?? [])]).toEqual(expected ? [['/etc/nginx/users', 'passwords']] : []);
+});
+
+test.each([
   [SITE, true],
   ['/etc/nginx/top/a', false],
   [MAIN, false],
