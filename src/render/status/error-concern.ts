@@ -29,7 +29,7 @@ export class ErrorConcern {
     );
   }
 
-  /** Those of the unread keys that may be meant for what the errors keep from being loaded. */
+  /** Returns the unread keys that may be meant for what the errors keep from being loaded. */
   possibleReads(
     errors: readonly ConfigError[],
     { unread, unreadKeys }: Pick<RevisionReport, 'unread' | 'unreadKeys'>,

@@ -30,7 +30,10 @@ export interface ConfigError {
 
 /** A resource or hook that can't be loaded, with the keys that it may read. */
 export interface IntendedReader extends Pick<Draft, 'subtrees' | 'patterns' | 'isHook'> {
-  /** It counts as reading all of them. Otherwise, it counts only for those that nothing else reads. */
+  /**
+   * If true, the definition counts as reading every key that it names. If false, it counts only for
+   * the keys that nothing else reads.
+   */
   readonly isCertain: boolean;
   /** A file that was rendered from these keys may exist, and no longer follows them. */
   readonly mayHaveFile?: boolean;
