@@ -53,6 +53,8 @@ export interface RendererMethods
   summary(): Promise<RenderSummary>;
   /** Resolves once the reloads that are under way have ended, with their rollbacks. */
   endOfReloads(): Promise<void>;
+  /** See `restartCommand`. */
+  beforeCommandStarts(): Promise<void>;
   /** Whether this host's load balancers are done with some servers. */
   drainState(query: DrainQuery): Promise<HostDrainState>;
   /** Undefined if all services of this host have stopped. The only method that may be called after `shutdown`. */
@@ -78,7 +80,8 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   staleLists: NonNullable<SessionDeps['staleLists']>;
   event(event: RenderEvent): void;
   commandState: SupervisedProgram['state'];
-  restartCommand: SupervisedProgram['restart'];
+  /** Calls the renderer's `beforeCommandStarts` between the command's exit and its start. */
+  restartCommand(): Promise<void>;
   signalCommand: SupervisedProgram['signal'];
   hookPosition: HookCoordinator['position'];
   advanceHook: HookCoordinator['advance'];

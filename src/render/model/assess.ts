@@ -40,6 +40,8 @@ export interface FileFacts {
   readonly edit: Reason | undefined;
   /** Whether only a `reload_cmd` loads the file. As in confd, that command may move or rewrite it. */
   readonly hasReloadCmd: boolean;
+  /** The revision for which this process has last written the file, if the service has loaded that content. */
+  readonly loadedRevision: number | undefined;
   /** Why the service doesn't run with the applied content: its reload has failed, or it has to be restarted. */
   readonly reloadFailure: Reason | undefined;
   /** Set if `isReloadDue` in `loaded.ts` holds. */
@@ -167,7 +169,7 @@ export function isNotInEffect(reason: Reason | Warning | undefined): reason is N
 function reasonOfFile(file: FileFacts, question: Question): Reason | undefined {
   const { result, reloadFailure, hasReloadCmd } = file;
   const edit = file.isJustSwapped ? undefined : file.edit;
-  const editBeforeLoad = hasReloadCmd ? undefined : edit;
+  const editBeforeLoad = hasReloadCmd || isKeptEditAfterLoad(file, question) ? undefined : edit;
   if (question.about === 'present') return presentReason(file);
   if (question.about === 'run') return presentReason(result ? file : { ...file, edit: editBeforeLoad });
 
@@ -183,6 +185,15 @@ function reasonOfFile(file: FileFacts, question: Question): Reason | undefined {
       : result !== undefined && file.causeRevision > revision;
   const isCounted = stateOf(present) !== 'Pending' && (!isOfLaterChange || file.dueReload !== undefined);
   return isCounted ? present : (reloadFailure ?? edit);
+}
+
+/** Whether `on_drift = "report"` keeps an edit that has come after the service had loaded the caller's own change. */
+function isKeptEditAfterLoad({ edit, loadedRevision }: FileFacts, question: Question): boolean {
+  if (edit?.code !== 'Modified' || edit.awaitsRepair === true || loadedRevision === undefined) return false;
+  if (question.about !== 'change') return question.about === 'run';
+  // A command that has changed nothing asks about no revision, or about all of them if it can't name its keys.
+  const { since, revision } = question;
+  return since > 1 && since <= Math.min(revision, loadedRevision);
 }
 
 /** Undefined only if the file is as desired, on disk, and known to be loaded. */

@@ -125,6 +125,14 @@ export function afterReload(
   return { is: 'Known', stat: mayTouch ? after.stat : before.stat, generation };
 }
 
+/**
+ * Whether a reload that has succeeded has read the content that it was for, whatever has been written since. `mayRewrite`:
+ * a write since the service was started or signalled is taken for its own, which comes after it has read the file.
+ */
+export function hasRead({ sha256, before, after }: ReloadedFile, mayRewrite: boolean): boolean {
+  return before !== undefined && before.sha256 === sha256 && (mayRewrite || before.stat === after?.stat);
+}
+
 /** Whether a due reload has been given up. `reloader` is the service or command that conf.d names now. */
 export function isExhausted(loaded: Loaded | undefined, reloader: string | undefined): boolean {
   return (

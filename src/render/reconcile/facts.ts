@@ -37,6 +37,7 @@ export function factsOfFile(
     sha256: destination.isOverdue ? undefined : destination.disk?.sha256,
     edit: editOf(file),
     hasReloadCmd: resource.service === undefined && resource.reloadCmd !== undefined,
+    loadedRevision: file.loadedSha256 === record.applied?.sha256 ? file.written?.revision : undefined,
     reloadFailure,
     dueReload,
     loop,

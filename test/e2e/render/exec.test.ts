@@ -233,3 +233,34 @@ describe('the command of a one-shot run', () => {
     }
   });
 });
+
+test('a change succeeds although the command adds to its own file at each start, with on_drift = "report"', async () => {
+  const { directory, signalLog, args, command } = service();
+  appendFileSync(join(directory, 'conf.d/a.toml'), 'on_drift = "report"\n');
+  writeFiles(directory, { 'service.sh': SERVICE.replace('echo $$ > pid', 'echo id >> a.out') });
+  const daemon = await Daemon.start({ cwd: directory, args: [...args, '--', ...command] });
+  await daemon.confetctl('put', '/app/value', '1');
+  await waitForFile(join(directory, 'a.out'), (text) => text === '1\nid\n');
+  expect(await daemon.confetctl('put', '--wait', '/app/value', '2')).toMatchObject({ code: 0 });
+  await waitForFile(join(directory, 'a.out'), (text) => text === '2\nid\n');
+  expect(readFileSync(signalLog, 'utf8')).toMatch(/^start.* 2\n$/m);
+  expect(await daemon.confetctl('wait')).toMatchObject({ code: 1 });
+  await daemon.stop();
+});
+
+test('a change fails if the command overwrites it as it exits, also with on_drift = "report"', async () => {
+  const { directory, args, command } = service();
+  appendFileSync(join(directory, 'conf.d/a.toml'), 'on_drift = "report"\n');
+  const script = [
+    'loaded=$(cat a.out)',
+    `trap 'echo "$loaded" > a.out; exit' TERM`,
+    'echo "$loaded" > loaded',
+  ];
+  writeFiles(directory, { 'service.sh': [...script, 'while :; do sleep 0.05; done'].join('\n') });
+  const daemon = await Daemon.start({ cwd: directory, args: [...args, '--', ...command] });
+  await daemon.confetctl('put', '/app/value', '1');
+  await waitForFile(join(directory, 'loaded'), (text) => text === '1\n');
+  const { code, stdout, stderr } = await daemon.confetctl('put', '--wait', '/app/value', '2');
+  expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('edited')]);
+  await daemon.stop();
+});

@@ -65,7 +65,9 @@ export class RendererConnection {
       staleLists: async () => options.staleLists?.() ?? [],
       event: onEvent,
       commandState: async () => (await supervised?.state()) ?? { is: 'stopped' },
-      restartCommand: async () => await supervised?.restart(),
+      // The command has to start again even if the renderer's thread has ended meanwhile.
+      restartCommand: async () =>
+        await supervised?.restart(() => this.call('beforeCommandStarts').catch(() => undefined)),
       signalCommand: async (signal) => await supervised?.signal(signal),
       hookPosition: (id) => hooks.position(id),
       advanceHook: (id, position) => hooks.advance(id, position),

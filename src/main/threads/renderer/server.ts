@@ -32,6 +32,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
   });
   let started: Promise<RendererSession> | undefined;
   let onSlotAvailable: (rollout: string) => void = () => {};
+  let beforeCommandStarts: (() => Promise<void>) | undefined;
 
   const methods: RendererMethods = {
     feed: (message) => embedded.receive(message),
@@ -61,6 +62,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     pause: async (...args) => (await session()).renderer.controls.pause(...args),
     resume: async (dest) => (await session()).renderer.controls.resume(dest),
     endOfReloads: async () => (await session()).renderer.endOfReloads(),
+    beforeCommandStarts: async () => await beforeCommandStarts?.(),
   };
   const rpc: Rpc<MainThreadMethods> = new Rpc(port, methods);
 
@@ -93,7 +95,10 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     };
     const supervised: SupervisedProgram = {
       state: () => rpc.call('commandState'),
-      restart: () => rpc.call('restartCommand'),
+      restart: (beforeStart) => {
+        beforeCommandStarts = beforeStart;
+        return rpc.call('restartCommand');
+      },
       signal: (signal) => rpc.call('signalCommand', signal),
     };
     const services = settings.exec

@@ -51,7 +51,7 @@ export interface LoadedFile extends FileChange {
 export type Verdict<Refusal> = 'passed' | 'unchecked' | { readonly refusal: Refusal };
 
 export interface ActivationRequest<Refusal>
-  extends Pick<ActivationContext, 'preparation' | 'onRestart'>,
+  extends Pick<ActivationContext, 'preparation' | 'onRestart' | 'beforeStart'>,
     Pick<ServiceChange, 'probes' | 'requiresProbe'> {
   /**
    * Runs the recipe's check on the files in place, if it was left out because of `Preparation.defersCheck`. Resolves with
@@ -170,7 +170,7 @@ export class Activator {
   async #run<Refusal>(
     request: ActivationRequest<Refusal>,
   ): Promise<{ readonly result: ServiceResult; readonly verdict: Verdict<Refusal> }> {
-    const { reloader, files, purpose, isResumed, preparation, check, onRestart } = request;
+    const { reloader, files, purpose, isResumed, preparation, check, onRestart, beforeStart } = request;
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
     // A check that has failed, for example by hanging, says nothing about how long a later change takes to load.
@@ -216,7 +216,13 @@ export class Activator {
         return refusal === undefined;
       });
     const result = await whileRunning('reload', managed, this.#deps, () =>
-      reloader.service.activate(change, { preparation, passesCheck, onRestart, signal: this.#deps.stopped }),
+      reloader.service.activate(change, {
+        preparation,
+        passesCheck,
+        onRestart,
+        beforeStart,
+        signal: this.#deps.stopped,
+      }),
     );
     return { result, verdict };
   }

@@ -4,8 +4,10 @@ import { inRole } from '../../confdir/index.js';
 import { type ManagedFile, refreshAll } from '../../desired/index.js';
 import { readDestination } from '../../disk/index.js';
 import {
+  type DiskState,
   destsOf,
   failureOfChange,
+  hasRead,
   keptWhileStopped,
   type RecordUpdate,
   type Reload,
@@ -241,7 +243,7 @@ async function probeBeforeReload(
  * `due` are the files that waited for a reload. `baseGeneration`: see `Prepared`.
  */
 async function observedReload(
-  request: Omit<ActivationRequest<BatchFailure>, 'onRestart'>,
+  request: Omit<ActivationRequest<BatchFailure>, 'onRestart' | 'beforeStart'>,
   batch: Batch,
   { managedFiles, records, service, inclusion, activator, disk }: LoadParts,
   due: readonly ManagedFile[],
@@ -254,13 +256,17 @@ async function observedReload(
   await records.writeAhead(due.map(({ dest }) => ({ dest, type: 'Reloading' })));
   // The reload counts for an excluded file only if the service is seen to include that file beforehand.
   const included = await inclusion.findIncluded();
-  await refreshAll(observed, disk);
-  const before = observed.map(({ destination }) => destination.disk);
+  let before: readonly (DiskState | undefined)[] = [];
+  const lookBefore = async (): Promise<void> => {
+    await refreshAll(observed, disk);
+    before = observed.map(({ destination }) => destination.disk);
+  };
+  await lookBefore();
 
   batch.hasReloaded = true;
   // If confetd is killed after it has stopped the service, this record makes its next process start the service.
   const onRestart = () => records.writeAhead(files.map(({ dest }) => ({ dest, type: 'Restarting' })));
-  const activated = await activator.reload({ ...request, onRestart });
+  const activated = await activator.reload({ ...request, onRestart, beforeStart: lookBefore });
   const { reload } = activated;
   const hasFailed = !reload.isInterrupted && failureOfChange(reload) !== undefined;
   const isRolledBack = hasFailed && files.some(({ restoreOnFailure }) => restoreOnFailure);
@@ -290,7 +296,8 @@ async function observedReload(
     await refreshAll(observed, disk);
     // If somebody else's reload has come between the plan and a runtime update, it isn't known what the service has.
     const hasLostBase = isRuntimeUpdate && result.status !== 'stopped' && baseGeneration !== generation;
-    for (const [index, { dest, record, destination }] of observed.entries()) {
+    for (const [index, managed] of observed.entries()) {
+      const { dest, record, destination } = managed;
       const isNamed = index < files.length;
       // A runtime update reads no files, so it shows nothing about the other files of the group.
       if (!isNamed && (isRuntimeUpdate || destination.disk === undefined)) continue;
@@ -298,6 +305,10 @@ async function observedReload(
       const isInDoubt = hasLostBase || files[index]?.isUnreadable === true;
       const file = { sha256, before: isInDoubt ? undefined : before[index], after: destination.disk };
       updates.push({ dest, type: 'Loaded', file, generation, mayTouch: !isService });
+      if (!isNamed) continue;
+      // Programs such as Redis Sentinel write to their file as they start, before their restart has ended.
+      const isRead = result.status !== 'stopped' && hasRead(file, reloader.spec?.isSupervised === true);
+      managed.loadedSha256 = isRead ? sha256 : undefined;
     }
     // A stopped service reads all files when it starts.
     if (!isRuntimeUpdate || result.status === 'stopped') updates.push(...inclusion.onLoaded(included));

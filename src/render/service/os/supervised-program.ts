@@ -8,7 +8,10 @@ export type ProgramState =
 /** The supervised command, as services see it. It belongs to the main thread, and so outlives a renderer. */
 export interface SupervisedProgram {
   state(): Promise<ProgramState>;
-  /** Resolves once all of its processes have exited and it has been started again. Does nothing if it is `stopped`. */
-  restart(): Promise<void>;
+  /**
+   * Resolves once all of its processes have exited and it has been started again. Does nothing if it is `stopped`.
+   * `beforeStart` runs between the exit and the start, and must not reject.
+   */
+  restart(beforeStart?: () => Promise<void>): Promise<void>;
   signal(signal: NodeJS.Signals): Promise<void>;
 }

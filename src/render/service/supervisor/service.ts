@@ -44,7 +44,7 @@ export interface SupervisedServiceDeps {
   readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
 }
 
-interface Task {
+interface Task extends Pick<ActivationContext, 'beforeStart'> {
   readonly change: ServiceChange;
   readonly probes: readonly PlannedProbe[];
   readonly steps: StepRecorder;
@@ -107,12 +107,15 @@ export class SupervisedService implements Service, ProcessMonitor {
     };
   }
 
-  activate(change: ServiceChange, { preparation, signal }: ActivationContext): Promise<ServiceResult> {
+  activate(
+    change: ServiceChange,
+    { preparation, beforeStart, signal }: ActivationContext,
+  ): Promise<ServiceResult> {
     const { os, exclusively } = this.#deps;
     const probes = planProbes(this.#spec, change, preparation?.baseline?.probes);
     const steps = new StepRecorder(os.clock);
     return exclusively(() =>
-      this.#applyWhenReady({ change, probes, steps, signal }).catch((error: unknown) =>
+      this.#applyWhenReady({ change, probes, steps, beforeStart, signal }).catch((error: unknown) =>
         resultOf(steps, 'rejected', describeObservationError(error)),
       ),
     );
@@ -160,7 +163,8 @@ export class SupervisedService implements Service, ProcessMonitor {
     return `${target.program} (process ${target.pid}) has no handler for ${reload.signal}. If it is still starting, confetd signals it afterwards. Otherwise, ${advice}`;
   }
 
-  async #apply({ change, probes, steps, signal }: Task): Promise<ServiceResult> {
+  async #apply(task: Task): Promise<ServiceResult> {
+    const { change, probes, steps, signal } = task;
     const { os, program } = this.#deps;
     const { reload, healthyForMs } = this.#spec;
     const before = await program.state();
@@ -168,7 +172,7 @@ export class SupervisedService implements Service, ProcessMonitor {
     const name =
       before.is === 'running' && typeof reload === 'object' && 'signal' in reload ? reload.signal : undefined;
     const { ok, text } = await (name === undefined
-      ? steps.record('start', () => this.#restart(signal))
+      ? steps.record('start', () => this.#restart(task))
       : steps.record('reload', () => this.#signal(name, signal)));
     if (!ok) return resultOf(steps, 'rejected', text);
 
@@ -213,8 +217,8 @@ export class SupervisedService implements Service, ProcessMonitor {
     return (await this.#deps.program.state()).is !== 'running';
   }
 
-  async #restart(signal: AbortSignal): Promise<Pick<ReloadResult, 'ok' | 'text'>> {
-    await unlessAborted(this.#deps.program.restart(), signal);
+  async #restart({ beforeStart, signal }: Task): Promise<Pick<ReloadResult, 'ok' | 'text'>> {
+    await unlessAborted(this.#deps.program.restart(beforeStart), signal);
     return { ok: true, text: 'it was restarted' };
   }
 

@@ -62,7 +62,7 @@ export class Supervisor implements SupervisedProgram {
       : { is: state.is, pid };
   }
 
-  async restart(): Promise<void> {
+  async restart(beforeStart?: () => Promise<void>): Promise<void> {
     const before = this.#state;
     if (before.is === 'running' || before.is === 'exited') {
       this.#deps.log.info({}, 'restarting the supervised command');
@@ -71,6 +71,7 @@ export class Supervisor implements SupervisedProgram {
     const state = this.#state;
     if (state.is !== 'restarting') return;
     await state.terminated;
+    await beforeStart?.();
     if (this.#state === state) this.#launch();
   }
 

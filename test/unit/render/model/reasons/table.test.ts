@@ -48,8 +48,7 @@ test.each<[Reason, boolean]>([
   [{ ...rejection, rolledBack: false }, false],
   [{ code: 'GroupBlocked', by: '/b', cause: { code: 'EmptyOutput' } }, true],
   [{ code: 'RestartRequired', service: 'nginx', detail: '' }, false],
-  [{ code: 'Modified', detail: '' }, true],
-  [{ code: 'Modified', detail: '', awaitsRepair: true }, false],
+  [{ code: 'Modified', detail: '' }, false],
 ])('the other changes of a file are said to wait only if its old version stays: %j', (reason, waits) => {
   const mentions = explain(reason, { dest: '/a', isDaemon: true }).match(/other changes wait too/g) ?? [];
   expect(mentions).toHaveLength(waits ? 1 : 0);

@@ -1,0 +1,81 @@
+import { describe, expect, test } from 'vitest';
+import type { Resource } from '../../../../../src/render/confdir/types.js';
+import { judgeChange } from '../../../../../src/render/status/verdict.js';
+import type { WaitOptions } from '../../../../../src/render/status/waits.js';
+import type { Rig } from '../support/rig.js';
+import { started } from '../support/service-pair.js';
+import { SPEC } from '../support/simulated-service.js';
+
+const REPORT: Partial<Resource> = { onDrift: 'report' };
+const SUPERVISED: Partial<Resource> = { service: { ...SPEC, isSupervised: true } };
+
+const edit = (rig: Rig): void => rig.files.put('/out/x', `${rig.out('x')} and an ID`);
+
+async function problemsOf(rig: Rig, revision: number, options: WaitOptions = {}) {
+  const { problems, timedOut } = await rig.renderer.wait(revision, 1_000, { keys: ['/a'], ...options });
+  expect(timedOut).toBe(false);
+  return problems.map(({ reason }) => reason?.code);
+}
+
+describe('an edit after the service has loaded a change', () => {
+  async function editedAfterChange(settings: Partial<Resource>) {
+    const rig = await started({}, settings);
+    const revision = await rig.put({ '/a': '2' });
+    edit(rig);
+    return { rig, revision };
+  }
+
+  test('doesn\'t fail the wait for that change with on_drift = "report", even a strict one', async () => {
+    const { rig, revision } = await editedAfterChange(REPORT);
+    const response = judgeChange(await rig.renderer.wait(revision, 1_000, { keys: ['/a'] }));
+    expect([response.verdict?.findings, rig.service.running?.x]).toEqual([[], '2']);
+    expect(rig.status('x').state).toBe('blocked');
+  });
+
+  test('fails that wait with on_drift = "repair"', async () => {
+    const { rig, revision } = await editedAfterChange({});
+    expect(await problemsOf(rig, revision)).toEqual(['Modified']);
+  });
+
+  test.each<[string, (revision: number) => WaitOptions]>([
+    ['all files', () => ({ includesEarlier: true })],
+    ['a repeated change', (revision) => ({ since: revision + 1 })],
+    ['a repeated change of too many keys to name', () => ({ since: 1, keys: [] })],
+  ])('fails a wait for %s', async (_what, optionsFor) => {
+    const { rig, revision } = await editedAfterChange(REPORT);
+    expect(await problemsOf(rig, revision, optionsFor(revision))).toEqual(['Modified']);
+  });
+
+  test("fails a later change that doesn't write the file", async () => {
+    const rig = await started({}, REPORT);
+    await rig.put({ '/a': '2' });
+    const revision = await rig.put({ '/a': '2' });
+    edit(rig);
+    expect(await problemsOf(rig, revision)).toEqual(['Modified']);
+  });
+});
+
+test('an edit fails the wait if the service is stopped, and would start with it', async () => {
+  const rig = await started({}, REPORT);
+  rig.service.status = 'is stopped';
+  const revision = await rig.put({ '/a': '2' });
+  edit(rig);
+  expect(await problemsOf(rig, revision)).toEqual(['Modified']);
+});
+
+describe('an edit during the reload', () => {
+  test('fails the wait, because the service may have loaded it', async () => {
+    const rig = await started({}, REPORT);
+    rig.service.during = () => edit(rig);
+    expect(await problemsOf(rig, await rig.put({ '/a': '2' }))).toEqual(['Modified']);
+  });
+
+  test("is taken for a supervised program's own", async () => {
+    const rig = await started({}, { ...REPORT, ...SUPERVISED });
+    rig.service.during = () => edit(rig);
+    const { reloads } = rig.service;
+    for (const value of ['2', '3']) expect(await problemsOf(rig, await rig.put({ '/a': value }))).toEqual([]);
+    await rig.advance(60_000);
+    expect([rig.out('x'), rig.service.reloads - reloads]).toEqual(['3 and an ID', 2]);
+  });
+});
