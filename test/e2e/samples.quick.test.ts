@@ -56,6 +56,10 @@ describe('the samples', () => {
     await accepted();
   });
 
+  test('the daemon prints a command to try, also if its output is a pipe', async () => {
+    await eventually(() => expect(daemon.process.stdout).toContain(' put --wait /services/web/a '));
+  });
+
   test('a put with the real etcdctl reaches both files, and nginx and haproxy accept them', async () => {
     const etcdctl = peer('etcdctl');
     const put = async (key: string, value: string): Promise<void> => {

@@ -202,14 +202,15 @@ function announceReady(
 ): void {
   progress.rendered();
   unit.ready(readyStatus(event));
-  if (server.pageLink !== undefined) {
-    if (isInteractive) progress.print(`\n${pageHint(server.pageLink)}`);
-    // The token must stay out of the log.
-    else if (!flags['log-outputs'].some((output) => output.endsWith('stdout')))
-      process.stdout.on('error', () => {}).write(pageHint(server.pageLink));
-  }
-  if (isInteractive && flags.demo && server.member !== undefined)
-    progress.print(
-      demoHint(localClientUrl(flags), { argv: process.argv, env: process.env, cwd: process.cwd() }),
-    );
+  const hints = [
+    server.pageLink === undefined ? '' : `${isInteractive ? '\n' : ''}${pageHint(server.pageLink)}`,
+    flags.demo && server.member !== undefined
+      ? demoHint(localClientUrl(flags), { argv: process.argv, env: process.env, cwd: process.cwd() })
+      : '',
+  ].join('');
+  if (hints === '') return;
+  if (isInteractive) progress.print(hints);
+  // The page's token must stay out of the log.
+  else if (!flags['log-outputs'].some((output) => output.endsWith('stdout')))
+    process.stdout.on('error', () => {}).write(hints);
 }
