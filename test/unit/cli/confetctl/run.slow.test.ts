@@ -105,9 +105,10 @@ describe('without a server', () => {
       CONFETCTL_ENDPOINTS: '127.0.0.1:2',
       ETCDCTL_DIAL_TIMEOUT: '20ms',
     };
-    expect((await confetctl(['get', 'k'], '', env)).stderr).toContain('127.0.0.1:2:');
-    expect((await confetctl(['get', 'k', '--endpoints=127.0.0.1:3'], '', env)).stderr).toContain(
-      '127.0.0.1:3:',
+    // On a busy machine, the timeout may come before the refusal. Both errors name the endpoint.
+    expect((await confetctl(['get', 'k'], '', env)).stderr).toMatch(/connect: 127\.0\.0\.1:2\b/);
+    expect((await confetctl(['get', 'k', '--endpoints=127.0.0.1:3'], '', env)).stderr).toMatch(
+      /connect: 127\.0\.0\.1:3\b/,
     );
     expect((await confetctl(['version'], '', { ETCDCTL_FOO: 'x', ETCDCTL_API: '3' })).stderr).toMatch(
       /^warning: ETCDCTL_FOO .*\n$/,
