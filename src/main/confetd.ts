@@ -19,14 +19,29 @@ function scheduleForcedExit(): void {
 
 /**
  * Handles signals while the daemon's modules are loaded; their default action would kill the process. There is nothing to
- * close or to reload yet. Returns a function that removes the listeners.
+ * close or to reload yet. Returns a function that removes the listeners, and hands a SIGUSR1 over to those of the daemon:
+ * only the daemon can tell whether that signal stops its supervised command.
  */
 function handleEarlySignals(): () => void {
   const onTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
   const exit = () => process.exit(0);
   const onHangUp = () => onTerminal && exit();
-  process.on('SIGTERM', exit).on('SIGINT', exit).on('SIGHUP', onHangUp);
-  return () => void process.off('SIGTERM', exit).off('SIGINT', exit).off('SIGHUP', onHangUp);
+  let isDeferred = false;
+  const defer = () => {
+    isDeferred = true;
+  };
+  const listeners = Object.entries({
+    SIGTERM: exit,
+    SIGINT: exit,
+    SIGQUIT: exit,
+    SIGHUP: onHangUp,
+    SIGUSR1: defer,
+  });
+  for (const [signal, listener] of listeners) process.on(signal, listener);
+  return () => {
+    for (const [signal, listener] of listeners) process.off(signal, listener);
+    if (isDeferred) process.emit('SIGUSR1', 'SIGUSR1');
+  };
 }
 
 /** Sets the exit code: 0 on success, otherwise see {@link exitCodeForError}. */

@@ -80,7 +80,7 @@ const SUPERVISED_COMMAND = section(
     ],
   ]),
   code(
-    '[exec]\ncommand = ["nginx", "-g", "daemon off;"]\nreload_signal = "SIGHUP"\nkill_signal = "SIGQUIT"\nkill_timeout = "10s"',
+    '[exec]\ncommand = ["nginx", "-g", "daemon off;"]\nreload_signal = "SIGHUP"\nkill_timeout = "10s"',
     'toml',
   ),
   section(
@@ -105,7 +105,14 @@ const SIGNALS = section(
       'SIGTERM, SIGINT',
       'confetd shuts down, after waiting up to --shutdown-timeout for a running reload. If it has to interrupt the reload, it repeats the reload at its next start. A second signal ends confetd immediately',
     ],
-    [FORWARDED_SIGNALS.join(', '), 'forwarded to the supervised command; SIGQUIT to its process group'],
+    [
+      FORWARDED_SIGNALS.join(', '),
+      'forwarded to the supervised command; SIGQUIT to its process group. If no command is running, SIGQUIT shuts confetd down',
+    ],
+    [
+      'SIGQUIT for a supervised nginx, SIGUSR1 for HAProxy',
+      'confetd shuts down as at SIGTERM, but passes this signal to the program’s main process, and waits for its exit without `kill_timeout`. A later SIGTERM ends that wait. A program that hasn’t started yet is not started',
+    ],
   ]),
   paragraph(
     'SIGUSR1 doesn’t open the inspector of Node.js: with the npm package, use `NODE_OPTIONS=--inspect`.',

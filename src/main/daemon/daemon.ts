@@ -3,6 +3,7 @@ import { isatty } from 'node:tty';
 import { type Config, sourceSpec } from '../../config/index.js';
 import type { RendererClient } from '../threads/renderer/client.js';
 import { monitorClientCertificates } from './client-certificates.js';
+import { CommandSignals } from './command-signals.js';
 import { createContext, type DaemonContext } from './context.js';
 import { StartupInterruptedError } from './lifecycle.js';
 import { createAccessPolicy, metricsUrls } from './listeners.js';
@@ -21,8 +22,12 @@ import { isResponsive, rendererState } from './systemd.js';
 export async function daemon(config: Config, onSignalsHandled: () => void): Promise<number> {
   nameProcess();
   const context = await createContext(config);
+  const { exec, flags } = config;
+  const signals = exec && !flags['no-render'] ? new CommandSignals(exec.command, context) : undefined;
+  // SIGQUIT is the stop signal of any image that is based on nginx's.
+  if (signals === undefined) context.lifecycle.stopAt('SIGQUIT');
   onSignalsHandled();
-  const exitCode = await runUntilStopped(await chooseMode(context), context);
+  const exitCode = await runUntilStopped(await chooseMode(context), signals, context);
   return context.lifecycle.replacedExitCode ?? exitCode;
 }
 
@@ -35,7 +40,11 @@ function nameProcess(): void {
   }
 }
 
-async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promise<number> {
+async function runUntilStopped(
+  mode: DaemonMode,
+  signals: CommandSignals | undefined,
+  context: DaemonContext,
+): Promise<number> {
   let renderer: RendererClient | undefined;
   // The watchdog applies as soon as the unit is ready, which may be while the server still waits.
   context.systemd.startWatchdog(() => isResponsive(renderer));
@@ -48,7 +57,7 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
     // From now on, the socket has to close before the server, which handles its calls.
     context.lifecycle.add(socket);
     context.unit.setConflicts(() => server.conflicts());
-    renderer = context.flags['no-render'] ? undefined : await createRenderer(server, context);
+    renderer = context.flags['no-render'] ? undefined : await createRenderer(server, signals, context);
     if (context.flags['metrics-addr'] !== '' || metricsUrls(context.flags).length > 0)
       await (await import('./metrics.js')).serveMetrics(server, renderer, context);
     void monitorClientCertificates(context);

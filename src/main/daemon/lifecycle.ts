@@ -3,7 +3,7 @@ import type { Clock, Log } from '../../lib/io/index.js';
 
 /** The part of `process` that the lifecycle uses. */
 interface SignalTarget {
-  on(signal: 'SIGTERM' | 'SIGINT' | 'SIGHUP', listener: () => void): unknown;
+  on(signal: NodeJS.Signals, listener: () => void): unknown;
   exit(code: number): void;
 }
 
@@ -44,9 +44,12 @@ export class Lifecycle {
   stop: (exitCode: number) => void = () => {};
   /** Stops the daemon because of this error, which is the last thing that it prints. */
   fail: (error: Error) => void = () => {};
+  /** Makes a further signal act as SIGTERM does. */
+  readonly stopAt: (signal: NodeJS.Signals) => void;
   readonly #log: Log;
   readonly #components: Closable[] = [];
   readonly #closing = new AbortController();
+  readonly #terminated = new AbortController();
   #reload: (() => void) | undefined;
   #replacedExitCode: number | undefined;
 
@@ -66,14 +69,16 @@ export class Lifecycle {
       if (first !== undefined) process.exit(1);
       first = { signal, atMs };
       log.info({}, `${signal}: stopping`);
+      this.#terminated.abort();
       this.stop(0);
     };
     const reload = () => {
       log.info({}, 'SIGHUP: reading conf.d and the templates again');
       this.#reload?.();
     };
-    process.on('SIGTERM', stopOn('SIGTERM'));
-    process.on('SIGINT', stopOn('SIGINT'));
+    this.stopAt = (signal) => void process.on(signal, stopOn(signal));
+    this.stopAt('SIGTERM');
+    this.stopAt('SIGINT');
     process.on('SIGHUP', onTerminal ? stopOn('SIGHUP') : reload);
   }
 
@@ -89,6 +94,11 @@ export class Lifecycle {
   /** Aborts as soon as the daemon is to stop, for tasks that have nothing to finish. */
   get stopped(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** Aborts at the first SIGTERM or its equivalent, even if the daemon is already stopping for another reason. */
+  get terminated(): AbortSignal {
+    return this.#terminated.signal;
   }
 
   /** Sets the listener for SIGHUP. */

@@ -17,6 +17,7 @@ import { storeOf } from '../../render/backends/index.js';
 import { type RenderEvent, terminal } from '../../render/index.js';
 import { clusterPosition, memberPosition, newestClusterRevision } from '../adapters/store-position.js';
 import { RendererClient } from '../threads/renderer/client.js';
+import type { CommandSignals } from './command-signals.js';
 import type { DaemonContext } from './context.js';
 import { demoHint, pageHint } from './demo.js';
 import { localClientUrl } from './listeners.js';
@@ -30,11 +31,16 @@ import { readyStatus } from './systemd.js';
  * terminal, without starting it. The renderer's shutdown is registered last, so it comes first: a reload command that is
  * still running may need all the others.
  */
-export async function createRenderer(server: DaemonServer, context: DaemonContext): Promise<RendererClient> {
+export async function createRenderer(
+  server: DaemonServer,
+  signals: CommandSignals | undefined,
+  context: DaemonContext,
+): Promise<RendererClient> {
   const { config, flags, clock, log, lifecycle, isInteractive, progress, unit } = context;
   const { member } = server;
   const { exec } = config;
-  const supervised = exec && (await createSupervisor(exec, () => renderer.endOfReloads(), context));
+  const supervised =
+    exec && signals && (await createSupervisor(exec, signals, () => renderer.endOfReloads(), context));
   const source = storeOf(sourceSpec(server.rendererFlags));
   const store = lifecycle.add(new FleetStore({ member: server.keys, source, clock, log }));
   lifecycle.add({ close: () => renderer.close() });
@@ -117,7 +123,8 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     onEvent: (event) => {
       show?.(event);
       warnIfOpen(event);
-      if (event.type === 'complete') supervised?.start();
+      if (event.type === 'configuration') signals?.declare(event.gracefulStops);
+      if (event.type === 'complete' && !lifecycle.stopped.aborted) supervised?.start();
       reports?.changed();
       void requests?.start();
       void staleLists.start();
@@ -130,6 +137,8 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
   lifecycle.onReload(() => {
     renderer.reload().catch((error) => log.error({}, `SIGHUP: ${messageOf(error)}`));
   });
+  // The program needn't wait for the components that talk to the store, which may be unreachable.
+  lifecycle.add({ close: async () => await signals?.passOnStop() });
   lifecycle.add({ close: () => renderer.shutdown() });
   return renderer;
 }

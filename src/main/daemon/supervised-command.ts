@@ -1,7 +1,8 @@
 import { isatty } from 'node:tty';
 import { withTimeout } from '../../lib/io/index.js';
 import { isEndedBy, loadChildStarter, shellExitCode } from '../../lib/subprocess/index.js';
-import { type ExecSettings, FORWARDED_SIGNALS, Supervisor } from '../../render/service/index.js';
+import { type ExecSettings, Supervisor } from '../../render/service/index.js';
+import type { CommandSignals } from './command-signals.js';
 import type { DaemonContext } from './context.js';
 
 /** Beyond its `kill_timeout`: how long a rollback may take to start a command again that has exited. */
@@ -13,6 +14,7 @@ const MAX_ROLLBACK_MS = 60_000;
  */
 export async function createSupervisor(
   settings: ExecSettings,
+  signals: CommandSignals,
   endOfReloads: () => Promise<void>,
   { clock, log, lifecycle }: DaemonContext,
 ): Promise<Supervisor> {
@@ -24,14 +26,13 @@ export async function createSupervisor(
       withTimeout(clock, settings.killTimeoutMs + MAX_ROLLBACK_MS, endOfReloads()).catch(() => {}),
   });
   void supervisor.exited.then((exit) => lifecycle.stop(shellExitCode(exit)));
-  const forward = (signal: NodeJS.Signals): void => void supervisor.signal(signal);
-  for (const signal of FORWARDED_SIGNALS) process.on(signal, forward);
+  signals.forwardTo(supervisor);
   lifecycle.add({
     async close() {
       const exit = await supervisor.stop();
-      if (exit !== undefined && !isEndedBy(settings.killSignal, exit))
+      const sent = [settings.killSignal, signals.stopSignal ?? settings.killSignal];
+      if (exit !== undefined && !sent.some((signal) => isEndedBy(signal, exit)))
         lifecycle.replaceExitCode(shellExitCode(exit));
-      for (const signal of FORWARDED_SIGNALS) process.off(signal, forward);
     },
   });
   return supervisor;

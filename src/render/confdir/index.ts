@@ -34,7 +34,7 @@ export {
 } from './load.js';
 export type { ReservedDirectory } from './ownership.js';
 export type { FilledRecipe } from './recipes/fill.js';
-export { Recipes, readCustomRecipes } from './recipes/recipes.js';
+export { Recipes, readCustomRecipes, shippedGracefulStops } from './recipes/recipes.js';
 export { fillService, readService } from './recipes/service.js';
 export { type Recipe, type RecipeOrError, SCRIPT_ROLE } from './recipes/types.js';
 export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';

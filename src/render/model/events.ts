@@ -1,4 +1,4 @@
-import type { Health, ServiceResult } from '../service/index.js';
+import type { GracefulStop, Health, ServiceResult } from '../service/index.js';
 import type { CommandKind } from './record.js';
 
 /** What is being done at the moment, to show progress. */
@@ -51,7 +51,13 @@ export type RenderEvent =
   | { readonly type: 'skipped'; readonly dests: readonly string[]; readonly reason: string }
   /** A resource is no longer declared; its file stays. */
   | { readonly type: 'removed'; readonly resource: string; readonly dest: string }
-  | { readonly type: 'configuration'; readonly resources: number; readonly problems: readonly string[] }
+  | {
+      readonly type: 'configuration';
+      readonly resources: number;
+      readonly problems: readonly string[];
+      /** The program and the graceful stop signal of each service. */
+      readonly gracefulStops: readonly GracefulStop[];
+    }
   /** The health of a service has changed by itself. */
   | {
       readonly type: 'service';

@@ -68,6 +68,8 @@ export interface ServiceSpec {
   readonly startCmd: CommandSpec | undefined;
   /** Whether `startCmd` comes from the file that names the `driver`, so that `Driver.startCommand` replaces it. */
   readonly hasDriverStart?: boolean | undefined;
+  /** The signal at which the service stops accepting connections, and exits after the last one. */
+  readonly gracefulStopSignal?: NodeJS.Signals | undefined;
   /** Whether its PID file stays after a clean stop. Without a unit, a stop then looks like a crash. */
   readonly keepsPidFile?: boolean | undefined;
   /**

@@ -54,10 +54,14 @@ async function startBalancer(name: Balancer['name'], ...flags: string[]) {
 }
 
 describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
-  test.each(['nginx', 'haproxy'] as const)('leaves if it stops after %s', async (name) => {
+  // An image that is based on nginx's is stopped with SIGQUIT.
+  test.each([
+    ['nginx', 'SIGQUIT'],
+    ['haproxy', 'SIGTERM'],
+  ] as const)('leaves if it stops after %s, at %s', async (name, signal) => {
     const { daemon, host, service, records } = await startBalancer(name, '--ephemeral');
     await service.end('SIGTERM');
-    expect(await host.end('SIGTERM')).toMatchObject({ code: 0 });
+    expect(await host.end(signal)).toMatchObject({ code: 0 });
     expect(await records(), host.output).not.toContain('/pod');
     for (const args of [['status'], ['put', '--wait', '/web/b', '{}']]) {
       const { stdout, stderr } = await daemon.confetctl(...args);

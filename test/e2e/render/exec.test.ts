@@ -88,6 +88,25 @@ describe('a supervised command', () => {
     expect((await daemon.stop()).code).toBe(0);
   });
 
+  test('gets SIGQUIT while it runs; during a restart, that signal stops the daemon as SIGTERM does', async () => {
+    const { directory, signalLog, args } = service();
+    const script = `trap 'echo quit >> said' QUIT
+      trap 'echo end >> said; until [ -e go ]; do sleep 0.05; done; exit 0' TERM
+      echo start >> said; while :; do sleep 0.05; done`;
+    const daemon = await Daemon.start({ cwd: directory, args: [...args, '--', 'sh', '-c', script] });
+    await daemon.confetctl('put', '/app/value', '1');
+    await waitForFile(signalLog, (text) => text === 'start\n');
+    daemon.process.signal('SIGQUIT');
+    await waitForFile(signalLog, (text) => text === 'start\nquit\n');
+    await daemon.confetctl('put', '/app/value', '2');
+    await waitForFile(signalLog, (text) => text.endsWith('end\n'));
+    daemon.process.signal('SIGQUIT');
+    await daemon.process.printed('SIGQUIT: stopping');
+    writeFiles(directory, { go: '' });
+    expect(await daemon.process.exited).toEqual({ code: 0, signal: null });
+    expect(readFileSync(signalLog, 'utf8').match(/quit/g)).toHaveLength(1);
+  });
+
   test('that a change ends gets its previous file back, and the daemon keeps running', async () => {
     const { directory, signalLog, args } = service();
     const command = ['sh', '-c', 'read value < a.out; [ $value = 1 ] || exit 3; exec sh service.sh'];

@@ -76,6 +76,7 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       cleanupCmd: command(recipe.cleanupCmd),
       startCmd: command(recipe.startCmd),
       hasDriverStart: recipe.hasDriverStart,
+      gracefulStopSignal: recipe.gracefulStopSignal,
       keepsPidFile: recipe.keepsPidFile,
       probe: recipe.probe && fillProbe(recipe.probe, values),
       healthyForMs: recipe.healthyForMs,

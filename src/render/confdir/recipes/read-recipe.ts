@@ -7,7 +7,13 @@ import {
   namesSrc,
 } from '../../../lib/subprocess/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
-import { type Loading, type Proof, type ProofQuery, UNIT_USER } from '../../service/index.js';
+import {
+  FORWARDED_SIGNALS,
+  type Loading,
+  type Proof,
+  type ProofQuery,
+  UNIT_USER,
+} from '../../service/index.js';
 import { type Fields, openDocument } from '../toml/fields.js';
 import type { Problem } from '../types.js';
 import { readFunctions, type ShellFunctions, withFunctions } from './functions.js';
@@ -68,6 +74,7 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     }),
     startCmd: reader.serviceCommand(root, 'start_cmd') ?? base?.startCmd,
     hasDriverStart: root.has('driver') || (base?.hasDriverStart === true && !root.has('start_cmd')),
+    gracefulStopSignal: root.choice('graceful_stop_signal', FORWARDED_SIGNALS) ?? base?.gracefulStopSignal,
     keepsPidFile: root.boolean('keeps_pid_file') ?? base?.keepsPidFile,
     listen: reader.addresses(root, 'listen') ?? base?.listen ?? [],
     healthyForMs: root.duration('healthy_for', 'zero') ?? base?.healthyForMs ?? DEFAULT_HEALTHY_FOR_MS,

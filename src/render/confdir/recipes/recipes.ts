@@ -3,6 +3,7 @@ import { stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { listPackageFiles, messageOf, readPackageFile, systemCode } from '../../../lib/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
+import type { GracefulStop } from '../../service/index.js';
 import { findTomlFiles, readConfigFile } from '../directory.js';
 import { type ConfdFile, fileProblem, NO_DEFINITIONS, type Problem } from '../types.js';
 import { type ParsedRecipe, readRecipe } from './read-recipe.js';
@@ -209,6 +210,14 @@ export const shippedRecipes = {
     return recipe;
   },
 };
+
+/** The shipped recipes with a graceful stop signal. Only those are parsed, which saves time at the start. */
+export function shippedGracefulStops(): readonly GracefulStop[] {
+  return shippedRecipes.names
+    .filter((name) => readPackageFile(`${SHIPPED_DIRECTORY}/${name}.toml`).includes('graceful_stop_signal'))
+    .map((name) => shippedRecipes.read(name))
+    .flatMap((recipe) => ('error' in recipe ? [] : recipe));
+}
 
 function readShipped(name: string): RecipeOrError {
   const file = `${SHIPPED_DIRECTORY}/${name}.toml`;

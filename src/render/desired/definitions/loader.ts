@@ -228,7 +228,12 @@ export class Loader {
       log[problem.severity === 'error' ? 'error' : 'warn']({ file: problem.file }, formatProblem(problem));
     this.#confdErrors = confdErrors;
     const messages = [...this.#confdErrors, ...this.#templateErrors].map(({ message }) => message);
-    emit({ type: 'configuration', resources: resources.length, problems: messages });
+    const services = new Map(resources.flatMap(({ service }) => (service ? [[service.id, service]] : [])));
+    const gracefulStops = [...services.values()].map(({ programs, gracefulStopSignal }) => ({
+      programs,
+      gracefulStopSignal,
+    }));
+    emit({ type: 'configuration', resources: resources.length, problems: messages, gracefulStops });
     // The expansion above may already have found the items for which an update is queued. That update would then find
     // nothing to do, so the callers that wait for its revisions have to wait for these files.
     onUpdate(update, { from: this.#queued?.from ?? mirror.revision, to: mirror.revision }, this.#changes);

@@ -13,7 +13,7 @@ export function programNames({ programs }: Pick<ServiceSpec, 'programs'>): reado
 }
 
 /** Whether a process runs the program of a service. */
-export function runsProgram(spec: ServiceSpec, { program }: ProcessInfo): boolean {
+export function runsProgram(spec: Pick<ServiceSpec, 'programs'>, { program }: ProcessInfo): boolean {
   return programNames(spec).some((name) => name.slice(0, MAX_NAME_BYTES) === program);
 }
 

@@ -1,3 +1,4 @@
+import { messageOf } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
 import {
   type Child,
@@ -48,6 +49,11 @@ export class Supervisor implements SupervisedProgram {
     });
   }
 
+  /** False before the child's start, during a restart, and from the beginning of its stop. */
+  get isRunning(): boolean {
+    return this.#state.is === 'running';
+  }
+
   /** Only the first call starts the child. */
   start(): void {
     if (this.#state.is === 'waiting') this.#launch();
@@ -80,17 +86,27 @@ export class Supervisor implements SupervisedProgram {
     if (this.#state.is === 'running') this.#state.child.signal(signal);
   }
 
-  /** Terminates all of its processes gracefully. Resolves with undefined unless the child was running. */
-  stop(): Promise<ChildExit | undefined> {
+  /**
+   * Terminates all of its processes. Resolves with undefined unless the child was running. `first` may end a running
+   * child in another way; `kill_timeout` begins only afterwards. Only the first call counts.
+   */
+  stop(first?: (child: Child) => Promise<void>): Promise<ChildExit | undefined> {
     const state = this.#state;
     if (state.is === 'stopped') return state.exit;
-    const exit = this.#stop(state);
+    const exit = this.#stop(state, first);
     this.#state = { is: 'stopped', exit };
     return exit;
   }
 
-  async #stop(state: Exclude<State, { is: 'stopped' }>): Promise<ChildExit | undefined> {
+  async #stop(
+    state: Exclude<State, { is: 'stopped' }>,
+    first?: (child: Child) => Promise<void>,
+  ): Promise<ChildExit | undefined> {
     if (state.is === 'waiting') return undefined;
+    if (state.is === 'running' && first !== undefined)
+      await first(state.child).catch((error) =>
+        this.#deps.log.warn({}, `can't stop the supervised command gracefully: ${messageOf(error)}`),
+      );
     await (state.is === 'restarting' ? state.terminated : this.#terminate(state.child));
     return state.is === 'running' ? state.child.exited : undefined;
   }

@@ -1,0 +1,65 @@
+// Tells whether a signal asks the supervised command's program to finish its requests and exit, and passes that on.
+
+import { basename } from 'node:path';
+import { type Backoff, backoffMs } from '../../../lib/index.js';
+import type { CommandSpec } from '../../../lib/subprocess/index.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import { pollUntil } from '../os/poll.js';
+import { programNames, runsProgram } from '../process/search.js';
+import { supervisedProcesses } from '../process/supervised.js';
+import { ifAlive } from '../process/tree.js';
+import type { ServiceSpec } from '../types.js';
+import type { Supervisor } from './supervisor.js';
+
+/** The signal is repeated, because HAProxy loses one that arrives while it starts or reloads. */
+const REPEAT_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
+
+/** What a recipe says about the graceful stop of its service. */
+export type GracefulStop = Pick<ServiceSpec, 'programs' | 'gracefulStopSignal'>;
+
+/** The services whose program is the first word of the command. */
+export function namedBy(command: CommandSpec, services: readonly GracefulStop[]): readonly GracefulStop[] {
+  const [program = ''] = typeof command === 'string' ? command.trim().split(/\s+/) : command;
+  return services.filter((service) => programNames(service).includes(basename(program)));
+}
+
+/** The main processes of these services among those of the supervised command. Empty without /proc. Never rejects. */
+export async function mainProcesses(
+  services: readonly GracefulStop[],
+  os: OperatingSystem,
+): Promise<readonly ProcessInfo[]> {
+  const processes = await supervisedProcesses(os).catch(() => []);
+  const own = processes.filter((one) => services.some((service) => runsProgram(service, one)));
+  return own.filter(({ parent }) => !own.some(({ pid }) => pid === parent));
+}
+
+/**
+ * Begins to stop the command; `Supervisor.stop` awaits the end. `signal` goes to the main processes of `services` alone,
+ * because it would kill a script that has started them. If none is found, as without /proc, the child gets it. They have
+ * as long as they need, until `hurry` aborts.
+ */
+export async function stopGracefully(
+  supervisor: Supervisor,
+  signal: NodeJS.Signals,
+  services: readonly GracefulStop[],
+  os: OperatingSystem,
+  hurry: AbortSignal,
+): Promise<void> {
+  const mains = await mainProcesses(services, os);
+  const remaining = async (): Promise<readonly ProcessInfo[]> =>
+    (await Promise.all(mains.map((main) => ifAlive(main, os.processes).catch(() => main)))).flatMap(
+      (main) => main ?? [],
+    );
+  void supervisor.stop(async (child) => {
+    let hasExited = false;
+    void child.exited.then(() => {
+      hasExited = true;
+    });
+    const hasEnded = async () => (mains.length === 0 ? hasExited : (await remaining()).length === 0);
+    for (let repeats = 0; !hurry.aborted; repeats++) {
+      if (mains.length === 0) child.signal(signal);
+      for (const main of await remaining()) os.processes.signal(main, signal);
+      if (await pollUntil(hasEnded, backoffMs(repeats, REPEAT_BACKOFF), os.clock, hurry)) return;
+    }
+  });
+}
