@@ -82,6 +82,8 @@ spec:
           startupProbe: { httpGet: { path: /livez, port: metrics }, periodSeconds: 2, failureThreshold: 150 }
           livenessProbe: { httpGet: { path: /livez, port: metrics }, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: metrics }, timeoutSeconds: 5, periodSeconds: 5 }
+          # A member keeps serving until the Service has stopped sending clients to it.
+          lifecycle: { preStop: { exec: { command: [sleep, '5'] } } }
           # Enough for a busy member with a small store. See docs/how-to/install.md#memory.
           resources: { requests: { cpu: 100m, memory: 256Mi } }
           securityContext:

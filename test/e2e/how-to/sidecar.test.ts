@@ -35,8 +35,9 @@ test.skipIf(!canEnterMachine() || !peers('nginx'))(
       const env = { CONFETD_CONFDIR: reader.directory, CONFETD_NAME: 'web-1' };
       return new Child('nsenter', [...enter, 'sh', '-ec', script, 'sh', ...words], { env });
     };
+    const [, stopSignal] = /^STOPSIGNAL (\w+)/m.exec(reader.block('image')) ?? [];
     const stop = async ({ pid, exited }: Child): Promise<void> => {
-      for (const child of childrenOf(pid)) process.kill(child, 'SIGTERM');
+      for (const child of childrenOf(pid)) process.kill(child, stopSignal);
       await exited;
     };
 

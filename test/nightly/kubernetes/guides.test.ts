@@ -14,6 +14,8 @@ const containers = new Page('how-to/containers.md');
 const CURL = 'curl --fail --silent --show-error --max-time 60';
 /** The kubelet restarts a container after a backoff, and the cluster's DNS keeps an old address for 30 s. */
 const SLOWLY = { timeoutMs: 180_000 };
+/** A wrong order of stopping shows only in about one update of seven. */
+const UPDATES = Array.from({ length: 20 }, (_, index) => index + 1);
 
 describe('in Kubernetes', { timeout: BUILD_TIMEOUT_MS }, () => {
   let guide: Reader;
@@ -75,7 +77,7 @@ describe('in Kubernetes', { timeout: BUILD_TIMEOUT_MS }, () => {
     expect(await node.sh('kubectl logs -l app=web -c confetd --tail -1')).not.toMatch(/warn|error/i);
   });
 
-  test.each([1, 2, 3, 4, 5])('update %i of the sidecars fails no request, strict put or drain', async () => {
+  test.each(UPDATES)('update %i of the sidecars fails no request, strict put or drain', async () => {
     const old = await node.pods('web');
     const logs = old.map((pod) => node.run(`kubectl logs --follow ${pod} -c confetd`));
     await underRequests(node, curl, async () => {
