@@ -52,6 +52,7 @@ export class Interference {
     const isOthersDoing = {
       running: hasUnit || isUnrelated,
       stopped:
+        observer.sawStopping(target) ||
         (hasUnit && state.lacksMainPid !== true) ||
         (isUnrelated && lookup.state === 'running' && lookup.hasPidFile),
       // A start with the new files shows whether they are at fault. Where a change makes no start, the rollback has to.

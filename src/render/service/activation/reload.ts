@@ -17,6 +17,7 @@ import { pollUntil } from '../os/poll.js';
 import { decideWithoutProcess } from '../plan/decide.js';
 import { findUnitProcess } from '../process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from '../process/systemd.js';
+import { describeStop } from '../process/transition.js';
 import { processKey } from '../process/tree.js';
 import { STOPPING } from '../proof/prove.js';
 import type { ReloadCommand, ServiceResult, ServiceSpec } from '../types.js';
@@ -80,6 +81,9 @@ async function reloadOnce(task: Attempt, main: ProcessInfo, byUnit?: ReloadComma
   const poll = preSwapPoll ?? (await captureBaseline(task, main));
   if (poll === undefined || signal.aborted) return { result: notSent(task), target: main };
   const oldChildren = await listChildren(task, main);
+  // A reload would undo a stop of HAProxy, which may have begun since the service was looked up, as during the check.
+  if (await task.observer.isStopping(task, main, signal))
+    return { result: resultOf(task, 'rejected', describeStop(main)), target: main };
   const sent = await (byUnit === undefined ? send(task, main) : sendThroughUnit(task, main, byUnit));
   // A command that has timed out may have left a start hanging, which is then nobody else's.
   let target = sent.hasTimedOut === true && isCommand(byUnit ?? spec.reload) ? undefined : main;

@@ -14,7 +14,7 @@ import { SHARE_PROCESSES } from '../process/other-container.js';
 import { isWorker } from '../process/search.js';
 import { isSupervised } from '../process/supervised.js';
 import { findOwningUnit, findUnit } from '../process/systemd.js';
-import { byUnitState, inTransition, isInitializing } from '../process/transition.js';
+import { byUnitState, describeStop, inTransition, isInitializing } from '../process/transition.js';
 import { ifAlive, processKey, workersOf } from '../process/tree.js';
 import { conflicts } from '../recipe/addresses.js';
 import type { Health, Master, ServiceSpec } from '../types.js';
@@ -40,6 +40,8 @@ export class ServiceObserver {
   readonly #crashes: CrashLoopDetector;
   /** Identifies the main process if it was last seen neither starting nor stopping. */
   #settled: string | undefined;
+  /** The main process, if it was last seen stopping. */
+  #stopping: { readonly main: ProcessInfo; readonly isMaster: boolean } | undefined;
   /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
   #detectedUnit: string | undefined;
   #isInOtherContainer = false;
@@ -128,6 +130,28 @@ export class ServiceObserver {
     }
   }
 
+  /** Looks whether a main process has begun a graceful stop, and remembers that: its exit is then no crash. */
+  async isStopping(
+    { spec, driver }: Pick<Subject, 'spec' | 'driver'>,
+    main: ProcessInfo,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const isShown = (await driver.isStopping?.(spec, main, signal)) === true;
+    if (!isShown && !this.sawStopping(main)) {
+      this.#stopping = undefined;
+      return false;
+    }
+    const hasWorkers = (await workersOf(main, this.#os.processes)).length > 0;
+    // A master outlives its last worker by a moment, in which nothing shows the stop.
+    if (isShown) this.#stopping = { main, isMaster: hasWorkers };
+    else if (hasWorkers || this.#stopping?.isMaster !== true) this.#stopping = undefined;
+    return this.sawStopping(main);
+  }
+
+  sawStopping(main: ProcessInfo): boolean {
+    return this.#stopping !== undefined && processKey(this.#stopping.main) === processKey(main);
+  }
+
   /** Records that the service runs with new files as `main`. Crashes before that no longer count. */
   async recordActivation(spec: ServiceSpec, main: ProcessInfo, signal: AbortSignal): Promise<void> {
     await this.#record(spec, main, signal);
@@ -136,11 +160,22 @@ export class ServiceObserver {
 
   async #lookUp({ spec, driver, lastMain }: Subject, signal: AbortSignal): Promise<ProcessLookup> {
     const known = this.#crashes.current;
-    const lookup = await findMainProcess(this.withUnit(spec), this.#os, lastMain, signal, known);
+    const lookup = this.#unlessStopped(
+      await findMainProcess(this.withUnit(spec), this.#os, lastMain, signal, known),
+    );
     if (lookup.state === 'stopped' && lookup.unit?.state !== 'deactivating') this.#crashes.reset();
     if (lookup.state !== 'running' || known === undefined || driver.listenAddresses === undefined)
       return lookup;
     return (await this.#isBeside(lookup.main, known)) ? { ...lookup, main: known } : lookup;
+  }
+
+  /** Corrects a crash that only a PID file shows, if that process was seen stopping. HAProxy always leaves the file behind. */
+  #unlessStopped(lookup: ProcessLookup): ProcessLookup {
+    if (lookup.state !== 'crashed' || lookup.unit !== undefined) return lookup;
+    const pid = this.#stopping?.main.pid;
+    return pid !== undefined && pid === lookup.exitedPid
+      ? { state: 'stopped', reason: `its process ${pid} has stopped`, unit: undefined, exitedPid: pid }
+      : lookup;
   }
 
   /** Whether a process that has written the PID file is a second instance that can't be reloaded, as after `haproxy -D`. */
@@ -160,7 +195,9 @@ export class ServiceObserver {
     const [os, { main }] = [this.#os, lookup];
     const hasSettled = this.#settled === processKey(main);
     const isStarting = !hasSettled && (await isInitializing(spec, lookup, os));
-    const shown = isStarting ? `its process ${main.pid} is starting` : await driver.transition?.(lookup);
+    let shown = isStarting ? `its process ${main.pid} is starting` : await driver.transition?.(lookup);
+    if (shown === undefined && (await this.isStopping({ spec, driver }, main, signal)))
+      shown = describeStop(main);
     // Such a process isn't recorded, or a daemon that forks at its start would seem to have been replaced.
     if (shown !== undefined && !this.isCrashLooping) return inTransition(shown);
     await this.#record(spec, main, signal);

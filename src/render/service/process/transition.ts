@@ -1,5 +1,5 @@
 /** Recognizes a service that somebody is starting, stopping or upgrading. Until it has settled, it gives no verdict on a file. */
-import type { OperatingSystem } from '../os/operating-system.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { ServiceSpec } from '../types.js';
 import type { ProcessLookup, Running } from './find.js';
 import { describeUnit, isRunByUnit, type Unit } from './systemd.js';
@@ -10,6 +10,10 @@ const MAX_START_PRE_MS = 10_000;
 /** A lookup that says nothing about the service yet. `reason` is a sentence such as `nginx.service is activating`. */
 export function inTransition(reason: string): ProcessLookup {
   return { state: 'unknown', reason, isTransition: true };
+}
+
+export function describeStop({ pid }: ProcessInfo): string {
+  return `its process ${pid} is stopping, and waits for open connections`;
 }
 
 export function isInTransition(lookup: ProcessLookup): boolean {

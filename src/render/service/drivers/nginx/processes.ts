@@ -1,5 +1,5 @@
 /** What nginx's processes say about themselves in their titles. OpenResty has the same titles, and Angie similar ones. */
-import type { OperatingSystem } from '../../os/operating-system.js';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
 import type { Running } from '../../process/find.js';
 import { workersOf } from '../../process/tree.js';
 
@@ -18,26 +18,27 @@ export async function findTransition(
   { main, hasPidFile }: Running,
   os: OperatingSystem,
 ): Promise<string | undefined> {
+  if (hasPidFile) return undefined;
   const { processes } = os;
   // A master writes its PID file after it has read the configuration, and then sets its title.
-  if (!hasPidFile && !isMasterTitle(await processes.commandLine(main.pid)))
-    return `its process ${main.pid} is starting`;
+  if (!isMasterTitle(await processes.commandLine(main.pid))) return `its process ${main.pid} is starting`;
   const children = await workersOf(main, processes);
-  const [newest] = children;
-  // In the usual case one title decides, however many old workers there are.
-  if (hasPidFile && newest !== undefined && !isRetiredTitle(await processes.commandLine(newest.pid)))
-    return undefined;
   const titles = await processes.commandLines(children.map(({ pid }) => pid));
   // The new binary of an upgrade is a child of the master, which has renamed its PID file to make room for the child's.
   const successor = children.find(
     (_child, index) => !/^(?:nginx|angie): (?!master)|^$/.test(titles[index] ?? ''),
   );
-  if (successor !== undefined && !hasPidFile)
-    return `its binary is being upgraded, by process ${successor.pid}`;
-  const isRetiring = titles.length > 0 && titles.every(isRetiredTitle);
-  return isRetiring && !(await isListening(main.pid, os))
-    ? `its master process ${main.pid} is stopping, and waits for open connections`
-    : undefined;
+  return successor && `its binary is being upgraded, by process ${successor.pid}`;
+}
+
+/** See `Driver.isStopping`. */
+export async function isStopping(main: ProcessInfo, os: OperatingSystem): Promise<boolean> {
+  const { processes } = os;
+  const [newest, ...others] = await workersOf(main, processes);
+  // In the usual case one title decides, however many old workers there are.
+  if (newest === undefined || !isRetiredTitle(await processes.commandLine(newest.pid))) return false;
+  const titles = await processes.commandLines(others.map(({ pid }) => pid));
+  return titles.every(isRetiredTitle) && !(await isListening(main.pid, os));
 }
 
 /** After SIGWINCH, the workers leave too, but the master keeps its sockets, and a reload starts new workers. */

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import type { Service } from '../../../../../../src/render/service/service.js';
 import { createServices } from '../../../../../../src/render/service/services.js';
 import type { FileChange } from '../../../../../../src/render/service/types.js';
 import { activate, shownConflicts } from '../../../../../support/activate.js';
@@ -124,6 +125,49 @@ describe('an update', () => {
       notified: true,
       steps: [{ type: 'update', ok: false, text: `${UPDATE_TIMED_OUT} 5 s` }],
     });
+  });
+});
+
+describe('an HAProxy that closes its listener', () => {
+  const files = () => heavier('frontend site\n bind :80\n');
+  const health = (service: Service) => host.finish(service.health());
+  let worker: SimulatedProcess;
+
+  beforeEach(() => {
+    host.texts.set('/run/haproxy.pid', `${main.pid}`);
+    host.files.hasProgram = async () => true;
+    worker = host.start('haproxy', { parent: main.pid });
+    host.listen(worker, 80);
+  });
+
+  test('during an update is not reloaded instead, and has not crashed', async () => {
+    const signals: string[] = [];
+    main.onSignal = (signal) => void signals.push(signal);
+    host.sockets.request = (path, text) => {
+      if (text.includes('set server')) worker.sockets.clear();
+      return worker.sockets.size === 0
+        ? Promise.reject(systemError('ECONNREFUSED'))
+        : haproxy.request(path, text);
+    };
+    host.clock.schedule(7_000, () => host.kill(worker.pid));
+    host.clock.schedule(9_000, () => host.kill(main.pid));
+    const service = createServices(host)(haproxySpec);
+    const result = await host.finish(
+      activate(service, { files: files(), purpose: 'change', checkMs: 0 }, forever),
+    );
+    expect([result.status, signals, (await health(service)).status]).toEqual(['stopped', [], 'stopped']);
+  });
+
+  test('only for a while has crashed if it exits later', async () => {
+    files();
+    const service = createServices(host)(haproxySpec);
+    await health(service);
+    worker.sockets.clear();
+    expect((await health(service)).reason).toContain('is stopping');
+    host.listen(worker, 80);
+    expect((await health(service)).status).toBe('running');
+    for (const { pid } of [worker, main]) host.kill(pid);
+    expect((await health(service)).status).toBe('crashed');
   });
 });
 

@@ -2,6 +2,7 @@ import { beforeEach, expect, test } from 'vitest';
 import {
   findTransition,
   isMasterTitle,
+  isStopping,
 } from '../../../../../../src/render/service/drivers/nginx/processes.js';
 import { parseCommandLine } from '../../../../../../src/render/service/os/linux/process-start.js';
 import { SimulatedHost, type SimulatedProcess } from '../../simulated-host.js';
@@ -33,9 +34,9 @@ test('nginx is being upgraded until the new binary has written the PID file', as
 
 test('nginx is stopping if its workers leave and it has closed its sockets', async () => {
   worker.title = 'nginx: worker process is shutting down';
-  expect(await transition(true)).toBeUndefined();
+  expect(await isStopping(main, host)).toBe(false);
   main.sockets.clear();
-  expect(await transition(true)).toContain('is stopping');
+  expect(await isStopping(main, host)).toBe(true);
 });
 
 test('the title of Angie 1.13 is that of a master, and ends with its arguments', () => {
