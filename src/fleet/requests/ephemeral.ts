@@ -8,9 +8,9 @@ const POLL_MS = 500;
 
 /**
  * Adapts a handler to a host with `--ephemeral`. Such a host runs without its service for a moment when it comes, and again
- * when it goes, which would fail every strict command during a rolling update of pods. So the host delays that answer. If
- * the service starts meanwhile, the answer is a success. If confetd stops, there is none, and the caller treats the host like
- * any that has stopped or left.
+ * when it goes, which would fail commands during a rolling update of pods: strict ones, and all if the stop looks like a
+ * crash, as HAProxy's does. So the host delays that answer. If the service starts meanwhile, the answer is a success. If
+ * confetd stops, there is none, and the caller treats the host like any that has stopped or left.
  */
 export function withServiceGrace<Kind extends 'wait' | 'drain'>(
   handler: ProgressHandler<Kind>,
@@ -19,7 +19,7 @@ export function withServiceGrace<Kind extends 'wait' | 'drain'>(
   return async (request, revision, signal, progress) => {
     let answer = await handler(request, revision, signal, progress);
     const deadlineMs = clock.monotonicMs() + GRACE_MS;
-    while (request.strict && answer && hasStoppedService(answer) && clock.monotonicMs() < deadlineMs) {
+    while (answer && failsWhileDown(answer, request.strict === true) && clock.monotonicMs() < deadlineMs) {
       await sleep(clock, POLL_MS, signal);
       answer = signal.aborted ? undefined : await handler(request, revision, signal, progress);
     }
@@ -27,7 +27,15 @@ export function withServiceGrace<Kind extends 'wait' | 'drain'>(
   };
 }
 
-function hasStoppedService(answer: FleetAnswer<'wait' | 'drain'>): boolean {
-  if ('applied' in answer && answer.applied !== undefined) return hasStoppedService(answer.applied);
-  return 'warnings' in answer && (answer.warnings ?? []).some(({ reason }) => reason.code === 'NotRunning');
+/** Whether an answer may fail the command, and names a service that is down. */
+function failsWhileDown(answer: FleetAnswer<'wait' | 'drain'>, isStrict: boolean): boolean {
+  if ('applied' in answer && answer.applied !== undefined) return failsWhileDown(answer.applied, isStrict);
+  const problems = ('problems' in answer && answer.problems) || [];
+  const warnings = ('warnings' in answer && answer.warnings) || [];
+  return (
+    (isStrict || problems.length > 0) &&
+    [...problems, ...warnings].some(
+      ({ reason }) => reason.code === 'NotRunning' || reason.code === 'ServiceCrashed',
+    )
+  );
 }

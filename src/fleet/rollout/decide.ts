@@ -200,6 +200,7 @@ function recordAtBegin(
     edits,
     good: previous ?? record.good,
     phase: { state: 'testing' },
+    hasHostLeft: undefined,
   };
 }
 

@@ -67,6 +67,8 @@ const RecordSchema = v.object({
   /** Templates and definitions that have failed, each with the one host that has to pass it. They outlast the halt. */
   rejected: v.pipe(v.array(v.object({ ...TesterEntries, digests: TextsSchema })), v.readonly()),
   phase: PhaseSchema,
+  /** The service of an ephemeral host was stopped in its turn. A second such stop halts: the change may be the cause. */
+  hasHostLeft: v.optional(v.boolean()),
   /** No host may change until an operator resumes, whatever becomes of the phase. */
   pause: v.optional(v.object({ author: AuthorSchema, at: TimeSchema })),
 });

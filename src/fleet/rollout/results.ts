@@ -25,7 +25,10 @@ export function afterOutcome(
   outcome: SlotOutcome,
 ): RolloutRecord {
   const { phase } = record;
-  if (outcome.type === 'failed' && attempt !== undefined) return afterFailure(record, self, attempt, outcome);
+  if (outcome.type === 'failed' && attempt !== undefined)
+    return outcome.mayBeLeaving === true && record.hasHostLeft !== true
+      ? afterOutcome({ ...record, hasHostLeft: true }, self, attempt, { type: 'untested' })
+      : afterFailure(record, self, attempt, outcome);
   if (outcome.type === 'unchanged' || (outcome.type === 'failed' && !outcome.isInPlace)) return record;
   if (phase.state === 'halted') {
     const isEnough =
@@ -67,6 +70,7 @@ export function afterRecovery(record: RolloutRecord, self: Tester, report: Rollo
     revision: Math.max(record.revision, report.revision),
     ...own,
     edits: record.edits.filter((digest) => digests.has(digest)),
+    hasHostLeft: undefined,
     phase: isTested ? { state: 'running', passed: [own] } : { state: 'testing' },
   };
 }

@@ -321,6 +321,11 @@ export interface ServiceResult {
    * had failed before the change too. `status` says what is known apart from them.
    */
   readonly probeDoubts?: ReadonlyMap<string, string>;
+  /**
+   * With `stopped`: the service has gone down after it had got the files, or its stop still lasts. `clean` if that is known
+   * to be a stop on purpose, and no probe had failed before it.
+   */
+  readonly stop?: 'clean' | 'suspect';
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
   /**

@@ -71,8 +71,15 @@ describe.each(await haproxyPrograms())('HAProxy $version', ({ path }) => {
       };
     }
 
+    /** A master ignores the signal at the end of its start or reload, and otherwise logs it. */
+    const signalStop = () =>
+      eventually(() => {
+        haproxy.signal('SIGUSR1');
+        if (mode !== 'no master') expect(haproxy.output).toContain('Exiting Master process');
+      });
+
     async function beginStop(): Promise<void> {
-      haproxy.signal('SIGUSR1');
+      await signalStop();
       await eventually(() => expect(page()).rejects.toThrow());
     }
 
@@ -87,7 +94,18 @@ describe.each(await haproxyPrograms())('HAProxy $version', ({ path }) => {
       expect(await haproxy.exited).toMatchObject({ code: 0 });
       expect(await daemon.confetctl('status', '--local')).toMatchObject({ code: 0 });
     }
-    return { directory, port, file, haproxy, page, startDaemon, hold, beginStop, expectStopToEnd };
+    return {
+      directory,
+      port,
+      file,
+      haproxy,
+      page,
+      startDaemon,
+      hold,
+      signalStop,
+      beginStop,
+      expectStopToEnd,
+    };
   }
 
   const put = (daemon: Daemon, key: string, value: string) =>
@@ -117,9 +135,9 @@ describe.each(await haproxyPrograms())('HAProxy $version', ({ path }) => {
   });
 
   test('is left to stop by a new confetd, while `grace` keeps its port open', async () => {
-    const { haproxy, startDaemon, hold } = await start('a master socket', { global: 'grace 1h' });
+    const { startDaemon, hold, signalStop } = await start('a master socket', { global: 'grace 1h' });
     await hold();
-    haproxy.signal('SIGUSR1');
+    await signalStop();
     const daemon = await startDaemon();
     expect((await daemon.confetctl('status', '--local', '-w', 'json')).stdout).toContain('is stopping');
   });

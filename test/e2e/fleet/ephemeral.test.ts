@@ -69,18 +69,22 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
     }
   });
 
-  test('fails no strict change between the end of its service and its own', async () => {
-    const { daemon, balancer, host, service, startHost } = await startBalancer('nginx', '--ephemeral');
+  // A stop of HAProxy that confetd hasn't seen looks like a crash, which also fails a change that isn't strict.
+  test.each([
+    ['nginx', ['--strict']],
+    ['haproxy', []],
+  ] as const)('fails no change between the end of %s and its own', async (name, flags) => {
+    const { daemon, balancer, host, service, startHost } = await startBalancer(name, '--ephemeral');
     const next = await Balancer.create('nginx');
     await startHost(next.directory, '--name=next');
     await waitForFile(join(next.directory, 'config'), () => true);
     await next.start();
     await service.end('SIGTERM');
     const server = JSON.stringify({ address: '127.0.0.1:3', off: true });
-    const put = daemon.confetctl('put', '--wait', '--strict', '/web/b', server);
+    const put = daemon.confetctl('put', '--wait', ...flags, '/web/b', server);
     await waitForFile(join(balancer.directory, 'config'), (text) => text.includes('127.0.0.1:3 '));
-    // The host has answered a later request, so it could have answered the first.
-    await daemon.confetctl('wait', '--hosts=pod');
+    // The host has answered a later request, or had the time to, so it could have answered the first.
+    await daemon.confetctl('wait', '--hosts=pod', '--timeout=1s');
     await host.end('SIGTERM');
     expect(await put).toMatchObject({ code: 0 });
     expect(host.output).not.toMatch(/warn.*nginx/i);
@@ -147,6 +151,51 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
     backend.release();
     expect([await result, (await exit).code]).toEqual(['done', 0]);
     expect(await records(), host.output).not.toContain('/pod');
+  });
+
+  test.each([
+    ['nginx', 'SIGQUIT'],
+    ['haproxy', 'SIGUSR1'],
+  ] as const)('passes its turn in a rollout on if %s stops gracefully', async (kind, signal) => {
+    const { daemon, backend, startHost } = await startStore();
+    async function startPod(name: string, healthyFor: string) {
+      const balancer = await Balancer.create(kind);
+      const { directory, port } = balancer;
+      const rollout = `rollout = { name = "web", parallel = 1, healthy_for = "${healthyFor}" }`;
+      const probe = `probe = { http = "http://127.0.0.1:${port}/", host = "localhost", timeout = "500ms" }`;
+      appendFileSync(join(directory, 'conf.d/web.toml'), `${rollout}\n${probe}\n`);
+      const host = await startHost(directory, '--ephemeral', `--name=${name}`);
+      await waitForFile(join(directory, 'config'), () => true);
+      // A service that started before the end of this first change would be monitored for all of `healthy_for`.
+      await eventually(async () =>
+        expect(await daemon.confetctl('wait', `--hosts=${name}`)).toMatchObject({ code: 0 }),
+      );
+      return { balancer, host, service: await balancer.start(), config: join(directory, 'config') };
+    }
+    const [first, second] = [await startPod('pod1', '1m'), await startPod('pod2', '100ms')];
+    expect(await daemon.confetctl('wait')).toMatchObject({ code: 0 });
+    const { result } = await backend.hold(first.balancer);
+    const put = daemon.confetctl(
+      'put',
+      '--wait',
+      '--strict',
+      '/web/b',
+      JSON.stringify({ address: '127.0.0.1:3', off: true }),
+    );
+    await waitForFile(first.config, (text) => text.includes('127.0.0.1:3 '));
+    // Only the probes reach the server: one after the change, and one in each second of `healthy_for`.
+    const { requests } = backend;
+    await eventually(() => expect(backend.requests).toBeGreaterThan(requests + 1));
+
+    first.service.signal(signal);
+    await eventually(() => expect(first.balancer.get('/')).rejects.toThrow());
+    // The stop outlasts an interval of the monitoring, and the wait times out.
+    await daemon.confetctl('wait', '--hosts=pod1', '--timeout=1500ms');
+    backend.release();
+    expect([await result, (await first.service.exited).code]).toEqual(['done', 0]);
+    await first.host.end('SIGTERM');
+    expect(await put, first.host.output).toMatchObject({ code: 0 });
+    expect(readFileSync(second.config, 'utf8')).toContain('127.0.0.1:3 ');
   });
 
   test('leaves a rollout halted that has failed on it', async () => {

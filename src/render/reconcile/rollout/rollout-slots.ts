@@ -84,6 +84,8 @@ export type SlotOutcome =
       readonly reason: string;
       readonly dests: readonly string[];
       readonly isInPlace: boolean;
+      /** The host has `--ephemeral`, and its service was stopped cleanly, which may have nothing to do with the change. */
+      readonly mayBeLeaving?: boolean;
       /** Ways to undo the keys that have failed, the smallest first. */
       readonly undos?: readonly Undo[];
     };

@@ -8,6 +8,7 @@ import {
   type Policy,
   type Reason,
   type Reload,
+  type RenderOptions,
   type Result,
   stateOf,
 } from '../../model/index.js';
@@ -31,6 +32,7 @@ export interface GroupRolloutDeps extends EarlierKeysDeps {
   readonly log: Log;
   readonly expansion: Pick<Expansion, 'parents' | 'changedRevision'>;
   readonly policy: Pick<Policy, 'joinsRollouts' | 'retries'>;
+  readonly options: Pick<RenderOptions, 'isEphemeral'>;
 }
 
 /** The Clock.monotonicMs() by which the swap must begin, or why the change has to wait. */
@@ -158,7 +160,8 @@ export class GroupRollout {
     const turn = this.#turn;
     if (turn.is === 'Changing') {
       const own = results.filter(({ dest }) => turn.dests.has(dest));
-      this.#turn = { is: 'Ended', rollout: turn.rollout, outcome: slotOutcome(own, reload) };
+      const outcome = slotOutcome(own, reload, this.#deps.options.isEphemeral === true);
+      this.#turn = { is: 'Ended', rollout: turn.rollout, outcome };
     } else if (turn.is === 'Earlier') this.#onEarlierEnded(turn.revision, results);
   }
 

@@ -96,24 +96,38 @@ export function slotRequest(
 
 /**
  * `results` are those of the changes that the slot was acquired for. An unverified change stays in place, but fails:
- * nothing shows that it is safe for the other hosts.
+ * nothing shows that it is safe for the other hosts. So does a change after which the service was stopped.
  */
-export function slotOutcome(results: readonly Result[], reload: Reload | undefined): SlotOutcome {
+export function slotOutcome(
+  results: readonly Result[],
+  reload: Reload | undefined,
+  isEphemeral: boolean,
+): SlotOutcome {
+  const stop = reload?.result.stop;
+  const failures = results.flatMap((result) =>
+    'reason' in result && stateOf(result.reason) === 'Failed' ? result : [],
+  );
+  // A stop that still lasts leaves the files not in effect. It excuses no other failure, such as that before a rollback.
+  const mayBeLeaving =
+    isEphemeral && stop === 'clean' && failures.every(({ reason }) => reason.code === 'NotInEffect');
   const failed = (dest: string, reason: Reason | Warning): SlotOutcome => ({
     type: 'failed',
     reason: `${dest}: ${describeReason(reason, dest)}`,
     dests: destsOf(results),
-    isInPlace: reason.code === 'Unverified' || isNotInEffect(reason),
+    isInPlace: reason.code === 'Unverified' || reason.code === 'NotRunning' || isNotInEffect(reason),
+    ...(mayBeLeaving && { mayBeLeaving }),
   });
-  for (const result of results)
-    if ('reason' in result && stateOf(result.reason) === 'Failed') return failed(result.dest, result.reason);
+  const [failure] = failures;
+  if (failure !== undefined) return failed(failure.dest, failure.reason);
   const written = results.filter(({ type }) => type === 'written');
   const [first] = written;
   if (first === undefined) return { type: 'unchanged' };
   const warning = reload && activationWarning(reload.reloader, reload.result, reload.probeDoubt);
-  // The other warning is `NotRunning`: the files were written, but a stopped service has tested nothing.
+  // The other warning is `NotRunning`: the files were written, but a service that was down already has tested nothing.
   if (warning !== undefined)
-    return warning.code === 'Unverified' ? failed(first.dest, warning) : { type: 'untested' };
+    return warning.code === 'Unverified' || stop !== undefined
+      ? failed(first.dest, warning)
+      : { type: 'untested' };
   // If some files were left out, this host hasn't tried the whole change, and must not report it as passed.
   return { type: written.length === results.length ? 'passed' : 'unchanged' };
 }

@@ -8,6 +8,7 @@ import { assert } from '../../../lib/index.js';
 import { isNotRunning, isRunning } from '../observation/state.js';
 import { type Action, decideWithoutProcess, timeOfCheck } from '../plan/decide.js';
 import type { ProcessLookup } from '../process/find.js';
+import { isInStop } from '../process/transition.js';
 import type { Load } from '../recipe/roles.js';
 import type { ServiceResult } from '../types.js';
 import { changedFiles, compare, hasDifference, judgeByComparison, shouldRestart } from './compare.js';
@@ -48,6 +49,7 @@ import { update } from './update.js';
 export async function activate(task: Activation): Promise<ServiceResult> {
   const { change, plan, state, check } = task;
   if (change.purpose === 'change') state.wasRestarted = plan.action.type === 'restart';
+  state.hasFailedProbe = false;
 
   // Load, prove and probe. Most changes take exactly one `attempt`.
   let loaded = await loadAll(task);
@@ -177,7 +179,7 @@ async function monitor(task: Activation, loaded: ServiceResult): Promise<Service
   if (successor.state !== 'running')
     return {
       ...loaded,
-      status: 'unverified',
+      status: successor.state === 'stopped' || isInStop(successor) ? 'stopped' : 'unverified',
       reason: 'somebody else has stopped it while its health was monitored',
     };
   state.lastMain = successor.main;

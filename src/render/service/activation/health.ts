@@ -1,6 +1,8 @@
 /** Finds out whether a service that has loaded new files is healthy: at once by its probe, and then for a while. */
 import { formatSeconds } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
+import type { Driver } from '../drivers/driver.js';
+import type { ServiceObserver } from '../observation/observer.js';
 import {
   findAgain,
   findCurrent,
@@ -9,10 +11,13 @@ import {
   rejectedOrStopped,
   type TrackedService,
 } from '../observation/state.js';
+import { describeStop } from '../process/transition.js';
+import { ifAlive } from '../process/tree.js';
 import {
   BASELINE_ATTEMPTS,
   judgeByProbe,
   type PlannedProbe,
+  type ProbeOutcome,
   recordProbes,
   runProbes,
 } from '../proof/change-probes.js';
@@ -26,14 +31,16 @@ export interface HealthTask extends TrackedService {
   readonly probes: readonly PlannedProbe[];
   readonly change: ServiceChange;
   readonly steps: StepRecorder;
+  readonly driver: Driver;
+  readonly observer: ServiceObserver;
 }
 
 /** Runs the probes of the change, and corrects `result` by what they find. */
 export async function confirmByProbe(task: HealthTask, result: ServiceResult): Promise<ServiceResult> {
-  const { os, state, change, steps, probes, signal } = task;
+  const { state, change, steps, probes, signal } = task;
   if (probes.length === 0) return result;
   const before = await findCurrent(task);
-  const probed = await recordProbes(steps, () => runProbes(probes, os, signal, BASELINE_ATTEMPTS));
+  const probed = await recordProbes(steps, () => probeService(task, probes, BASELINE_ATTEMPTS));
   if (probed.ok) return judgeByProbe(result, probed, change);
   if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
   const current = state.lastMain === undefined ? before : await findAgain(task, state.lastMain);
@@ -66,13 +73,37 @@ export async function monitorHealth(task: HealthTask, result: ServiceResult): Pr
 }
 
 async function checkHealth(task: HealthTask, result: ServiceResult): Promise<ServiceResult> {
-  const { os, state, change, signal } = task;
+  const { state, change, observer, signal } = task;
   if (state.lastMain !== undefined) {
     const current = await findAgain(task, state.lastMain);
     if (isNotRunning(current))
       return rejectedOrStopped(state, current, { ...result, reason: 'it has exited' }, true);
+    if (await observer.isStopping(task, state.lastMain, signal))
+      return { ...result, status: 'rejected', reason: describeStop(state.lastMain) };
   }
   const probes = task.probes.filter(({ before }) => before !== 'failed');
-  const probed = await runProbes(probes, os, signal);
+  const probed = await probeService(task, probes);
   return signal.aborted ? result : judgeByProbe(result, probed, change);
+}
+
+/** Runs probes, and records whether they began to fail while the service was up. Failures after its stop say nothing. */
+async function probeService(
+  task: HealthTask,
+  probes: readonly PlannedProbe[],
+  attemptsIfFailedBefore?: number,
+): Promise<ProbeOutcome> {
+  const { os, state, observer, signal } = task;
+  const isUp = async (): Promise<boolean> => {
+    const main = await ifAlive(state.lastMain, os.processes);
+    return main !== undefined && !(await observer.isStopping(task, main, signal));
+  };
+  let hasFailedWhileUp = false;
+  const onFailedAttempt = async (): Promise<void> => {
+    hasFailedWhileUp ||= await isUp().catch(() => true);
+  };
+  const { clock, run, http, sockets } = os;
+  const deps = { clock, run, http, sockets, onFailedAttempt };
+  const probed = await runProbes(probes, deps, signal, attemptsIfFailedBefore);
+  if (!probed.ok && hasFailedWhileUp) state.hasFailedProbe = true;
+  return probed;
 }

@@ -3,6 +3,8 @@
 import { isRunning, type ServiceState } from '../observation/state.js';
 import { errorLines, reportsHostError } from '../os/errors.js';
 import { withIgnoredPorts } from '../plan/socket-activation.js';
+import { findUnit } from '../process/systemd.js';
+import { isInStop } from '../process/transition.js';
 import { describeObservationError } from '../proof/prove.js';
 import type { Load } from '../recipe/roles.js';
 import type { StepRecorder } from '../report/steps.js';
@@ -66,8 +68,9 @@ export async function finalResult(
   const isFinal = loaded.result.status !== 'rejected' && !signal.aborted;
   const findings = isFinal && { notInEffect: findNotInEffect(task, files, loaded) };
   const process = loaded.result.status === 'stopped' ? undefined : currentProcess(task);
+  const stop = await judgeStop(task, loaded);
   const result = withIgnoredPorts(
-    { ...loaded.result, ...findings, process },
+    { ...loaded.result, ...findings, ...(stop && { stop }), process },
     configuredSpec,
     change.files,
     sockets,
@@ -79,6 +82,21 @@ export async function finalResult(
     return result;
   const logged = await withLog(task, result);
   return (await mayHeal(task, logged)) ? { ...logged, mayHeal: true } : logged;
+}
+
+/** See `ServiceResult.stop`. */
+async function judgeStop(task: Activation, { result, lookup }: Loaded): Promise<ServiceResult['stop']> {
+  const { spec, os, state, observer, lookup: before, signal } = task;
+  if (result.status !== 'stopped') return undefined;
+  const verdict = state.hasFailedProbe === true ? 'suspect' : 'clean';
+  if (isInStop(lookup)) return verdict;
+  if (before.state !== 'running' || !result.notified) return undefined;
+  // Without a PID file or a unit, a crash leaves no more behind than a stop does.
+  const isKnown =
+    before.hasPidFile ||
+    observer.sawStopping(before.main) ||
+    (await findUnit(spec, os, signal)) !== undefined;
+  return isKnown ? verdict : 'suspect';
 }
 
 /** Adds what the service has logged to what it has answered. A service may log its answer too. */

@@ -60,7 +60,7 @@ export interface Activation extends TrackedService, Pick<ActivationContext, 'onR
  */
 export interface Attempt
   extends HealthTask,
-    Pick<Activation, 'check' | 'onRestart' | 'driver' | 'observer' | 'inspector' | 'isInOtherContainer'> {
+    Pick<Activation, 'check' | 'onRestart' | 'inspector' | 'isInOtherContainer'> {
   readonly strategy: ProofStrategy;
   readonly action: Action;
   /** The service as it was last found. */

@@ -195,11 +195,11 @@ export class ServiceObserver {
     const [os, { main }] = [this.#os, lookup];
     const hasSettled = this.#settled === processKey(main);
     const isStarting = !hasSettled && (await isInitializing(spec, lookup, os));
-    let shown = isStarting ? `its process ${main.pid} is starting` : await driver.transition?.(lookup);
-    if (shown === undefined && (await this.isStopping({ spec, driver }, main, signal)))
-      shown = describeStop(main);
+    const shown = isStarting ? `its process ${main.pid} is starting` : await driver.transition?.(lookup);
+    const isStop = shown === undefined && (await this.isStopping({ spec, driver }, main, signal));
     // Such a process isn't recorded, or a daemon that forks at its start would seem to have been replaced.
-    if (shown !== undefined && !this.isCrashLooping) return inTransition(shown);
+    if ((shown !== undefined || isStop) && !this.isCrashLooping)
+      return inTransition(shown ?? describeStop(main), isStop);
     await this.#record(spec, main, signal);
     if (this.isCrashLooping || (hasSettled && asksSystemd !== true)) return lookup;
 

@@ -21,6 +21,8 @@ export interface ServiceState {
   wasStopped?: boolean;
   /** Whether the last change needed a restart, in which case its rollback needs one too. */
   wasRestarted: boolean;
+  /** Whether a probe of the last activation has failed while the service was neither stopping nor down. */
+  hasFailedProbe?: boolean;
   /** Ports that were in use before the last change, on the host or in the container of the service. */
   portsBeforeChange: ReadonlySet<number>;
   readonly oldWorkers: OldWorkers;

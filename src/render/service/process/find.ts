@@ -19,8 +19,13 @@ export type ProcessLookup =
   /** A unit that did its work when it was started, such as nftables.service, and has no process. */
   | { readonly state: 'oneshot'; readonly unit: Unit }
   | NotRunning
-  /** The main process can't be identified. With `isTransition`, that will end by itself: see `transition.ts`. */
-  | { readonly state: 'unknown'; readonly reason: string; readonly isTransition?: boolean };
+  /** The main process can't be identified. With `isTransition`, that will end by itself, and with `isStop` by its exit. */
+  | {
+      readonly state: 'unknown';
+      readonly reason: string;
+      readonly isTransition?: boolean;
+      readonly isStop?: boolean;
+    };
 
 export interface Running {
   readonly state: 'running';

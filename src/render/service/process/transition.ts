@@ -8,12 +8,16 @@ import { describeUnit, isRunByUnit, type Unit } from './systemd.js';
 const MAX_START_PRE_MS = 10_000;
 
 /** A lookup that says nothing about the service yet. `reason` is a sentence such as `nginx.service is activating`. */
-export function inTransition(reason: string): ProcessLookup {
-  return { state: 'unknown', reason, isTransition: true };
+export function inTransition(reason: string, isStop = false): ProcessLookup {
+  return { state: 'unknown', reason, isTransition: true, isStop };
 }
 
 export function describeStop({ pid }: ProcessInfo): string {
   return `its process ${pid} is stopping, and waits for open connections`;
+}
+
+export function isInStop(lookup: ProcessLookup): boolean {
+  return lookup.state === 'unknown' && lookup.isStop === true;
 }
 
 export function isInTransition(lookup: ProcessLookup): boolean {
@@ -33,7 +37,8 @@ export async function byUnitState(
   const hasProcess = lookup.state === 'running';
   // systemd is restarting a service that has crashed.
   if (unit.state === 'activating' && !hasProcess && (unit.isAwaitingRestart || unit.restarts)) return lookup;
-  if (!(await mayWaitForConfetd(unit, os))) return inTransition(describeUnit(unit));
+  if (!(await mayWaitForConfetd(unit, os)))
+    return inTransition(describeUnit(unit), unit.state === 'deactivating');
   // A main process that is started later reads the files that are in place then.
   return hasProcess ? lookup : { state: 'stopped', reason: describeUnit(unit), unit, exitedPid: undefined };
 }

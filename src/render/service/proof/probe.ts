@@ -8,7 +8,10 @@ import type { Probe } from '../types.js';
 const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 const MAX_LOCATION_LENGTH = 500;
 
-export type ProbeDeps = Pick<OperatingSystem, 'clock' | 'run' | 'http' | 'sockets'>;
+export interface ProbeDeps extends Pick<OperatingSystem, 'clock' | 'run' | 'http' | 'sockets'> {
+  /** Called after each attempt that has failed. Must not reject. */
+  readonly onFailedAttempt?: () => Promise<void>;
+}
 
 export interface ProbeResult {
   readonly ok: boolean;
@@ -46,6 +49,7 @@ export async function probe(
       const result = await unlessAborted(attempt(deadline).catch(failure), deadline);
       if (result === undefined) break;
       last = result;
+      if (!result.ok) await deps.onFailedAttempt?.();
       if (result.ok || count >= maxAttempts) break;
       await sleep(deps.clock, backoffMs(count - 1, RETRY_BACKOFF), deadline);
     }

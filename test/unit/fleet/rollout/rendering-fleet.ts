@@ -27,6 +27,7 @@ export interface HostOptions {
   readonly resources?: readonly Resource[];
   readonly isStopped?: boolean;
   readonly syncOnly?: boolean;
+  readonly isEphemeral?: boolean;
 }
 
 /**
@@ -81,7 +82,7 @@ export async function renderingFleet(names: readonly string[], common: HostOptio
         source: this.source,
         slots: this.#process.slots,
         deps: { clock },
-        options: { syncOnly },
+        options: { syncOnly, isEphemeral: options.isEphemeral === true },
         ...kept,
       });
       if (earlier !== undefined) return;

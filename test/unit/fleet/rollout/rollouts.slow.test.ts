@@ -5,6 +5,8 @@ import { ANY, reasonPattern } from '../../../support/reasons.js';
 import { resource } from '../../render/scenarios/support/rig.js';
 import { HEALTHY_FOR_MS, renderingFleet, WEB } from './rendering-fleet.js';
 
+type Fleet = Awaited<ReturnType<typeof renderingFleet>>;
+
 const ABC = ['a', 'b', 'c'];
 const UP_TO_DATE = ABC.map(() => 'up_to_date');
 const GOOD = { x: '$/x ?/more' };
@@ -256,6 +258,62 @@ describe('a template that has halted the rollout', () => {
     await fleet.deploy(BAD);
     await fleet.finish();
     expect(fleet.files()).toEqual(['bad', 'bad', 'bad']);
+  });
+});
+
+describe('a service that is stopped in its turn', () => {
+  /** Has the service of a host go down after it has accepted its next files. */
+  function stopInTurn(fleet: Fleet, name: string, stop: 'clean' | 'suspect'): void {
+    const { service } = fleet.host(name).rig;
+    const apply = service.apply.bind(service);
+    service.apply = async (...args) => {
+      const result = await apply(...args);
+      if (result.status === 'rejected') return result;
+      service.apply = apply;
+      service.status = 'is stopped';
+      return { ...result, status: 'stopped', stop };
+    };
+  }
+
+  test('passes the turn on if its host is ephemeral, once for each change', async () => {
+    const fleet = await renderingFleet([...ABC, 'd'], { isEphemeral: true });
+    stopInTurn(fleet, 'a', 'clean');
+    await fleet.change({ '/x': '2' });
+    expect([await fleet.state(), fleet.files()]).toEqual(['running', ['2', '2', '2', '2']]);
+    stopInTurn(fleet, 'b', 'clean');
+    stopInTurn(fleet, 'c', 'clean');
+    await fleet.change({ '/x': '3' });
+    expect([await fleet.state(), fleet.triedBy('x=3')]).toEqual(['halted', ['b', 'c']]);
+  });
+
+  test.each([
+    ['its host is not ephemeral', false, 'clean'],
+    ['the stop is not known to be clean', true, 'suspect'],
+  ] as const)('halts the rollout if %s', async (_name, isEphemeral, stop) => {
+    const fleet = await renderingFleet(ABC, { isEphemeral });
+    stopInTurn(fleet, 'a', stop);
+    await fleet.change({ '/x': '2' });
+    expect([await fleet.state(), fleet.files()]).toEqual(['halted', ['2', '1', '1']]);
+  });
+
+  test('halts the rollout if the stop comes during the rollback of the change', async () => {
+    const fleet = await renderingFleet(ABC, { isEphemeral: true });
+    stopInTurn(fleet, 'a', 'clean');
+    await fleet.change({ '/x': 'bad' });
+    expect([await fleet.state(), fleet.triedBy('x=bad')]).toEqual(['halted', ['a']]);
+  });
+
+  test('has not tested the correction that would end a halt', async () => {
+    const resources = [resource('x', { ...WEB, verifyCmd: 'verify' })];
+    const fleet = await renderingFleet(ABC, { resources, isEphemeral: true });
+    const { rig } = fleet.host('a');
+    rig.onRun = () => (rig.out('x')?.includes('bad') ? 1 : 0);
+    await fleet.change({ '/x': 'bad' });
+    stopInTurn(fleet, 'a', 'clean');
+    await fleet.change({ '/x': '2' });
+    await fleet.restart('a');
+    await fleet.finish();
+    expect([await fleet.state(), fleet.files()]).toEqual(['halted', ['2', '1', '1']]);
   });
 });
 

@@ -58,6 +58,45 @@ describe('without systemd', () => {
   });
 });
 
+describe('an end while the health is monitored', () => {
+  let status: number;
+  const at = (ms: number, action: () => void) => host.clock.schedule(ms, action);
+  const monitored = () => apply('new', { healthyForMs: 15_000 });
+
+  beforeEach(() => {
+    status = 200;
+    host.pages.set('http://web/', () => ({ status }));
+    setSpec({
+      ...spec,
+      probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 3_000 },
+    });
+  });
+
+  test('is a clean stop if the probe has failed only for a moment before it', async () => {
+    at(1_000, () => (status = 500));
+    at(2_500, () => (status = 200));
+    at(8_000, stop);
+    expect(await monitored()).toMatchObject({ status: 'stopped', stop: 'clean' });
+  });
+
+  test('is suspect if the service has no PID file to show a crash', async () => {
+    Object.assign(web.main ?? {}, { title: `web -c ${CONFIG}` });
+    host.texts.delete('/run/web.pid');
+    at(3_000, () => web.crash());
+    expect(await monitored()).toMatchObject({ status: 'stopped', stop: 'suspect' });
+  });
+
+  test('is a rejection if it is a crash', async () => {
+    at(3_000, () => web.crash());
+    expect((await monitored()).status).toBe('rejected');
+  });
+
+  test('is none if the service was down before the change', async () => {
+    stop();
+    expect(await monitored()).not.toHaveProperty('stop');
+  });
+});
+
 describe('with systemd', () => {
   let unit: Record<string, string | number>;
   const at = (ms: number, action: () => void) => host.clock.schedule(ms, action);
@@ -141,6 +180,25 @@ describe('with systemd', () => {
       status = 500;
     });
     expect((await apply('new', { healthyForMs: 15_000 })).status).toBe('rejected');
+  });
+
+  test.each([
+    ['after', 2_500, 'clean'],
+    ['before', 1_000, 'suspect'],
+  ])('a stop is judged by a probe that begins to fail %s it', async (_name, failsAtMs, verdict) => {
+    let status = 200;
+    host.pages.set('http://web/', () => ({ status }));
+    setSpec({
+      ...spec,
+      probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 3_000 },
+    });
+    unit.MainPID = web.main?.pid ?? 0;
+    at(failsAtMs, () => (status = 500));
+    at(2_499, () => {
+      stop();
+      Object.assign(unit, { ActiveState: 'inactive', MainPID: 0 });
+    });
+    expect(await apply('new', { healthyForMs: 15_000 })).toMatchObject({ status: 'stopped', stop: verdict });
   });
 
   test('a command that replaces the main process is run once, although the old one stays', async () => {

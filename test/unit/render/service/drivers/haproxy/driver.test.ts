@@ -135,7 +135,7 @@ describe('an HAProxy that closes its listener', () => {
 
   beforeEach(() => {
     host.texts.set('/run/haproxy.pid', `${main.pid}`);
-    host.files.hasProgram = async () => true;
+    host.installed.add('haproxy');
     worker = host.start('haproxy', { parent: main.pid });
     host.listen(worker, 80);
   });
@@ -156,6 +156,17 @@ describe('an HAProxy that closes its listener', () => {
       activate(service, { files: files(), purpose: 'change', checkMs: 0 }, forever),
     );
     expect([result.status, signals, (await health(service)).status]).toEqual(['stopped', [], 'stopped']);
+  });
+
+  test('in the middle of a reload is not stopping, and has crashed if it exits then', async () => {
+    files();
+    const service = createServices(host)(haproxySpec);
+    await health(service);
+    main.blocksSignalsUntilMs = Number.POSITIVE_INFINITY;
+    worker.sockets.clear();
+    expect((await health(service)).status).toBe('running');
+    for (const { pid } of [worker, main]) host.kill(pid);
+    expect((await health(service)).status).toBe('crashed');
   });
 
   test('only for a while has crashed if it exits later', async () => {
