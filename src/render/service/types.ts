@@ -325,7 +325,7 @@ export interface ServiceResult {
    * With `stopped`: the service has gone down after it had got the files, or its stop still lasts. `clean` if that is known
    * to be a stop on purpose, and no probe had failed before it.
    */
-  readonly stop?: 'clean' | 'suspect';
+  readonly stop?: 'clean' | 'unclear';
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
   /**

@@ -88,7 +88,7 @@ export async function finalResult(
 async function judgeStop(task: Activation, { result, lookup }: Loaded): Promise<ServiceResult['stop']> {
   const { spec, os, state, observer, lookup: before, signal } = task;
   if (result.status !== 'stopped') return undefined;
-  const verdict = state.hasFailedProbe === true ? 'suspect' : 'clean';
+  const verdict = state.hasFailedProbe === true ? 'unclear' : 'clean';
   if (isInStop(lookup)) return verdict;
   if (before.state !== 'running' || !result.notified) return undefined;
   // Without a PID file or a unit, a crash leaves no more behind than a stop does.
@@ -96,7 +96,7 @@ async function judgeStop(task: Activation, { result, lookup }: Loaded): Promise<
     before.hasPidFile ||
     observer.sawStopping(before.main) ||
     (await findUnit(spec, os, signal)) !== undefined;
-  return isKnown ? verdict : 'suspect';
+  return isKnown ? verdict : 'unclear';
 }
 
 /** Adds what the service has logged to what it has answered. A service may log its answer too. */

@@ -263,7 +263,7 @@ describe('a template that has halted the rollout', () => {
 
 describe('a service that is stopped in its turn', () => {
   /** Has the service of a host go down after it has accepted its next files. */
-  function stopInTurn(fleet: Fleet, name: string, stop: 'clean' | 'suspect'): void {
+  function stopInTurn(fleet: Fleet, name: string, stop: 'clean' | 'unclear'): void {
     const { service } = fleet.host(name).rig;
     const apply = service.apply.bind(service);
     service.apply = async (...args) => {
@@ -288,7 +288,7 @@ describe('a service that is stopped in its turn', () => {
 
   test.each([
     ['its host is not ephemeral', false, 'clean'],
-    ['the stop is not known to be clean', true, 'suspect'],
+    ['the stop is not known to be clean', true, 'unclear'],
   ] as const)('halts the rollout if %s', async (_name, isEphemeral, stop) => {
     const fleet = await renderingFleet(ABC, { isEphemeral });
     stopInTurn(fleet, 'a', stop);

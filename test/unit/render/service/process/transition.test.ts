@@ -79,11 +79,11 @@ describe('an end while the health is monitored', () => {
     expect(await monitored()).toMatchObject({ status: 'stopped', stop: 'clean' });
   });
 
-  test('is suspect if the service has no PID file to show a crash', async () => {
+  test('is unclear if the service has no PID file to show a crash', async () => {
     Object.assign(web.main ?? {}, { title: `web -c ${CONFIG}` });
     host.texts.delete('/run/web.pid');
     at(3_000, () => web.crash());
-    expect(await monitored()).toMatchObject({ status: 'stopped', stop: 'suspect' });
+    expect(await monitored()).toMatchObject({ status: 'stopped', stop: 'unclear' });
   });
 
   test('is a rejection if it is a crash', async () => {
@@ -184,7 +184,7 @@ describe('with systemd', () => {
 
   test.each([
     ['after', 2_500, 'clean'],
-    ['before', 1_000, 'suspect'],
+    ['before', 1_000, 'unclear'],
   ])('a stop is judged by a probe that begins to fail %s it', async (_name, failsAtMs, verdict) => {
     let status = 200;
     host.pages.set('http://web/', () => ({ status }));
