@@ -125,7 +125,7 @@ layers:
 
   render/service/drivers/haproxy/:
     - driver.ts
-    - planner.ts readiness.ts shadowing.ts startup-settings.ts stopping.ts strategy.ts warnings.ts
+    - backend-checks.ts planner.ts readiness.ts shadowing.ts startup-settings.ts stopping.ts strategy.ts warnings.ts
     - runtime/
     - configuration/
 

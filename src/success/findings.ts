@@ -18,7 +18,8 @@ export const FINDINGS = [
   'edited',
   // A file is written, but its service is stopped, doesn't include it, or shows no proof that it has loaded it.
   'unconfirmed',
-  // A server that the change has put into service isn't up. Only a strict wait finds that out.
+  // A server that the change has put into service isn't up, or its reload has left a backend without a server that passes
+  // its health check. Only a strict wait awaits those checks.
   'unhealthy',
   // A service accepts the change, but has a warning that it didn't have before; DNS hasn't answered a template; an
   // invalid or shadowed certificate or revocation list is written; a check can't see the new file; a template has a

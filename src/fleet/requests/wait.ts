@@ -49,11 +49,12 @@ export function waitHandler(renderer: RequestedRenderer) {
   };
 }
 
-/** Undefined unless the files and hooks are done, and a strict wait has found a server that isn't up. */
+/** Undefined unless the files and hooks are done, and a strict wait has found a server that isn't up yet. */
 export function whyServersPending({ problems = [], warnings = [] }: FleetAnswer<'wait'>): string | undefined {
   return problems.length > 0
     ? undefined
-    : warnings.find(({ reason }) => reason.code === 'ServerNotUp')?.reason.message;
+    : warnings.find(({ reason }) => reason.caveat === 'unhealthy' && reason.code !== 'BackendDown')?.reason
+        .message;
 }
 
 /** Resolves with undefined if the host hasn't applied what a request waits for within `timeoutMs`. */
@@ -65,13 +66,11 @@ export async function awaitRequest(
   timeoutMs = WAIT_MS,
 ): Promise<FleetAnswer<'wait'> | undefined> {
   const { revision = requestRevision, change, digest, strict } = request;
-  const response = await renderer.wait(
-    revision,
-    timeoutMs,
-    change === undefined
-      ? { ...options, includesEarlier: true, refreshes: true, digest }
-      : { ...(strict && { serversTimeoutMs: 0 }), ...options, ...change },
-  );
+  const response = await renderer.wait(revision, timeoutMs, {
+    ...(strict && { serversTimeoutMs: 0 }),
+    ...options,
+    ...(change ?? { includesEarlier: true, refreshes: true, digest }),
+  });
   if (response.timedOut) return undefined;
   return { ...toAnswer(response), ...(change && unreadOf(response, change.keys)) };
 }

@@ -846,7 +846,10 @@ export interface RenderWaitRequest {
   since: number;
   /** Doesn't wait for hooks, and reports their problems as notices. */
   skipsHooks: boolean;
-  /** Also waits until HAProxy has the servers up that the change has put into service, or else reports ServerNotUp. */
+  /**
+   * Also waits until HAProxy has the servers up that the change has put into service, or else reports ServerNotUp.
+   * Likewise awaits the health checks of the backends that a reload has changed.
+   */
   awaitsServers: boolean;
   /** With `includes_earlier`: the wait times out unless this is the `config_digest` both before and after it. */
   digest?:

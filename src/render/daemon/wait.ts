@@ -1,7 +1,15 @@
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../proto/generated/render.js';
+import { cleanKey } from '../backends/index.js';
 import { type ManagedFile, scan } from '../desired/index.js';
-import { awaitServers, type WaitOptions, type WaitRequest } from '../status/index.js';
+import { awaitBackends } from '../reconcile/index.js';
+import {
+  awaitServers,
+  encodeAwaited,
+  questionOf,
+  type WaitOptions,
+  type WaitRequest,
+} from '../status/index.js';
 import type { DaemonParts } from './parts.js';
 import type { PeriodicWork } from './periodic-work.js';
 import type { ServiceChecks } from './service-checks.js';
@@ -50,11 +58,24 @@ export async function waitForFiles(
     options.isForDrain === true &&
     service !== undefined &&
     parts.services(service).loadBalancer !== undefined;
-  const request = { since: revision, ...options, revision: last, timeoutMs, examine, mentions };
+  const { since = revision, keys = [], serversTimeoutMs } = options;
+  const storedAt = keys.reduce(
+    (newest, key) => Math.max(newest, mirror.valueRevision(cleanKey(key)) ?? since),
+    0,
+  );
+  const request = {
+    since,
+    ...options,
+    revision: last,
+    timeoutMs,
+    examine,
+    mentions,
+    storedAt: storedAt || since,
+  };
+  const remainingMs = (): number => Math.max(1, deadlineMs - clock.monotonicMs());
   const awaitFiles = async (): Promise<RenderWaitResponse> => {
     const first = await progress.wait(request);
     if (first.timedOut || stopping.aborted) return first;
-    const remainingMs = (): number => Math.max(1, deadlineMs - clock.monotonicMs());
     const files = [...examined].filter((file) => controller.files.has(file));
     const mayDiffer = await withDeadline(
       clock,
@@ -67,14 +88,18 @@ export async function waitForFiles(
     return await progress.wait({ ...request, timeoutMs: remainingMs() });
   };
   const applied = await awaitFiles().finally(() => done.abort());
-  const { since = revision, keys = [], serversTimeoutMs } = options;
-  if (serversTimeoutMs === undefined || !parts.policy.runsCommands) return applied;
+  if (serversTimeoutMs === undefined || !parts.policy.runsCommands || applied.timedOut) return applied;
   const endMs = Math.min(deadlineMs, clock.monotonicMs() + serversTimeoutMs);
-  const notUp = await awaitServers({ since, revision, keys }, applied, endMs, {
-    ...parts,
-    files: controller.files,
-  });
-  return { ...applied, notices: [...notUp, ...applied.notices] };
+  const files = [...examined].filter((file) => controller.groupOf(file)?.health?.unprovenBackends);
+  const notUp = options.includesEarlier
+    ? []
+    : await awaitServers({ since, revision, keys }, applied, endMs, { ...parts, files: controller.files });
+  if (files.length === 0) return { ...applied, notices: [...notUp, ...applied.notices] };
+  // The answer is taken from the same look as what is still awaited.
+  await serviceChecks.checkServicesOf(files, endMs);
+  const awaited = await awaitBackends(files, questionOf(request), endMs, parts);
+  const judged = await progress.wait({ ...request, timeoutMs: remainingMs(), examine: async () => true });
+  return { ...judged, notices: [...notUp, ...awaited.map(encodeAwaited), ...judged.notices] };
 }
 
 /**

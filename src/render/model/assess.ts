@@ -3,7 +3,7 @@
  * call {@link assess}, and only filter and print its result. That result is never stored, so it can't outlast its cause.
  */
 import type { PreviousFile } from '../../proto/index.js';
-import type { Health } from '../service/index.js';
+import type { Health, UnprovenBackend } from '../service/index.js';
 import type { FailedCheck } from './reasons/failed.js';
 import {
   APPLYING,
@@ -14,11 +14,18 @@ import {
   type Warning,
 } from './reasons/table.js';
 import type { FileRecord } from './record.js';
-import { type AbsenceHints, activationWarning, crashOf, notRunning } from './service-reasons.js';
+import {
+  type AbsenceHints,
+  activationWarning,
+  backendWarning,
+  crashOf,
+  notRunning,
+} from './service-reasons.js';
 import { mayHaveCaused } from './service-warnings.js';
 
 /** What is known about a file: its history, and what the latest render and the latest look at the disk have found. */
 export interface FileFacts {
+  readonly dest: string;
   readonly record: FileRecord;
   /** Why the last reconcile that has finished has left the file behind its keys; undefined if none has. */
   readonly result: Reason | undefined;
@@ -83,6 +90,8 @@ export type Question =
       readonly revision: number;
       readonly since: number;
       readonly keys: ReadonlySet<string> | undefined;
+      /** The revision since which all of the keys have had their values. It is an earlier one if the change is repeated. */
+      readonly storedAt?: number | undefined;
     };
 
 export const PRESENT: Question = { about: 'present' };
@@ -93,6 +102,8 @@ export interface Assessment {
   /** Why its service doesn't run, whatever the state of the file is. A service that was stopped is only a warning. */
   readonly ofService: Reason | undefined;
   readonly warnings: readonly Warning[];
+  /** Set while health checks have yet to judge a reload. A caller who stops waiting for them reports this warning. */
+  readonly awaited: Warning | undefined;
   /** What is known of the version on disk, which is the previous one if a change has failed. */
   readonly onDisk: PreviousFile;
   /** Whether anything speaks against the file's service having the version on disk, as a reload that is due does. */
@@ -123,10 +134,17 @@ export function assess(file: FileFacts, service: ServiceFacts | undefined, quest
   const failure = ofService !== undefined && isNotInEffect(reloadFailure) ? undefined : reloadFailure;
   const ofFile = reasonOfFile({ ...file, reloadFailure: failure }, question);
   const doubt = service && doubtAboutLoad(record, service, stateOf(ofFile) === 'Pending');
+  const backends = (service?.health?.unprovenBackends ?? []).filter((one) => concerns(one, file, question));
+  const ofBackends = (isPending: boolean): Warning | undefined =>
+    backendWarning(
+      service?.name ?? '',
+      backends.filter(({ state }) => (state === 'pending') === isPending),
+    );
   const warnings = [
     ...file.warnings,
     dueReload !== undefined || stateOf(ofFile) === 'Pending' ? file.loop : undefined,
     doubt,
+    ofBackends(false),
     ...(service === undefined ? [] : warningsOfService(record, service, question)),
   ].filter((warning) => warning !== undefined);
 
@@ -136,6 +154,7 @@ export function assess(file: FileFacts, service: ServiceFacts | undefined, quest
     ofFile,
     ofService,
     warnings,
+    awaited: ofBackends(true),
     onDisk: isUnloaded ? 'unconfirmed' : onDisk(file, service !== undefined && doubt === undefined),
     mayRunOtherVersion: isUnloaded || edit !== undefined || (record.loaded?.is ?? 'Known') !== 'Known',
     isLoaded:
@@ -244,6 +263,18 @@ function doubtAboutLoad(record: FileRecord, facts: ServiceFacts, isPending: bool
         facts,
       );
   }
+}
+
+/** A change answers only for the backends that it has put at risk. A repeated change answers for those of the original. */
+function concerns(
+  { dests, since, revision }: UnprovenBackend,
+  { dest }: FileFacts,
+  question: Question,
+): boolean {
+  if (!dests.has(dest) || question.about !== 'change') return dests.has(dest);
+  const overlaps = (from: number, to: number): boolean => from <= revision && since <= to;
+  const { storedAt = question.since } = question;
+  return overlaps(question.since, question.revision) || overlaps(storedAt, storedAt);
 }
 
 /** What the service's check says: about the files in place, and about the changes of this file. */

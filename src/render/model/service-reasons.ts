@@ -1,4 +1,4 @@
-import type { Health, Master } from '../service/index.js';
+import type { Health, Master, UnprovenBackend } from '../service/index.js';
 import type { Reason, Warning } from './reasons/table.js';
 import type { FileRecord, ServiceAnswer } from './record.js';
 import type { ChangeFacts } from './types.js';
@@ -22,6 +22,14 @@ export function activationWarning(
   const { status, reason: detail } = withProbeDoubt(outcome, probeDoubt);
   if (status === 'stopped') return { code: 'NotRunning', service, detail };
   return status === 'unverified' ? { code: 'Unverified', service, detail } : undefined;
+}
+
+/** Names the worst of the backends that have yet to pass a health check; undefined if there is none. */
+export function backendWarning(service: string, backends: readonly UnprovenBackend[]): Warning | undefined {
+  const worst = backends.find(({ state }) => state === 'failed') ?? backends[0];
+  return (
+    worst && { code: worst.state === 'failed' ? 'BackendDown' : 'Unverified', service, detail: worst.detail }
+  );
 }
 
 /** How the absence of a service is to be understood. */

@@ -25,6 +25,7 @@ export function factsOfFile(
   const isPending = file.isSuperseded || finished === undefined || (pendingRevision ?? running) !== undefined;
   const waiting: Reason = { code: isDebouncing ? 'Debouncing' : 'Applying' };
   return {
+    dest: resource.dest,
     record,
     result: reason,
     causeRevision: file.history.failedCause?.revision ?? 0,

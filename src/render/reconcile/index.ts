@@ -10,6 +10,7 @@
  * and `rollout/` takes turns with other hosts.
  */
 
+export { type Awaited, awaitBackends } from './await-backends.js';
 export type { Change } from './change.js';
 export { Activator } from './commands/activator.js';
 export { type PlannedCheck, planProposal } from './commands/check-plan.js';

@@ -75,5 +75,6 @@ export type {
   ServiceStep,
   ServiceWarning,
   ShadowedFiles,
+  UnprovenBackend,
   WarningSource,
 } from './types.js';

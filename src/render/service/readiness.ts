@@ -1,4 +1,5 @@
-// What a strict wait asks a load balancer that checks its servers: whether those that a change has put into service are up.
+// What is asked of a load balancer that checks its servers: whether those that a change has put into service are up, and
+// whether a reload has taken a backend down.
 
 import type { ProcessInfo } from './os/operating-system.js';
 import type { FileChange, ServiceSpec } from './types.js';
@@ -44,3 +45,22 @@ export interface ReadinessQuery extends Omit<ReadinessRequest, 'hasWritten'> {
   /** The Clock.monotonicMs() at which the service's last change has ended. */
   readonly changedAtMs: number;
 }
+
+/** A backend in use that a reload may leave without a server that is up, because it changes how they are reached or checked. */
+export interface BackendAtRisk {
+  readonly name: string;
+  readonly hadServerUp: boolean;
+}
+
+export interface BackendQuery {
+  readonly spec: ServiceSpec;
+  readonly main: ProcessInfo;
+  readonly names: readonly string[];
+  readonly sinceReloadMs: number;
+}
+
+/**
+ * By name, the backends that are in use and have checks, but no server that has passed one since the reload. Once every
+ * server has failed one, the value names a server and its result.
+ */
+export type BackendResults = ReadonlyMap<string, string | undefined>;

@@ -273,6 +273,8 @@ export interface ServiceChange {
   readonly requiresProbe?: boolean | undefined;
   /** How long the service must stay healthy after it has loaded the files. By default, its health is checked once. */
   readonly healthyForMs?: number;
+  /** Whether other hosts get the change only if it passes here. */
+  readonly isRollout?: boolean | undefined;
   /** The revision of the keys that the newest file was rendered from, for `CONFETD_REVISION`. */
   readonly revision?: number;
   /** The first revision that the replaced files lacked. By default, `revision`. */
@@ -326,6 +328,10 @@ export interface ServiceResult {
    * to be a stop on purpose, and no probe had failed before it.
    */
   readonly stop?: 'clean' | 'unclear';
+  /** The backends that a probe or a rollout has awaited in vain. `status` says what is known apart from them. */
+  readonly unprovenBackends?: readonly UnprovenBackend[];
+  /** For a rollout: a backend that an earlier change has put at risk still has no server that has passed a check. */
+  readonly hasEarlierUnproven?: boolean;
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
   /**
@@ -377,6 +383,21 @@ export interface Health {
   readonly main?: Master | undefined;
   /** The master from before an upgrade of the binary, while its workers accept connections. */
   readonly oldMaster?: (Master & { readonly workersStartedAt: number }) | undefined;
+  /** Undefined unless the service runs, and has any. */
+  readonly unprovenBackends?: readonly UnprovenBackend[];
+}
+
+/** A backend of a load balancer in which no server has passed a health check since a reload has put the backend at risk. */
+export interface UnprovenBackend {
+  readonly name: string;
+  /** `failed`: every server has failed a check. `overdue`: the checks haven't answered in time. */
+  readonly state: 'pending' | 'overdue' | 'failed';
+  /** A message for the operator. It quotes nothing from the files but names of backends and servers. */
+  readonly detail: string;
+  /** The files and the revisions of that reload: see `ServiceChange`. */
+  readonly dests: ReadonlySet<string>;
+  readonly since: number;
+  readonly revision: number;
 }
 
 /** A process that has read the files of a service when it started. Times are Unix milliseconds. */

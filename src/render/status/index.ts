@@ -17,11 +17,11 @@ export {
 export { encodeReason } from './encode.js';
 export { hookEvent, withHookOutcomes, withHooks } from './hooks.js';
 export { RenderProgress } from './progress.js';
-export { awaitServers } from './readiness.js';
+export { awaitServers, encodeAwaited } from './readiness.js';
 export { Reporter, type ReporterDeps } from './reporter.js';
 export { awaitsReloads, type RenderSummary, summaryText } from './summary.js';
 export { terminal } from './terminal.js';
 export { readFileTexts } from './texts.js';
 export { judgeChange, judgeRevision } from './verdict.js';
-export type { WaitOptions, WaitRequest } from './waits.js';
+export { questionOf, type WaitOptions, type WaitRequest } from './waits.js';
 export { why } from './why.js';

@@ -5,6 +5,7 @@ import { addressesInValue } from '../../lib/text/index.js';
 import type { RenderProblem, RenderWaitResponse } from '../../proto/generated/render.js';
 import { cleanKey, type Mirror } from '../backends/index.js';
 import type { FileSet } from '../desired/index.js';
+import type { Awaited } from '../reconcile/index.js';
 import type { ReadinessRequest, Services } from '../service/index.js';
 import { readersOf } from './drain.js';
 import { encodeProblem } from './problems.js';
@@ -75,6 +76,12 @@ export async function awaitServers(
     }
   }
   return warnings;
+}
+
+/** As for a server that isn't up, the caveat tells a caller with more time to ask again. */
+export function encodeAwaited({ file: { dest }, warning }: Awaited): RenderProblem {
+  const problem = encodeProblem({ dest, warning }, { dest });
+  return { ...problem, reason: problem.reason && { ...problem.reason, caveat: 'unhealthy' } };
 }
 
 function* describeKeys(

@@ -76,6 +76,8 @@ export class Reporter implements ReconcileListener {
   readonly #reloadFailures = new WeakMap<ReportedGroup, Reason | undefined>();
   /** What the log has last said about whether each group's service runs. */
   readonly #loggedHealth = new WeakMap<ReportedGroup, Health['status']>();
+  /** By group, the backends whose failed health checks the log has. */
+  readonly #loggedBackends = new WeakMap<ReportedGroup, ReadonlySet<string>>();
   /** The codes of the problems that the log has explained for each file. */
   readonly #explained = new WeakMap<object, Set<string>>();
   readonly #reportedNotInEffect = new WeakSet<ManagedFile>();
@@ -285,6 +287,11 @@ export class Reporter implements ReconcileListener {
     const [file] = group.managedFiles;
     const service = file?.resource.service?.name;
     if (file === undefined || service === undefined || health === undefined || isReloading) return;
+    const down = (health.unprovenBackends ?? []).filter(({ state }) => state === 'failed');
+    for (const { name, detail } of down)
+      if (!this.#loggedBackends.get(group)?.has(name))
+        this.#deps.log.warn({ service }, `${service}: ${detail}`);
+    this.#loggedBackends.set(group, new Set(down.map(({ name }) => name)));
     if (health.status === (this.#loggedHealth.get(group) ?? 'running')) return;
     this.#loggedHealth.set(group, health.status);
     const crash = crashOf(service, health);

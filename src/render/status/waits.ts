@@ -35,7 +35,7 @@ export interface WaitOptions {
   readonly skipsHooks?: boolean | undefined;
   /**
    * How long to wait, after the files and within the timeout, until the servers that the change has put into service are
-   * up. With 0, they are observed once. By default, they aren't judged.
+   * up, and health checks have judged its reload. With 0, they are observed once. By default, they aren't judged.
    */
   readonly serversTimeoutMs?: number | undefined;
   /** See `RenderWaitRequest.lists_since`. */
@@ -47,6 +47,8 @@ export interface WaitOptions {
 export interface WaitRequest extends WaitOptions {
   readonly revision: number;
   readonly timeoutMs: number;
+  /** See `Question`. */
+  readonly storedAt?: number | undefined;
   /** Selects the files whose problems are mentioned although the change doesn't concern them. */
   readonly mentions?: (file: ManagedFile) => boolean;
   /**
@@ -261,9 +263,7 @@ export class Waits {
     const affected = concern?.find() ?? [];
     const done = affected.filter((file) => !this.#isPending(file, revision));
     const judged = request.includesEarlier ? [...this.#controller.files] : done;
-    const question: Question = request.includesEarlier
-      ? { about: 'revision', revision }
-      : { about: 'change', revision, since: first, keys: change.names };
+    const question = questionOf(request, change.names);
     const committedAtMs = this.#changes.committedAtMs(revision);
     const since = (atMs = 0): number => (committedAtMs === undefined ? 0 : Math.max(0, atMs - committedAtMs));
     return {
@@ -293,6 +293,16 @@ export class Waits {
       }),
     };
   }
+}
+
+/** What a wait asks about each file. `keys` are those of its change, if they are known. */
+export function questionOf(
+  { includesEarlier, revision, since = revision, storedAt }: WaitRequest,
+  keys?: ReadonlySet<string>,
+): Question {
+  return includesEarlier
+    ? { about: 'revision', revision }
+    : { about: 'change', revision, since, keys, storedAt };
 }
 
 /** The reasons of a file and of its service, unless they end without help. */

@@ -126,7 +126,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const [result] = await change(`${configuration(['a', 1])}    retries 2\n`);
     expect(result).toMatchObject({ status: 'active', notified: true });
     expect(result.reason).toMatch(/^a new worker process after \d\.\d+ s$/);
-    expect(stepNames(result)).toEqual(['update failed', 'reload', 'proof', 'probe']);
+    expect(stepNames(result)).toEqual(['update failed', 'reload', 'proof', 'probe', 'health']);
     expect(await fetchPage()).toBe('1');
   });
 
@@ -175,7 +175,8 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
 
   test('without a master socket, the worker process is the proof', async () => {
     await start('-W');
-    const [good] = await change(`${configuration(['a', 1])}    retries 2\n`);
+    // The result of a health check couldn't be read without a socket.
+    const [good] = await change(`${configuration(['a', 1, 'no-check'])}    retries 2\n`);
     expect(good).toMatchObject({ status: 'active' });
     const [bad, restored] = await change(`${configuration(['a', 2])}    nonsense\n`);
     expect(bad).toMatchObject({ status: 'rejected', mayHeal: true });

@@ -53,7 +53,12 @@ export const waitForHosts = command({
     const needsStore = addresses !== undefined || hosts !== '' || daemon?.globals.endpoints.length !== 1;
     await withReport(invocation, async (report) => {
       if (daemon !== undefined && store === undefined && !needsStore)
-        return await judgeWait(daemon, report, await awaitRevision(daemon, target, timeoutMs), strictness);
+        return await judgeWait(
+          daemon,
+          report,
+          await awaitRevision(daemon, { ...target, strict }, timeoutMs),
+          strictness,
+        );
       const asked = store ?? (await findStore(invocation));
       const pattern = await selectHosts(daemon ?? asked, { hosts, local });
       const fleet = await prepareWaitRequest(asked, addresses ? 'drain' : 'wait', pattern, daemon);

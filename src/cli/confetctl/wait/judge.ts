@@ -97,7 +97,7 @@ export const CLAUSES: Readonly<Record<Finding, string>> = {
   unchecked: 'a check could not run',
   edited: 'an edit by hand would be overwritten',
   unconfirmed: 'a service is stopped, is unverified, or doesn’t include its file',
-  unhealthy: 'a server that it puts into service isn’t up',
+  unhealthy: 'a server isn’t known to be up',
   warned: 'a file has a warning, or its service has a new warning',
   unread: 'a key is read by no file or hook',
   unmatched: 'a deletion has found no key',

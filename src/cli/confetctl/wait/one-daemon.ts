@@ -56,7 +56,11 @@ export async function awaitChange(
 /** Waits for all files and hooks. Fails if the daemon can't confirm the newest revision, even if another one is wanted. */
 export async function awaitRevision(
   invocation: Invocation,
-  { revision: wanted, digest }: { readonly revision?: number; readonly digest?: string },
+  {
+    revision: wanted,
+    digest,
+    strict = false,
+  }: { readonly revision?: number; readonly digest?: string; readonly strict?: boolean },
   timeoutMs: number,
 ): Promise<WaitResult> {
   const { clock } = invocation.deps;
@@ -73,7 +77,7 @@ export async function awaitRevision(
   }
   const newest = await client.renderRefresh(remainingMs());
   const revision = wanted ?? newest.revision;
-  const request = { includesEarlier: true, digest, listsSince: newest.beganAt };
+  const request = { includesEarlier: true, digest, listsSince: newest.beganAt, awaitsServers: strict };
   const response = await awaitRender(invocation, client, revision, remainingMs(), request);
 
   // The status only supplies words for the report.

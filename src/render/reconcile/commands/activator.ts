@@ -52,7 +52,7 @@ export type Verdict<Refusal> = 'passed' | 'unchecked' | { readonly refusal: Refu
 
 export interface ActivationRequest<Refusal>
   extends Pick<ActivationContext, 'preparation' | 'onRestart' | 'beforeStart'>,
-    Pick<ServiceChange, 'probes' | 'requiresProbe'> {
+    Pick<ServiceChange, 'probes' | 'requiresProbe' | 'isRollout'> {
   /**
    * Runs the recipe's check on the files in place, if it was left out because of `Preparation.defersCheck`. Resolves with
    * undefined if the files pass, and otherwise with the caller's description of the failure.
@@ -203,6 +203,7 @@ export class Activator {
         Number.POSITIVE_INFINITY,
       ),
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
+      isRollout: request.isRollout,
       checkMs: max(checks.map((result) => result?.durationMs)),
       isRestarting: managed.some(({ outdated }) => outdated?.isRestarting),
       isRequested: managed.some(({ outdated }) => outdated?.isRequested),

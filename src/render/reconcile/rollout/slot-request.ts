@@ -12,6 +12,7 @@ import {
 } from '../../desired/index.js';
 import {
   activationWarning,
+  backendWarning,
   describeReason,
   destsOf,
   type FileVersion,
@@ -114,7 +115,7 @@ export function slotOutcome(
     type: 'failed',
     reason: `${dest}: ${describeReason(reason, dest)}`,
     dests: destsOf(results),
-    isInPlace: reason.code === 'Unverified' || reason.code === 'NotRunning' || isNotInEffect(reason),
+    isInPlace: ['Unverified', 'NotRunning', 'BackendDown'].includes(reason.code) || isNotInEffect(reason),
     ...(mayBeLeaving && { mayBeLeaving }),
   });
   const [failure] = failures;
@@ -128,6 +129,10 @@ export function slotOutcome(
     return warning.code === 'Unverified' || stop !== undefined
       ? failed(first.dest, warning)
       : { type: 'untested' };
+  const unproven = reload && backendWarning(reload.reloader, reload.result.unprovenBackends ?? []);
+  if (unproven !== undefined) return failed(first.dest, unproven);
+  // A pass would end the halt that an earlier change has caused, and give that change to the other hosts.
+  if (reload?.result.hasEarlierUnproven) return { type: 'unchanged' };
   // If some files were left out, this host hasn't tried the whole change, and must not report it as passed.
   return { type: written.length === results.length ? 'passed' : 'unchanged' };
 }

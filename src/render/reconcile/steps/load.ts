@@ -266,7 +266,8 @@ async function observedReload(
   batch.hasReloaded = true;
   // If confetd is killed after it has stopped the service, this record makes its next process start the service.
   const onRestart = () => records.writeAhead(files.map(({ dest }) => ({ dest, type: 'Restarting' })));
-  const activated = await activator.reload({ ...request, onRestart, beforeStart: lookBefore });
+  const isRollout = managedFiles.resources.some(({ rollout }) => rollout !== undefined);
+  const activated = await activator.reload({ ...request, onRestart, isRollout, beforeStart: lookBefore });
   const { reload } = activated;
   const hasFailed = !reload.isInterrupted && failureOfChange(reload) !== undefined;
   const isRolledBack = hasFailed && files.some(({ restoreOnFailure }) => restoreOnFailure);

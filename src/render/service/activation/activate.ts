@@ -11,6 +11,7 @@ import type { ProcessLookup } from '../process/find.js';
 import { isInStop } from '../process/transition.js';
 import type { Load } from '../recipe/roles.js';
 import type { ServiceResult } from '../types.js';
+import { judgeBackends } from './backends.js';
 import { changedFiles, compare, hasDifference, judgeByComparison, shouldRestart } from './compare.js';
 import { getReady } from './get-ready.js';
 import { confirmByProbe, monitorHealth } from './health.js';
@@ -78,6 +79,7 @@ export async function activate(task: Activation): Promise<ServiceResult> {
   if (result.status === 'stopped') await check.passes();
   if (check.hasFailed) return withLog(task, result);
   if (isRunning(result)) result = judgeByComparison(task, files, result);
+  if (isRunning(result)) result = await judgeBackends(task, result);
   // An unverified change is monitored too: its health is all that is known.
   if (isRunning(result)) result = await monitor(task, result);
   return finalResult(task, files, { ...loaded, result });

@@ -5,6 +5,7 @@ import type { SocketHolders } from '../process/holders.js';
 import { ifAlive } from '../process/tree.js';
 import type { ServiceResult, ServiceSpec } from '../types.js';
 import type { OldWorkers } from './old-workers.js';
+import type { UnprovenBackends } from './unproven-backends.js';
 
 export interface ServiceState {
   /** The main process when it was last seen. */
@@ -27,6 +28,7 @@ export interface ServiceState {
   portsBeforeChange: ReadonlySet<number>;
   readonly oldWorkers: OldWorkers;
   readonly holders: SocketHolders;
+  readonly backends: UnprovenBackends;
   /** The `StaleHolders.id` for which a change has last waited in vain. */
   lastingHolder?: string;
   /**

@@ -13,18 +13,13 @@ import {
 } from './configuration/configuration.js';
 import { findDirectives } from './configuration/document.js';
 import { type ConfiguredServer, configuredServers } from './configuration/server-checks.js';
-import { type CheckResult, readCheckResults } from './runtime/check-results.js';
-import type { CommandSocket } from './runtime/command-socket.js';
+import { CHECK_DELAY_MS, type CheckResult, CheckResults } from './runtime/check-results.js';
 import { type Connector, lacksSocket } from './runtime/connection.js';
 import { addressOf } from './runtime/listed-servers.js';
 
 const MAX_WAITS = 256;
 const MAX_KEYS = 4_096;
 const MAX_NAMED_SERVERS = 3;
-/** How many `track` options are followed from one server to the next. */
-const MAX_TRACKED = 8;
-/** How late HAProxy may begin a check. */
-const CHECK_DELAY_MS = 250;
 
 const NO_SOCKET =
   "confetd can't ask whether the new servers pass their health checks: start HAProxy with a master socket (-S) that confetd may use";
@@ -91,14 +86,14 @@ export class ServerReadiness {
     const connection = await this.#connect(main, configuration, signal);
     if (!connection) return { state: 'unobservable', detail: NO_SOCKET };
     const elapsedMs = this.#os.clock.monotonicMs() - wait.changedAtMs;
-    const resultOf = this.#resultReader(connection.socket, signal);
+    const results = new CheckResults(connection.socket, this.#os.clock, signal);
     const byName = new Map(servers.map((server) => [server.name, server]));
     const hasConditions = findDirectives(configuration.after, ['.if']).length > 0;
     // An address has to be up in only one backend: a database's replica always fails the check for the primary.
     const upAddresses = new Set<string | undefined>();
     const problems = new Map<string | undefined, string>();
     for (const server of awaited) {
-      const { result, checkedName } = await resultOf(server.name);
+      const { result, checkedName } = await results.ofServer(server.name);
       if (result === undefined && hasConditions) continue;
       if (result !== undefined && precedesNewCheck(result)) wait.unproven.add(server.id);
       const { intervalMs } = byName.get(checkedName) ?? server;
@@ -215,27 +210,6 @@ export class ServerReadiness {
 
   async #serversOf({ after }: HaproxyConfiguration): Promise<readonly ConfiguredServer[]> {
     return runInSlices(configuredServers(after), () => this.#os.clock.yield());
-  }
-
-  /** Returns a function that reads a server's status, with the check that counts for it. Each backend is read once. */
-  #resultReader(socket: CommandSocket, signal: AbortSignal) {
-    const backends = new Map<string, ReadonlyMap<string, CheckResult>>();
-    const read = async (name: string): Promise<CheckResult | undefined> => {
-      const [backend = ''] = name.split('/');
-      const results =
-        backends.get(backend) ?? (await readCheckResults(socket, backend, this.#os.clock, signal));
-      backends.set(backend, results);
-      return results.get(name);
-    };
-    return async (name: string) => {
-      const own = await read(name);
-      let [check, checkedName] = [own, name];
-      for (let depth = 0; check?.tracked && depth < MAX_TRACKED; depth++) {
-        checkedName = check.tracked;
-        check = await read(checkedName);
-      }
-      return { result: own && check && { ...check, status: own.status }, checkedName };
-    };
   }
 }
 

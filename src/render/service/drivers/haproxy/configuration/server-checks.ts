@@ -1,4 +1,5 @@
 import { SliceBudget, type Sliced } from '../../../../../lib/index.js';
+import { declaredBackends, declaredServers } from './declared-servers.js';
 import { findDirectives, inheritance, isBackendServer, nameOf, type Source } from './document.js';
 import { parseTimeMs } from './time.js';
 import { argumentOf, type Line } from './tokenizer.js';
@@ -6,6 +7,8 @@ import { argumentOf, type Line } from './tokenizer.js';
 const DEFAULT_INTERVAL = '2s';
 /** Assumed for an interval that comes from a variable. */
 const UNKNOWN_INTERVAL_MS = 10_000;
+/** HAProxy may delay the first check of a server with a shorter interval by the interval of another server. */
+const MIN_SPREAD_MS = 1_000;
 const SERVERS_PER_SLICE = 500;
 
 /** What the files say about whether a server gets requests, and about its health checks. */
@@ -31,7 +34,7 @@ export interface ConfiguredServer {
 /** Lists the `server` lines, with the options that they get from `default-server`. */
 export function* configuredServers(sources: readonly Source[]): Sliced<readonly ConfiguredServer[]> {
   const inherited = inheritance(sources);
-  const spreadPercent = Number(findDirectives(sources, ['spread-checks']).at(-1)?.line.words[1]) || 0;
+  const intervalOf = intervalReader(sources);
   const loadsState = findDirectives(sources, ['load-server-state-from-file']).length > 0;
   const defaultsIn = ({ words }: Line) => (words[0] === 'default-server' ? words.slice(1) : []);
   const budget = new SliceBudget(SERVERS_PER_SLICE);
@@ -48,8 +51,6 @@ export function* configuredServers(sources: readonly Source[]): Sliced<readonly 
       const [, name, address, ...own] = line.words;
       const options = [...defaults, ...own];
       const isOn = (on: string, off: string): boolean => options.lastIndexOf(on) > options.lastIndexOf(off);
-      const timeOf = (keyword: string, fallback: string): number =>
-        parseTimeMs(argumentOf(options, keyword) ?? fallback) ?? UNKNOWN_INTERVAL_MS;
       const isDisabled = isOn('disabled', 'enabled');
       servers.push({
         id: `${backend} ${address}`,
@@ -60,8 +61,7 @@ export function* configuredServers(sources: readonly Source[]): Sliced<readonly 
         isInService: !isDisabled && Number(argumentOf(options, 'weight')) !== 0,
         isBackup: isOn('backup', 'no-backup'),
         isChecked: isOn('check', 'no-check') || options.includes('track'),
-        intervalMs:
-          Math.max(timeOf('inter', DEFAULT_INTERVAL), timeOf('fastinter', '0')) * (1 + spreadPercent / 100),
+        intervalMs: intervalOf(options, ['fastinter']),
         startsUnproven:
           !loadsState &&
           !options.includes('track') &&
@@ -71,4 +71,31 @@ export function* configuredServers(sources: readonly Source[]): Sliced<readonly 
     }
   }
   return servers;
+}
+
+/** Returns a function that says how long after a reload HAProxy begins the first check of `BACKEND/SERVER` at the latest. */
+export function* firstCheckDelays(sources: readonly Source[]): Sliced<(server: string) => number> {
+  const intervalOf = intervalReader(sources);
+  const budget = new SliceBudget(SERVERS_PER_SLICE);
+  const delays = new Map<string, number>();
+  let longestMs = 0;
+  for (const backend of declaredBackends(sources))
+    for (const { name, words } of declaredServers(backend)) {
+      const intervalMs = intervalOf(words, ['fastinter', 'downinter']);
+      longestMs = Math.max(longestMs, intervalMs);
+      if (intervalOf(words, []) >= MIN_SPREAD_MS) delays.set(`${backend.name}/${name}`, intervalMs);
+      if (budget.consume(1)) yield;
+    }
+  return (server) => delays.get(server) ?? longestMs;
+}
+
+/** Returns a function that finds in a server's options the longest of `inter` and some `other` intervals. */
+function intervalReader(sources: readonly Source[]) {
+  const spreadPercent = Number(findDirectives(sources, ['spread-checks']).at(-1)?.line.words[1]) || 0;
+  return (options: readonly string[], other: readonly string[]): number => {
+    const timeOf = (keyword: string, fallback = '0'): number =>
+      parseTimeMs(argumentOf(options, keyword) ?? fallback) ?? UNKNOWN_INTERVAL_MS;
+    const times = [timeOf('inter', DEFAULT_INTERVAL), ...other.map((keyword) => timeOf(keyword))];
+    return Math.max(...times) * (1 + spreadPercent / 100);
+  };
 }

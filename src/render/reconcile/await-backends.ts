@@ -1,0 +1,47 @@
+import { type Clock, sleep } from '../../lib/io/index.js';
+import type { ManagedFile } from '../desired/index.js';
+import type { Question, Warning } from '../model/index.js';
+import type { Controller } from './controller.js';
+
+/** The pause between two looks is at least this long, and at least as long as the last one took. */
+const POLL_MS = 100;
+
+/** A warning about a file whose reload the health checks have yet to judge. */
+export interface Awaited {
+  readonly file: ManagedFile;
+  readonly warning: Warning;
+}
+
+interface Deps {
+  readonly controller: Controller;
+  readonly clock: Clock;
+  readonly stopping: AbortSignal;
+}
+
+/**
+ * Looks at the services of some files until health checks have judged the reloads that the question is about, so that
+ * `assess` has their answer. Resolves with what is still awaited at the deadline.
+ */
+export async function awaitBackends(
+  files: readonly ManagedFile[],
+  question: Question,
+  deadlineMs: number,
+  { controller, clock, stopping }: Deps,
+): Promise<readonly Awaited[]> {
+  let open = files;
+  for (let pauseMs = POLL_MS; ; ) {
+    const awaited = open.flatMap((file) => {
+      const warning =
+        controller.groupOf(file)?.health?.unprovenBackends && controller.assess(file, question).awaited;
+      return warning ? { file, warning } : [];
+    });
+    const remainingMs = deadlineMs - clock.monotonicMs();
+    if (awaited.length === 0 || remainingMs <= 0 || stopping.aborted) return awaited;
+    await sleep(clock, Math.min(pauseMs, remainingMs), stopping);
+    open = awaited.map(({ file }) => file);
+    const groups = new Set(open.flatMap((file) => controller.groupOf(file) ?? []));
+    const startMs = clock.monotonicMs();
+    await Promise.all([...groups].map((group) => group.look()));
+    pauseMs = Math.max(POLL_MS, clock.monotonicMs() - startMs);
+  }
+}

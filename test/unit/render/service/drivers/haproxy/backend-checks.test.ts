@@ -1,0 +1,148 @@
+import { describe, expect, test } from 'vitest';
+import {
+  findBackendsAtRisk,
+  readBackendResults,
+} from '../../../../../../src/render/service/drivers/haproxy/backend-checks.js';
+import { parseCommandLine } from '../../../../../../src/render/service/drivers/haproxy/configuration/command-line.js';
+import { ConfigurationReader } from '../../../../../../src/render/service/drivers/haproxy/configuration/configuration.js';
+import { CommandSocket } from '../../../../../../src/render/service/drivers/haproxy/runtime/command-socket.js';
+import { SimulatedHost } from '../../simulated-host.js';
+import { haproxySpec } from './driver-rig.js';
+
+const [A, B] = ['server a 10.0.0.1:80 check', 'server b 10.0.0.2:80 check'];
+const WEB = `listen web\n${A}\n${B}`;
+const CHECK = 'option httpchk GET /health';
+const forever = new AbortController().signal;
+
+/**
+ * A HAProxy with the servers `a` and `b` in `web`, of which those in `up` are up; with null, it can't be asked. `rows` are
+ * those of `show stat`.
+ */
+async function haproxy(before: string, after: string, up: string | null = 'ab', rows = '') {
+  const os = new SimulatedHost();
+  os.texts.set('/haproxy.cfg', `${after}\n`);
+  const states = ['a', 'b'].map((name) => `7 web ${name} ${up?.includes(name) ? 2 : 0} 1`);
+  const request = async (_path: string, command: string): Promise<string> =>
+    command.startsWith('show stat ')
+      ? `# pxname,svname,status,check_status,check_code,\n${rows.replace(/.+/g, 'web,$&,')}`
+      : ['1', '# be_id be_name srv_name srv_op_state srv_uweight', ...states].join('\n');
+  const socket = new CommandSocket('', 'worker', { request }, os.clock);
+  const connector = {
+    async connectToWorker() {
+      if (up === null) throw new Error('no answer');
+      return { socket, master: undefined, recipient: undefined };
+    },
+  };
+  const invocation = {
+    ...parseCommandLine('haproxy -f /haproxy.cfg'),
+    isRunning: true,
+    root: '',
+    directory: '/',
+  };
+  const files = [
+    { dest: '/haproxy.cfg', before: Buffer.from(`${before}\n`), after: Buffer.from(`${after}\n`) },
+  ];
+  const configuration = await os.finish(new ConfigurationReader(os).read(invocation, files));
+  const [main, deps] = [os.start('haproxy'), { os, connector }];
+  const query = { spec: haproxySpec, main, names: ['web'] };
+  return {
+    atRisk: () => os.finish(findBackendsAtRisk({ main, files }, configuration, deps, forever)),
+    async state(sinceReloadMs = 0) {
+      const found = await os.finish(
+        readBackendResults({ ...query, sinceReloadMs }, configuration, deps, forever),
+      );
+      if (found?.has('web') === false) return 'passed';
+      return found?.get('web') === undefined ? 'pending' : 'failed';
+    },
+  };
+}
+
+describe('the backends that a reload puts at risk', () => {
+  const tracking = `listen web\nserver a 10.0.0.1:80 track checks/a\nbackend checks\n${A}`;
+  const template = 'listen web\nserver-template s 2 web.test:80 check';
+
+  test.each([
+    ['a new check', WEB, `${WEB}\n${CHECK}`],
+    ['a check in the defaults', WEB, `defaults\n${CHECK}\n${WEB}`],
+    ['a port in default-server', WEB, `defaults\ndefault-server port 81\n${WEB}`],
+    ['another expected answer', `${WEB}\n${CHECK}`, `${WEB}\n${CHECK}\nhttp-check expect status 204`],
+    ['TLS', WEB, WEB.replaceAll('check', 'check ssl')],
+    ['other ports', WEB, WEB.replaceAll(':80', ':81')],
+    ['checks where there were none', WEB.replaceAll(' check', ''), WEB],
+    ['the check of a tracked server', tracking, `${tracking}\n${CHECK}`],
+    ['the check of a server-template', template, `${template}\n${CHECK}`],
+    ['a check beside a backup without one', WEB, `${WEB}\nserver sorry 10.0.0.3:80 backup\n${CHECK}`],
+  ])('include one with %s', async (_name, before, after) => {
+    expect(await (await haproxy(before, after)).atRisk()).toEqual([{ name: 'web', hadServerUp: true }]);
+  });
+
+  test.each([
+    ['a timeout and a comment', WEB, `${WEB}\ntimeout server 5s # longer`],
+    ['weights and limits', WEB, WEB.replaceAll('check', 'check weight 5 maxconn 10')],
+    ['other names', WEB, WEB.replaceAll('server ', 'server x')],
+    ['a removed server', WEB, `listen web\n${B}`],
+    ['an unchanged server that is up', WEB, `${WEB} port 81`],
+    ['removed checks', WEB, `${WEB.replaceAll(' check', '')}\n${CHECK}`],
+    ['a server without checks', WEB, `${WEB}\nserver c 10.0.0.3:80\n${CHECK}`],
+    ['no requests', WEB, `${WEB.replace('listen', 'backend')}\n${CHECK}`],
+    ['a neighbour whose check changes', WEB, `${WEB}\nbackend other\n${A}\n${CHECK}`],
+  ])('leave out one with %s', async (_name, before, after) => {
+    expect(await (await haproxy(before, after)).atRisk()).toEqual([]);
+  });
+
+  test('depend on the servers that are up', async () => {
+    const atRisk = async (up: string) => (await haproxy(WEB, `${WEB} port 81`, up)).atRisk();
+    expect(await atRisk('b')).toEqual([{ name: 'web', hadServerUp: true }]);
+    expect(await atRisk('')).toEqual([{ name: 'web', hadServerUp: false }]);
+  });
+
+  test.each([
+    ['backup', false],
+    ['check backup', true],
+  ])('with only a server with %j up, had one up: %s', async (options, hadServerUp) => {
+    const before = `listen web\n${A}\nserver b 10.0.0.2:80 ${options}`;
+    const { atRisk } = await haproxy(before, `${before}\n${CHECK}`, 'b');
+    expect(await atRisk()).toEqual([{ name: 'web', hadServerUp }]);
+  });
+
+  test.each([
+    ['', false],
+    [`listen web\n${A} disabled`, false],
+    [WEB, true],
+  ])('go by the previous file %j if HAProxy can’t be asked', async (before, hadServerUp) => {
+    const { atRisk } = await haproxy(before, `${WEB}\n${CHECK}`, null);
+    expect(await atRisk()).toEqual([{ name: 'web', hadServerUp }]);
+  });
+});
+
+describe('the answer of the checks', () => {
+  const stateOf = async (text: string, rows: string, ms?: number) =>
+    (await haproxy(text, text, '', rows)).state(ms);
+  const FAILED = 'a,DOWN,L7STS,404';
+
+  test.each([
+    ['a,UP 1/3,INI,\nb,UP 1/3,INI,', 'pending'],
+    [`${FAILED}\nb,UP 1/3,* INI,`, 'pending'],
+    [`${FAILED}\nb,UP,L7OK,200`, 'passed'],
+    [`${FAILED}\nb,DOWN,L4CON,`, 'failed'],
+    [`${FAILED}\nb,MAINT,,`, 'failed'],
+    [`${FAILED}\nb,DRAIN,L7OK,200`, 'failed'],
+    ['a,no check,,\nb,no check,,', 'passed'],
+    ['a,MAINT (resolution),,\nb,MAINT (resolution),,', 'pending'],
+  ])('to %j is %s', async (rows, state) => {
+    expect(await stateOf(WEB, rows)).toBe(state);
+  });
+
+  test.each([
+    ['a,UP,L7OK,0\nb,UP,L7OK,0', 4_000, 'pending'],
+    ['a,DOWN,L7STS,0\nb,DOWN,L7STS,0', 4_000, 'pending'],
+    ['a,DOWN 1/2,L7OK,200\nb,DOWN,L7STS,0', 0, 'passed'],
+    ['a,UP,* L4OK,\nb,DOWN,L4CON,', 6_000, 'pending'],
+    ['a,UP,L4OK,\nb,DOWN,L4CON,', 6_000, 'passed'],
+    // HAProxy may delay the first check of `b` by the interval of `a`.
+    ['a,MAINT,,\nb,UP,L4OK,', 4_000, 'pending'],
+  ])('with a server state file, to %j after %d ms is %s', async (rows, ms, state) => {
+    const text = `listen web\nload-server-state-from-file global\n${A} inter 5s\n${B} inter 100ms`;
+    expect(await stateOf(text, rows, ms)).toBe(state);
+  });
+});
