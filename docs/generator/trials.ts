@@ -1,5 +1,5 @@
 // The table of docs/reference/trials.md and each recipe's `tested`, from the recorded trials.
-import { loadTrials, NAMES, RELEASES, type Results, readResults } from '../../test/e2e/trials/results.js';
+import { ALL_SUITES, loadTrials, NAMES, type Results, readResults } from '../../test/e2e/trials/results.js';
 
 const BEGIN = '<!-- Written by `npm run docs` from here to the end. -->\n';
 
@@ -17,9 +17,9 @@ const all = await Promise.all(
 const recorded = all.filter(({ results }) => runsOf(results).length > 0);
 
 function runsOf(results: Results) {
-  return [...RELEASES].flatMap(([suite, release]) => {
+  return ALL_SUITES.flatMap((suite) => {
     const run = results[suite];
-    return run === undefined ? [] : [{ release, ...run }];
+    return run === undefined ? [] : [{ suite, ...run }];
   });
 }
 
@@ -59,7 +59,7 @@ export function withTrials(page: string): string {
 /** The names of the recipes that have recorded trials. */
 export const TRIED_RECIPES: readonly string[] = [...new Set(recorded.map(({ recipe }) => recipe))];
 
-/** The recorded runs of a recipe and its variants, each with its release of Debian. */
+/** The recorded runs of a recipe and its variants, each with its suite of Debian. */
 export function runsOfRecipe(recipe: string) {
   return recorded.filter((each) => each.recipe === recipe).flatMap(({ results }) => runsOf(results));
 }

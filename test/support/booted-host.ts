@@ -30,7 +30,8 @@ import { type Result, run } from './child.js';
 import { NIGHTLY } from './nightly.js';
 import { missing, peers } from './peers.js';
 
-export type Suite = 'bookworm' | 'trixie';
+/** Debian 12, Debian 13, and Debian's unstable suite, which is used only on demand. */
+export type Suite = 'bookworm' | 'trixie' | 'sid';
 
 /** The releases to test: Debian 13, and at night Debian 12 too. */
 export const SUITES: readonly Suite[] = NIGHTLY ? ['trixie', 'bookworm'] : ['trixie'];

@@ -4,5 +4,5 @@ import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.js';
 import { RELEASES } from '../trials/results.js';
 
 test.each([...shippedRecipes.names])('the recipe %s has passed its trials on each release', (recipe) => {
-  expect(new Set(runsOfRecipe(recipe).map(({ release }) => release))).toEqual(new Set(RELEASES.values()));
+  expect(runsOfRecipe(recipe).map(({ suite }) => suite)).toEqual(expect.arrayContaining([...RELEASES]));
 });

@@ -5,16 +5,17 @@ import * as v from 'valibot';
 import type { Suite } from '../../support/booted-host.js';
 import type { TrialsOf } from './types.js';
 
-export const RELEASES: ReadonlyMap<Suite, string> = new Map([
-  ['bookworm', 'Debian 12'],
-  ['trixie', 'Debian 13'],
-]);
+/** The releases on which every recipe has to pass its trials. */
+export const RELEASES: readonly Suite[] = ['bookworm', 'trixie'];
+
+/** Debian's unstable suite shows how a new version behaves before users have it. Its trials run only on demand. */
+export const ALL_SUITES: readonly Suite[] = [...RELEASES, 'sid'];
 
 const Run = v.object({
   version: v.string(),
   trials: v.array(v.object({ kind: v.string(), name: v.string(), outcome: v.string() })),
 });
-const Results = v.object({ bookworm: v.optional(Run), trixie: v.optional(Run) });
+const Results = v.object({ bookworm: v.optional(Run), trixie: v.optional(Run), sid: v.optional(Run) });
 
 export type Run = v.InferOutput<typeof Run>;
 export type Results = v.InferOutput<typeof Results>;
@@ -36,6 +37,6 @@ export function readResults(name: string): Results {
 }
 
 export function record(name: string, suite: Suite, run: Run): void {
-  const { bookworm, trixie }: Results = { ...readResults(name), [suite]: run };
-  writeFileSync(pathOf(name), `${JSON.stringify({ bookworm, trixie }, null, 2)}\n`);
+  const { bookworm, trixie, sid }: Results = { ...readResults(name), [suite]: run };
+  writeFileSync(pathOf(name), `${JSON.stringify({ bookworm, trixie, sid }, null, 2)}\n`);
 }

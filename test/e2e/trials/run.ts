@@ -64,6 +64,8 @@ export class TrialRun {
     await this.#step('the start', () => this.#start());
     const trials: Run['trials'] = [];
     if (this.faults.length > 0) return { version: '', trials };
+    const { data } = this.#data;
+    if (data !== undefined) await this.#step('the checks', () => this.#checkWithData(data));
     for (const trial of this.#data.trials) {
       if (trial.suites?.includes(this.#suite) === false) continue;
       const outcome = expectedOutcome(trial, this.#suite);
@@ -102,6 +104,29 @@ export class TrialRun {
     await this.#host.configure(false);
     await this.#expectUpToDate('at first');
     await this.#expectServed('at first', START_MS);
+  }
+
+  /**
+   * Runs the checks of all files, and `service try`, and expects them to leave the daemon's data as it was. The daemon
+   * is stopped meanwhile, so that nothing else can change the data, or repair it.
+   */
+  async #checkWithData({ fill, directories }: NonNullable<Trials['data']>): Promise<void> {
+    const { unit } = this.#data;
+    const empty = await this.#host.checksums(directories);
+    await this.#script(`${fill}\nsystemctl stop ${unit}`);
+    const filled = await this.#host.checksums(directories);
+    if (isDeepStrictEqual(filled, empty)) this.faults.push(`no data was added to ${directories.join(', ')}`);
+
+    await this.#host.tryService();
+    this.#expect('the data after `service try`', await this.#host.checksums(directories), filled);
+    const changed = Object.entries(this.#texts).map(([name, text]) => [name, text && `${text}\n`]);
+    await this.#host.put(Object.fromEntries(changed));
+    await this.#host.put(this.#texts);
+    this.#expect('the data after the checks', await this.#host.checksums(directories), filled);
+
+    await this.#script(`systemctl start ${unit}`);
+    await this.#expectServed('after the checks', START_MS);
+    await this.#expectUpToDate('after the checks');
   }
 
   async #try(trial: Trial, expected: Outcome): Promise<void> {

@@ -133,6 +133,20 @@ export class TrialHost {
     return texts;
   }
 
+  /** A line for each file below the directories, with the checksum of its content and its path. */
+  async checksums(directories: readonly string[]): Promise<string[]> {
+    // A running daemon may delete a file while this reads the directory.
+    const { stdout } = await this.#host.run(`find ${directories.join(' ')} -type f -exec sha256sum {} +`);
+    return stdout.split('\n').sort();
+  }
+
+  /** Runs `confetctl service try` with the trials' settings, and ignores its verdict. */
+  async tryService(): Promise<void> {
+    const { recipe, settings = {} } = this.#data;
+    const flags = Object.entries(settings).map(([key, value]) => `--set '${key}=${value}'`);
+    await this.#host.run(`confetctl service try ${recipe} ${flags.join(' ')}`);
+  }
+
   async ask(): Promise<string> {
     const { stdout } = await this.#host.run(`set +e\n${this.#data.ask}`);
     return stdout.trim().replace(/\s+/g, ' ');

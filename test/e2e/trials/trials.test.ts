@@ -7,16 +7,17 @@
 import { describe, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
 import { NIGHTLY } from '../../support/nightly.js';
-import { loadTrials, NAMES, RELEASES, record } from './results.js';
+import { ALL_SUITES, loadTrials, NAMES, RELEASES, record } from './results.js';
 import { TrialRun } from './run.js';
 
 const { TRIALS, SUITE } = process.env;
 const isFullRun = NIGHTLY || TRIALS !== undefined;
 const selected = TRIALS ?? (NIGHTLY ? 'all' : 'nginx,haproxy');
 const names = selected === 'all' ? NAMES : selected.split(',');
-const suites = [...RELEASES.keys()].filter((suite) =>
-  SUITE === undefined ? isFullRun || suite === 'trixie' : suite === SUITE,
-);
+const suites =
+  SUITE === undefined
+    ? RELEASES.filter((suite) => isFullRun || suite === 'trixie')
+    : ALL_SUITES.filter((suite) => suite === SUITE);
 
 const cases = await Promise.all(
   names.flatMap((name) =>

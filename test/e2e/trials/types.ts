@@ -49,7 +49,7 @@ export interface Trial {
   readonly change: Readonly<Record<string, Content>>;
   /** What `ask` prints once the change is in effect. By default, the same as before. */
   readonly serves?: string;
-  /** For a daemon whose versions differ, one outcome for each release. */
+  /** For a daemon whose versions differ, one outcome for each suite. */
   readonly outcome?: Outcome | Readonly<Record<Suite, Outcome>>;
   /** Must be found in the messages and the commands' output of the status. */
   readonly says?: RegExp;
@@ -58,7 +58,7 @@ export interface Trial {
   readonly before?: Script;
   /** Runs last, and fails the trial if it fails. */
   readonly after?: Script;
-  /** By default, both releases. */
+  /** By default, all suites. */
   readonly suites?: readonly Suite[];
 }
 
@@ -83,7 +83,7 @@ export interface Trials {
   readonly recipe: string;
   /** Tells several files for one recipe apart, such as "from conda-forge". */
   readonly variant?: string;
-  /** By default, both releases. */
+  /** By default, all suites. */
   readonly suites?: readonly Suite[];
   /** Returns directories of this machine that the host can read, by their paths in the host. */
   readonly mounts?: () => Promise<Readonly<Record<string, string>>>;
@@ -103,6 +103,13 @@ export interface Trials {
   readonly serves: string;
   /** How long the daemon may take to serve a change that confetd has reported, if the recipe's `limits` say so. */
   readonly delayMs?: number;
+  /** For a daemon that keeps data, such as a database, a queue or a zone's journal. No check may change that data. */
+  readonly data?: {
+    /** Gives the running daemon some data, before the first trial. */
+    readonly fill: Script;
+    /** The directories in which the daemon keeps its data. */
+    readonly directories: readonly string[];
+  };
   readonly trials: readonly Trial[];
 }
 

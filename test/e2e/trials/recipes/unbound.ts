@@ -59,7 +59,7 @@ export default (): Trials => ({
       kind: 'bad',
       name: 'an invalid address in an auth-zone',
       change: { zone: zone(2, 999) },
-      outcome: { bookworm: 'refused', trixie: 'rolled back' },
+      outcome: { bookworm: 'refused', trixie: 'rolled back', sid: 'rolled back' },
     },
     { kind: 'bad', name: 'an invalid address', change: { main: main(host('a', 999)) } },
     {
