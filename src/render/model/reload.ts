@@ -42,12 +42,16 @@ export function activationMethodOf({ result: { status, steps } }: Reload): Activ
 
 /** Why new files have to be rolled back; undefined if they stay, although that may come with a warning. */
 export function failureOfChange({ reloader: service, result }: Reload): Failure | undefined {
-  const { status, reason: detail, output, notified, exit, mayHeal, hasFailedProbe } = result;
+  const { status, reason: detail, output, notified, exit, mayHeal, hasFailedProbe, exceeded } = result;
   if (status !== 'rejected') return undefined;
   if (exit !== undefined)
     return { reason: { code: 'ReloadFailed', exit, output, rolledBack: false }, cause: 'command' };
   const fields = { service, detail, output, rolledBack: false };
-  const flags = { ...(mayHeal && { mayHeal }), ...(hasFailedProbe && { hasFailedProbe }) };
+  const flags = {
+    ...(mayHeal && { mayHeal }),
+    ...(hasFailedProbe && { hasFailedProbe }),
+    ...(exceeded && { exceeded }),
+  };
   return notified
     ? { reason: { code: 'ServiceRejected', ...fields, ...flags }, cause: 'rejection' }
     : { reason: { code: 'ServiceUnreachable', ...fields }, cause: 'environment' };
@@ -55,9 +59,9 @@ export function failureOfChange({ reloader: service, result }: Reload): Failure 
 
 /** Why files that stay in place aren't loaded; undefined if the reload has succeeded. */
 export function failureInPlace({ reloader: service, result }: Reload): Reason | undefined {
-  const { status, reason: detail, output, exit } = result;
+  const { status, reason: detail, output, exit, exceeded } = result;
   if (status !== 'rejected') return undefined;
   return exit === undefined
-    ? { code: 'ServiceFailed', service, detail, output }
+    ? { code: 'ServiceFailed', service, detail, output, ...(exceeded && { exceeded }) }
     : { code: 'ReloadFailed', exit, output, rolledBack: false };
 }

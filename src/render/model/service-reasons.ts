@@ -54,7 +54,7 @@ export function notRunning(
 export function rejectionWarning({ rejection, isGone, isRepair }: ChangeFacts): Warning | undefined {
   if (rejection === undefined || isRepair) return undefined;
   const cause = isGone === true ? 'the last good file is gone, so this one' : 'this file';
-  const detail = `${cause} was written while it is stopped. It has rejected the previous change, and may not start with this file`;
+  const detail = `${cause} was written while it is stopped. It didn't take the previous change, and may not start with this file`;
   return { code: 'Unverified', service: rejection.service, detail };
 }
 

@@ -50,7 +50,7 @@ export { probe } from './proof/probe.js';
 export type { ReadinessRequest } from './readiness.js';
 export { PROBE_ADDRESSES, probeKey, probesTimeoutMs } from './recipe/probe-settings.js';
 export { findMatches } from './recipe/regex-search.js';
-export { loadingOf } from './recipe/roles.js';
+export { loadingOf, slowProofTimeoutMs } from './recipe/roles.js';
 export { redactNotInEffect, redactQuotes, redactResult } from './report/quotes.js';
 export type { ActivationContext, LoadBalancer, Preparation, Service, Services } from './service.js';
 export { createServices } from './services.js';
@@ -75,6 +75,7 @@ export type {
   ServiceStep,
   ServiceWarning,
   ShadowedFiles,
+  TimeoutSetting,
   UnprovenBackend,
   WarningSource,
 } from './types.js';

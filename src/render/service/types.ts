@@ -127,7 +127,15 @@ export type Loading = Pick<
 >;
 
 /** How to verify that a service has loaded its new configuration: the `proof` of a recipe. */
-export type Proof =
+export type Proof = Evidence & {
+  /**
+   * Set for a service that finishes its work in progress before it reloads. The proof then gets `reloadTimeoutMs`, or
+   * this time if it is longer. Every other wait keeps `proofTimeoutMs`.
+   */
+  readonly slowMs?: number | undefined;
+};
+
+type Evidence =
   /** The reload command fails if the service rejects the configuration. */
   | { readonly type: 'exit' }
   /** The main process has started new workers: children whose command lines match the regular expression `title`. */
@@ -290,6 +298,9 @@ export interface ServiceChange {
   readonly isRequested?: boolean;
 }
 
+/** The resource's `reload_cmd_timeout`, or the `timeout` in the `proof` of the recipe. */
+export type TimeoutSetting = 'reloadTimeout' | 'proofTimeout';
+
 /** What a service did with a change. Its messages have marked quotes, which the caller redacts: see `report/quotes.ts`. */
 export interface ServiceResult {
   /**
@@ -310,8 +321,8 @@ export interface ServiceResult {
    * another file, it has taken too long, or nothing says why it didn't load them.
    */
   readonly mayHeal?: boolean;
-  /** With `rejected`: the reload or its proof has timed out, which says nothing about the files. */
-  readonly hasTimedOut?: boolean;
+  /** With `rejected`: the reload or its proof has exceeded this timeout, which says nothing about the files. */
+  readonly exceeded?: TimeoutSetting;
   /** With `rejected`: the service has got the files, and has then failed its probe. */
   readonly hasFailedProbe?: boolean;
   /** With `hasFailedProbe`: the same probe has passed just before the swap. */

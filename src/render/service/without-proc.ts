@@ -53,7 +53,10 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
     if (reloaded.ok) continue;
     const hasStalled =
       reloaded.hasTimedOut === true && before.state === 'running' && os.processes.exists(before.pid);
-    return { ...result('rejected', reloaded.text), ...(hasStalled && { mayHeal: true }) };
+    return {
+      ...result('rejected', reloaded.text),
+      ...(hasStalled && { mayHeal: true, exceeded: 'reloadTimeout' }),
+    };
   }
   const done = steps.recorded.map(({ text }) => text).join('; ');
   let judged = result('unverified', `${done}, but ${NO_PROC}`);

@@ -27,6 +27,11 @@ export const askHttp = (curlArguments: string): Script =>
 export const occupyPort = (port: number): Script =>
   `systemd-run --quiet --unit occupant-${port} --socket-property ListenStream=0.0.0.0:${port} sleep infinity`;
 
+/** Starts a client, which must not contain a single quote, and waits until its request has created the file `sign`. */
+export const inBackground = (client: Script, sign: string): Script =>
+  `systemd-run --quiet sh -c '${client}'
+  timeout 20 sh -c 'until [ -e ${sign} ]; do sleep 0.1; done'`;
+
 /** A line of a password file for Apache and nginx. The password is the user's name. */
 export const HTPASSWD = {
   alice: 'alice:$apr1$xTthDewR$GOhllE2It82VjXOiPRAVK/\n',

@@ -215,7 +215,7 @@ function readReload(root: Fields, command: CommandSpec | undefined): Recipe['rel
   return restart ? 'restart' : undefined;
 }
 
-/** Reads `proof`. With a `base`, it may consist only of a timeout, or be missing. */
+/** Reads `proof`. With a `base`, it may consist only of `timeout` and `slow`, or be missing. */
 function readProof(
   root: Fields,
   reader: RecipeValueReader,
@@ -230,13 +230,20 @@ function readProof(
     );
   }
   const timeoutMs = fields.duration('timeout') ?? base?.proofTimeoutMs ?? DEFAULT_PROOF_TIMEOUT_MS;
+  const slowMs = fields.has('slow') ? readSlow(fields) : base?.proof.slowMs;
   const kinds = PROOF_KINDS.filter((kind) => fields.has(kind));
   const [kind] = kinds;
   const proof = kind === undefined ? base?.proof : readProofOfKind(kind, fields, reader);
   fields.rejectUnknown();
   if (kinds.length > 1 || (kind === undefined && proof === undefined))
     return root.error('proof', `proof needs exactly one of ${PROOF_KINDS.join(', ')}`);
-  return proof === undefined ? undefined : { proof, proofTimeoutMs: timeoutMs };
+  return proof === undefined ? undefined : { proof: { ...proof, slowMs }, proofTimeoutMs: timeoutMs };
+}
+
+/** Reads `slow`, which is `true`, `false` or a duration, as a `Proof.slowMs`. */
+function readSlow(fields: Fields): number | undefined {
+  if (!fields.isBoolean('slow')) return fields.duration('slow');
+  return fields.boolean('slow') === true ? 0 : undefined;
 }
 
 function readProofOfKind(kind: ProofKind, fields: Fields, reader: RecipeValueReader): Proof | undefined {

@@ -56,7 +56,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
     'A command that checks the whole configuration once the new files are in place. If it fails, the old files are restored.',
   verify_cmd_timeout: 'The maximum time for `verify_cmd`.',
   reload_cmd: 'A command that makes the service load the file after it has changed.',
-  reload_cmd_timeout: 'The maximum time for `reload_cmd`.',
+  reload_cmd_timeout: 'The maximum time for `reload_cmd`, and for a slow reload of a `service`.',
   rollback_on_reload_failure: 'If `reload_cmd` fails, restores the old file and reloads again.',
 
   probe: 'A test that the service must pass after each change. If the test fails, the old file is restored.',

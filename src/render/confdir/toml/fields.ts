@@ -237,6 +237,10 @@ export class Fields {
     return isTable(this.#table[this.#writtenKey(key)]);
   }
 
+  isBoolean(key: string): boolean {
+    return typeof this.#get(key) === 'boolean';
+  }
+
   /** Returns a nested table. */
   table(key: string, example: string): Fields | undefined {
     const value = this.#get(key);

@@ -2,6 +2,7 @@ import type { ErrorPosition } from '../../../lib/index.js';
 import type { Exit } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';
 import type { Step } from '../../../proto/index.js';
+import type { TimeoutSetting } from '../../service/index.js';
 import { type PairProblem, pairText } from './certificates.js';
 import {
   always,
@@ -65,13 +66,22 @@ interface ProbeFailure {
   readonly staysOut?: boolean;
 }
 
+interface TimedOut {
+  /** The service hasn't rejected the files, but has shown no sign of loading them within this timeout. */
+  readonly exceeded?: TimeoutSetting;
+}
+
 /** The service doesn't run with the files that are in place. */
 const NOT_LOADED = {
   /** There are no other files to roll back to. */
-  ServiceFailed: entry<ServiceResult>({
-    summary: 'its service rejected its files',
-    message: (result) => `${result.service} rejected its files: ${serviceText(result)}`,
-    steps: ({ service }, { dest }) => [run(`After repairing ${service}`, 'retry', dest)],
+  ServiceFailed: entry<ServiceResult & TimedOut>({
+    summary: "its service didn't take its files",
+    message: (result) =>
+      lines(
+        `${result.service} ${failureVerb(result)} its files: ${serviceText(result)}`,
+        timeoutAdvice(result),
+      ),
+    steps: repairSteps,
   }),
 
   RestartRequired: entry<OfService>({
@@ -214,29 +224,29 @@ export const FAILED = {
     ServiceResult &
       FailedInPlace &
       AwaitsStart &
+      TimedOut &
       ProbeFailure & { cause?: Variants<typeof NOT_LOADED> | undefined }
   >({
-    summary: 'its service rejected the new file',
+    summary: "its service didn't take the new file",
     keepsOldFile: ({ rolledBack }) => rolledBack,
     message(result) {
-      const { service, rolledBack, awaitsStart, hasFailedProbe, cause } = result;
-      const verb = hasFailedProbe ? 'was unhealthy with' : 'rejected';
-      const rejected = `${service} ${verb} the new file`;
-      if (!rolledBack) return lines(`${rejected}: ${serviceText(result)}`, NOT_ROLLED_BACK);
+      const { service, rolledBack, awaitsStart, cause } = result;
+      const failed = `${service} ${failureVerb(result)} the new file`;
+      const advice = timeoutAdvice(result, cause?.code === 'ServiceFailed' ? cause : undefined);
+      if (!rolledBack) return lines(`${failed}: ${serviceText(result)}`, advice, NOT_ROLLED_BACK);
       const outlook = awaitsStart ? stoppedText(service) : retryText(result);
       if (cause === undefined)
-        return lines(`${rejected}, so it was rolled back: ${serviceText(result)}`, outlook);
+        return lines(`${failed}, so it was rolled back: ${serviceText(result)}`, advice, outlook);
       const previous =
         cause.code === 'ServiceFailed'
-          ? `The file was rolled back, but ${service} rejects the previous configuration as well: ${serviceText(cause)}`
+          ? `The file was rolled back, but ${service} ${cause.exceeded ? 'timed out loading' : 'rejects'} the previous configuration as well: ${serviceText(cause)}`
           : `The file was rolled back, but that is ${notInEffectText(cause)}`;
-      return lines(`${rejected}: ${serviceText(result)}`, previous, outlook);
+      return lines(`${failed}: ${serviceText(result)}`, previous, advice, outlook);
     },
     steps(result, situation) {
       const { cause } = result;
       // A service that also rejects the previous file wouldn't be helped by the previous keys.
-      if (cause?.code === 'ServiceFailed')
-        return [run(`After repairing ${cause.service}`, 'retry', situation.dest)];
+      if (cause?.code === 'ServiceFailed') return repairSteps(cause, situation);
       return cause?.code === 'RestartRequired'
         ? [...undoSteps(situation), ...restartSteps(cause, situation)]
         : rejectionSteps(result, situation);
@@ -333,6 +343,26 @@ function retryAfterRepair({ dest }: Situation): Step {
 
 function retryAfterCorrection({ dest }: Situation): Step {
   return run('After you have fixed the cause, to try again at once', 'retry', dest);
+}
+
+function repairSteps({ service, exceeded }: OfService & TimedOut, situation: Situation): readonly Step[] {
+  return [
+    exceeded ? retryAfterCorrection(situation) : run(`After repairing ${service}`, 'retry', situation.dest),
+  ];
+}
+
+function failureVerb({ hasFailedProbe, exceeded }: ProbeFailure & TimedOut): string {
+  if (hasFailedProbe) return 'was unhealthy with';
+  return exceeded ? 'timed out loading' : 'rejected';
+}
+
+/** Names the setting for the timeout of a change, or else for that of its rollback. */
+function timeoutAdvice(change: TimedOut, rollback?: TimedOut): string | undefined {
+  const exceeded = change.exceeded ?? rollback?.exceeded;
+  if (exceeded === undefined) return undefined;
+  const setting =
+    exceeded === 'reloadTimeout' ? 'reload_cmd_timeout in the resource' : 'proof.timeout in its recipe';
+  return `If the service is only slow, set ${setting} to a longer time than that`;
 }
 
 function restartSteps({ service }: OfService, { dest }: Situation): readonly Step[] {

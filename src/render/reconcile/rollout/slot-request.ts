@@ -24,7 +24,13 @@ import {
   stateOf,
   type Warning,
 } from '../../model/index.js';
-import { type Health, type Probe, probesTimeoutMs, type ServiceSpec } from '../../service/index.js';
+import {
+  type Health,
+  type Probe,
+  probesTimeoutMs,
+  type ServiceSpec,
+  slowProofTimeoutMs,
+} from '../../service/index.js';
 import type { Change } from '../change.js';
 import type { GroupFiles } from '../group-files.js';
 import type { Content, Digests, SlotOutcome, SlotRequest } from './rollout-slots.js';
@@ -67,7 +73,8 @@ export function slotRequest(
     return Math.max(renderer.dependencies?.newest ?? 0, changedRevision, Math.min(ofItems, keys.revision));
   };
   const longest = (ms: (resource: Resource) => number): number => Math.max(...resources.map(ms));
-  const activationMs = spec.reloadTimeoutMs + spec.proofTimeoutMs + 2 * probesTimeoutMs(probes);
+  const proofMs = spec.proofTimeoutMs + (slowProofTimeoutMs(spec) ?? 0);
+  const activationMs = spec.reloadTimeoutMs + proofMs + 2 * probesTimeoutMs(probes);
   const isNew = !managedFiles.hasApplied();
   const canTest = health !== 'stopped';
   return {

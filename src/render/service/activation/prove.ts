@@ -5,6 +5,7 @@ import { processKey } from '../process/tree.js';
 import { describeObservationError, type ProofResult, prove } from '../proof/prove.js';
 import type { ProofPoll } from '../proof/strategy.js';
 import { addedAddresses } from '../recipe/addresses.js';
+import { slowProofTimeoutMs } from '../recipe/roles.js';
 import type { ServiceResult } from '../types.js';
 import { type Attempt, type Outcome, proofTimeoutMs, resultOf, type Unproved, withTimeout } from './task.js';
 import { correct, recordHandover } from './update.js';
@@ -46,19 +47,20 @@ async function runProof(
     find: (lastMain: ProcessInfo) => findAgain(task, lastMain).then(mainProcess),
     addresses: isPartial ? [] : expected,
     timeoutMs: proofTimeoutMs(task),
+    slowTimeoutMs: slowProofTimeoutMs(spec),
     healthyForMs: spec.healthyForMs,
   };
   const proof = await steps.record('proof', async () => {
     const result = await prove(request, unproved.main, signal);
     return { ...result, ok: result.status !== 'rejected', text: result.reason };
   });
-  const { status, reason, main, hasTimedOut } = proof;
+  const { status, reason, main, exceeded } = proof;
   if (status === 'active') state.oldWorkers.recordReload(unproved.oldChildren ?? []);
   state.reloadsInPlace = status === 'active' && main?.pid === state.pidBeforeChange;
   const result = resultOf(task, status, reason, {
     output: unproved.output + proof.output,
     notified: true,
-    ...(hasTimedOut && { hasTimedOut }),
+    ...(exceeded && { exceeded }),
   });
   if (main === undefined) return { proof, result: rejectedOrStopped(state, await findCurrent(task), result) };
   state.lastMain = main;

@@ -236,7 +236,11 @@ async function explainFailure(
   const current = await findAgain(task, main);
   if (!isNotRunning(current))
     return {
-      result: resultOf(task, 'rejected', text, { output, notified, ...(hasTimedOut && { hasTimedOut }) }),
+      result: resultOf(task, 'rejected', text, {
+        output,
+        notified,
+        ...(hasTimedOut && { exceeded: 'reloadTimeout' }),
+      }),
       target,
     };
   const recovers = change.purpose === 'rollback' && current.state === 'crashed';

@@ -111,10 +111,11 @@ export async function withLog(task: Activation, result: ServiceResult): Promise<
  * neither is one whose probe has failed.
  */
 async function mayHeal(task: Activation, result: ServiceResult): Promise<boolean> {
-  const { status, notified, output, hasTimedOut = false } = result;
+  const { status, notified, output, exceeded } = result;
   const last = task.steps.recorded.at(-1)?.type;
   if (status !== 'rejected' || !notified || (last !== 'reload' && last !== 'proof')) return false;
-  return (hasTimedOut || errorLines(output).length === 0 || reportsHostError(output)) && hasSurvived(task);
+  const isUnexplained = exceeded !== undefined || errorLines(output).length === 0;
+  return (isUnexplained || reportsHostError(output)) && hasSurvived(task);
 }
 
 /** Whether the main process from before the change still runs. */

@@ -214,7 +214,7 @@ export function resultOf(
   task: Pick<Attempt, 'steps'>,
   status: ServiceResult['status'],
   reason: string,
-  seen?: Partial<Pick<ServiceResult, 'output' | 'notified' | 'mayHeal' | 'hasTimedOut'>>,
+  seen?: Partial<Pick<ServiceResult, 'output' | 'notified' | 'mayHeal' | 'exceeded'>>,
 ): ServiceResult {
   return { status, reason, output: '', notified: false, steps: task.steps.recorded, ...seen };
 }

@@ -4,7 +4,7 @@ import { isShortage } from '../os/errors.js';
 import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import type { FileAddress } from '../recipe/addresses.js';
 import { quoted, quotedSetting } from '../report/quotes.js';
-import type { ServiceResult } from '../types.js';
+import type { ServiceResult, TimeoutSetting } from '../types.js';
 import type { PollResult, ProofPoll } from './strategy.js';
 
 const MIN_POLL_INTERVAL_MS = 10;
@@ -12,6 +12,7 @@ const MAX_POLL_INTERVAL_MS = 200;
 /** The interval between polls, as a share of the time since the reload. The end of a reload is seen at most that late. */
 const POLL_INTERVAL_SHARE = 0.2;
 const LAST_POLL_TIMEOUT_MS = 500;
+const NO_RESPONSE: PollResult = { state: 'pending', reason: 'no response' };
 
 /**
  * A service counts as exited after this long without a main process. A shorter gap is normal while it re-executes
@@ -29,12 +30,15 @@ interface ProofTask {
   readonly find: FindMainAgain;
   /** Addresses that the service must listen on. */
   readonly addresses: readonly FileAddress[];
+  /** For the proof, and then again for the addresses. */
   readonly timeoutMs: number;
+  /** The timeout of a proof that may come late: see `Proof.slowMs`. */
+  readonly slowTimeoutMs: number | undefined;
   /** See ServiceSpec.healthyForMs. */
   readonly healthyForMs: number;
 }
 
-export interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | 'output' | 'hasTimedOut'> {
+export interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | 'output' | 'exceeded'> {
   /** The main process after the proof; undefined if the service has exited. */
   readonly main: ProcessInfo | undefined;
   /** Whether the service has said that it rejects the files, without ever having seemed to load them. */
@@ -49,18 +53,8 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   const { clock } = task.os;
   const start = clock.monotonicMs();
   const monitor = new LivenessMonitor(main, task.find, clock);
-  const pollFor = (ms: number): Promise<PollResult> =>
-    withDeadline(clock, ms, signal, async (deadline) => {
-      const { quote, ...polled } = await pollUntilFinal(task, monitor, deadline);
-      return quote === undefined ? polled : { ...polled, reason: `${polled.reason} ${quoted(quote)}` };
-    });
-  let result: PollResult;
-  let waitedMs = 0;
-  do {
-    result = await pollFor(task.timeoutMs);
-    waitedMs += task.timeoutMs;
-  } while (result.isLoading === true && !monitor.hasExited && !signal.aborted);
-  const { state, reason, output = '', isInconclusive, hint } = result;
+  const { result, waitedMs, timeout } = await awaitProof(task, monitor, signal);
+  const { state, reason, output = '', isInconclusive, hint, limitedBy = timeout } = result;
   const activeReason = `${reason} after ${formatSeconds(clock.monotonicMs() - start)}`;
   const endMs = clock.monotonicMs() + (state === 'active' || state === 'unverified' ? task.healthyForMs : 0);
   if (!monitor.hasExited) await monitor.checkUntil(endMs, signal);
@@ -71,7 +65,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, main: monitor.main };
   if (state === 'active') {
     // Poll once more: some services log the reload before its errors, and systemd restarts a unit that has exited.
-    const later = await pollFor(LAST_POLL_TIMEOUT_MS);
+    const later = await pollFor(LAST_POLL_TIMEOUT_MS, task, monitor, signal);
     if (later.state !== 'rejected')
       return { status: state, reason: activeReason, output, main: monitor.main };
     return { status: 'rejected', reason: later.reason, output: later.output ?? '', main: monitor.main };
@@ -80,7 +74,45 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
     return { status: state, reason, output, main: monitor.main, isRejectedOutright: state === 'rejected' };
   if (isInconclusive === true) return { status: 'unverified', reason, output, main: monitor.main };
   const timeoutReason = `${reason} within ${formatSeconds(waitedMs)}${hint === undefined ? '' : ` (${hint})`}`;
-  return { status: 'rejected', reason: timeoutReason, output, main: monitor.main, hasTimedOut: true };
+  return { status: 'rejected', reason: timeoutReason, output, main: monitor.main, exceeded: limitedBy };
+}
+
+/** Waits for the proof, and then for the addresses. `waitedMs` and `timeout` describe the wait that has come last. */
+async function awaitProof(
+  task: ProofTask,
+  monitor: LivenessMonitor,
+  signal: AbortSignal,
+): Promise<{ result: PollResult; waitedMs: number; timeout: TimeoutSetting }> {
+  const { timeoutMs, slowTimeoutMs } = task;
+  let result = NO_RESPONSE;
+  let waitedMs = 0;
+  let nextMs = timeoutMs;
+  do {
+    result = await pollFor(nextMs, { ...task, addresses: [] }, monitor, signal, result);
+    waitedMs += nextMs;
+    if (result.isLoading === true) nextMs = timeoutMs;
+    // More time doesn't help if confetd can't see enough.
+    else nextMs = result.isInconclusive === true ? 0 : (slowTimeoutMs ?? 0) - waitedMs;
+  } while (result.state === 'pending' && nextMs > 0 && !monitor.hasExited && !signal.aborted);
+  if (result.state !== 'active')
+    return { result, waitedMs, timeout: slowTimeoutMs === undefined ? 'proofTimeout' : 'reloadTimeout' };
+  result = await requireListeners(result, task, monitor.main);
+  if (result.state === 'pending') result = await pollFor(timeoutMs, task, monitor, signal, result);
+  return { result, waitedMs: timeoutMs, timeout: 'proofTimeout' };
+}
+
+/** Polls for at most `ms`, and puts the quote into the reason. `known` is the result if no poll ends in that time. */
+function pollFor(
+  ms: number,
+  task: ProofTask,
+  monitor: LivenessMonitor,
+  signal: AbortSignal,
+  known = NO_RESPONSE,
+): Promise<PollResult> {
+  return withDeadline(task.os.clock, ms, signal, async (deadline) => {
+    const { quote, ...polled } = await pollUntilFinal(task, monitor, known, deadline);
+    return quote === undefined ? polled : { ...polled, reason: `${polled.reason} ${quoted(quote)}` };
+  });
 }
 
 /** Describes an error in observing a service. A lack of permission is the usual one, if confetd doesn't run as root. */
@@ -96,10 +128,12 @@ export function describeObservationError(error: unknown): string {
 async function pollUntilFinal(
   task: ProofTask,
   monitor: LivenessMonitor,
+  known: PollResult,
   deadline: AbortSignal,
 ): Promise<PollResult> {
   const { os, poll } = task;
-  let last: PollResult = { state: 'pending', reason: 'no response' };
+  // A strategy that no longer answers must not extend the wait.
+  let last: PollResult = { ...known, isLoading: false };
   const startMs = os.clock.monotonicMs();
   while (!deadline.aborted && !monitor.hasExited) {
     if (await monitor.check()) {

@@ -1,7 +1,7 @@
 import type { ReloadResult } from '../control/reload.js';
 import type { ProcessInfo } from '../os/operating-system.js';
 import type { StepResult } from '../report/steps.js';
-import type { ServiceChange } from '../types.js';
+import type { ServiceChange, TimeoutSetting } from '../types.js';
 
 /**
  * Verifies that a running service has loaded its new files. There is one implementation for each type of `Proof`, and
@@ -61,6 +61,8 @@ export interface PollResult {
   readonly isInconclusive?: boolean;
   /** With `pending`: the service is still reading its files, so the timeout begins again. The strategy limits that. */
   readonly isLoading?: boolean;
+  /** With `pending`: the timeout that limits the wait, if the strategy has extended it. */
+  readonly limitedBy?: TimeoutSetting;
   /** The observation, such as `2 new workers` or `no new workers`. The caller appends the elapsed time. */
   readonly reason: string;
   /** Text from the service or its files. The caller appends it to the reason, marked as a quote. */

@@ -34,6 +34,11 @@ export function planStart(spec: ServiceSpec, files: readonly FileChange[]): Load
   return { spec: withLoading(spec, restarted ?? loadingOf(spec, { role: 'main' })), files };
 }
 
+/** How long a slow proof is awaited; undefined for any other. See `Proof.slowMs`. */
+export function slowProofTimeoutMs({ proof, reloadTimeoutMs }: ServiceSpec): number | undefined {
+  return proof.slowMs === undefined ? undefined : Math.max(proof.slowMs, reloadTimeoutMs);
+}
+
 export function loadKey({ reload, proof }: Loading): string {
   return JSON.stringify([reload, proof]);
 }

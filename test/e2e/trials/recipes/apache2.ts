@@ -1,4 +1,4 @@
-import { askCertificate, askHttp, HTPASSWD, occupyPort, PAIRS, presented } from '../common.js';
+import { askCertificate, askHttp, HTPASSWD, inBackground, occupyPort, PAIRS, presented } from '../common.js';
 import type { Trials } from '../types.js';
 
 const [first, second, third] = PAIRS;
@@ -17,6 +17,10 @@ Listen 8443
   Require valid-user
 </Directory>
 Alias /welcome /var/www/welcome
+ScriptAlias /slow /var/www/slow.fcgi
+<Location /slow>
+  SetHandler fcgid-script
+</Location>
 ${hosts}`;
 const host = (port: number, answer: string) => `Listen ${port}
 <VirtualHost *:${port}>
@@ -26,13 +30,22 @@ const host = (port: number, answer: string) => `Listen ${port}
 const serves = (answers: string, pair = first, rest = '401 event') => `${answers} ${presented(pair)} ${rest}`;
 const TWO = host(8080, 'two');
 const mpm = (name: string) => `LoadModule mpm_${name}_module /usr/lib/apache2/modules/mod_mpm_${name}.so\n`;
+/** A FastCGI program that finishes its request although mod_fcgid tells it to end. */
+const SLOW_PROGRAM = `#!/usr/bin/perl
+use FCGI;
+my $request = FCGI::Request();
+while ($request->Accept() >= 0) {
+  open my $sign, '>', '/run/lock/begun';
+  sleep 1 for 1 .. 20;
+  print "Content-Type: text/plain\\n\\nslow";
+}`;
 
 export default (): Trials => ({
   recipe: 'apache2',
   unit: 'apache2.service',
   version: `apache2 -v | sed -En 's|.*Apache/([0-9.]+).*|apache2 \\1|p'`,
   probe: '{ http = "http://127.0.0.1:8080/", timeout = "2s" }',
-  setup: `a2enmod -q ssl
+  setup: `a2enmod -q ssl fcgid
     for name in one two new site other welcome; do mkdir /var/www/$name; echo $name >/var/www/$name/index.html; done`,
   files: {
     main: { dest: '/etc/apache2/apache2.conf', append: true, content: main(host(8080, 'one')) },
@@ -142,6 +155,14 @@ export default (): Trials => ({
       kind: 'rollback',
       name: 'a document root that fails the probe',
       change: { main: main(host(8080, 'missing')) },
+    },
+    {
+      kind: 'change',
+      name: 'a document root during a request of 20 seconds to `mod_fcgid`',
+      before: `install /dev/stdin /var/www/slow.fcgi <<'END'\n${SLOW_PROGRAM}\nEND
+        ${inBackground('curl -s localhost/slow', '/run/lock/begun')}`,
+      change: { main: main(host(8080, 'one')) },
+      serves: serves('one - -', second, 'welcome worker'),
     },
   ],
 });

@@ -3,7 +3,8 @@ import type { Trials } from '../types.js';
 
 const [first, second, third] = PAIRS;
 
-const main = (sites: string) => `server.modules += ("mod_openssl", "mod_auth", "mod_authn_file")
+const main = (sites: string, bind = '127.0.0.2') => `server.bind = "${bind}"
+server.modules += ("mod_openssl", "mod_auth", "mod_authn_file")
 $SERVER["socket"] == ":8443" {
   ssl.engine = "enable"
   ssl.pemfile = "/etc/lighttpd/site.crt"
@@ -16,7 +17,8 @@ alias.url += ("/welcome" => "/var/www/welcome")
 ${sites}`;
 const site = (address: string, answer: string) =>
   `$SERVER["socket"] == "${address}" { server.document-root = "/var/www/${answer}" }\n`;
-const serves = (answers: string, pair = first, bob = '401') => `${answers} ${presented(pair)} ${bob}`;
+const serves = (answers: string, pair = first, bob = '401', bound = '401') =>
+  `${answers} ${presented(pair)} ${bob} ${bound}`;
 const TWO = site(':8080', 'two');
 
 export default (): Trials => ({
@@ -36,7 +38,8 @@ export default (): Trials => ({
   ask: [
     ...[8080, 8081, 8082].map((port) => askHttp(`localhost:${port}`)),
     askCertificate(8443),
-    askHttp('-u bob:bob localhost/welcome/'),
+    askHttp('-u bob:bob localhost:8080/welcome/'),
+    askHttp('127.0.0.2/welcome/'),
   ].join('\n'),
   serves: serves('one - -'),
   trials: [
@@ -116,6 +119,19 @@ export default (): Trials => ({
       says: /Permission denied/,
       before: 'install -m 600 /etc/lighttpd/site.key /etc/lighttpd/root.key',
       change: { main: main(TWO).replace('site.key', 'root.key') },
+    },
+    {
+      kind: 'restart',
+      name: 'another `server.bind` with the same port',
+      change: { main: main(TWO, 'localhost') },
+      says: /still listens on 127.0.0.2:80/,
+      serves: serves('two - -', second, 'welcome', '-'),
+    },
+    {
+      kind: 'change',
+      name: 'a document root while `server.bind` is a name',
+      change: { main: main(site(':8080', 'one'), 'localhost') },
+      serves: serves('one - -', second, 'welcome', '-'),
     },
   ],
 });

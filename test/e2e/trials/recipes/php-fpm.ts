@@ -1,14 +1,15 @@
 import type { Suite } from '../../../support/booted-host.js';
-import { occupyPort } from '../common.js';
+import { inBackground, occupyPort } from '../common.js';
 import type { Trials } from '../types.js';
 
 const SOCKET = '/run/php/site.sock';
+const PATIENT = '[global]\nprocess_control_timeout = 30s\n';
 
 const pool = (name: string, listen: string, more = '') =>
   `[${name}]\nuser = www-data\nlisten = ${listen}\npm = ondemand\npm.max_children = 2\n${more}\n`;
 const site = (answer: string, more = '') => pool('site', SOCKET, `env[ANSWER] = ${answer}\n${more}`);
-const request = (address: string) =>
-  `env -i REQUEST_METHOD=GET SCRIPT_FILENAME=/srv/answer.php timeout 5 cgi-fcgi -bind -connect ${address} </dev/null | grep -a ^answer`;
+const request = (address: string, script = 'answer', seconds = 5) =>
+  `env -i REQUEST_METHOD=GET SCRIPT_FILENAME=/srv/${script}.php timeout ${seconds} cgi-fcgi -bind -connect ${address} </dev/null | grep -a ^answer`;
 
 export default (suite: Suite): Trials => {
   const version = suite === 'bookworm' ? '8.2' : '8.4';
@@ -89,6 +90,21 @@ export default (suite: Suite): Trials => {
         change: { main: site('two') },
         allowRestart: true,
         serves: 'answer=two,14 - 660',
+      },
+      {
+        kind: 'change',
+        name: '`process_control_timeout`',
+        change: { main: site('two') + PATIENT },
+      },
+      {
+        kind: 'change',
+        name: 'a variable during a request of 14 seconds',
+        // PHP-FPM's signal would cut a single sleep short.
+        before: `echo '<?php touch("/run/lock/begun"); for ($i = 0; $i < 140; $i++) usleep(100000); echo "answer=slow";' >/srv/slow.php
+          ${inBackground(`${request(SOCKET, 'slow', 60)} >/run/slow`, '/run/lock/begun')}`,
+        change: { main: site('four') + PATIENT },
+        serves: 'answer=four,14 - 660',
+        after: 'grep -q answer=slow /run/slow',
       },
     ],
   };

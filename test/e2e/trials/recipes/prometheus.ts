@@ -5,6 +5,12 @@ scrape_configs: [${jobs.map((job) => `{ ${job} }`).join(', ')}]
 `;
 const rules = (name: string, expression = 'up') =>
   `groups: [{ name: all, rules: [{ record: ${name}, expr: "${expression}" }] }]\n`;
+const SCRAPED = 'job_name: one, scrape_interval: 1s, static_configs: [{ targets: ["localhost:9090"] }]';
+const remoteWrite = (port: number) =>
+  `${main(SCRAPED)}remote_write: [{ url: "http://127.0.0.1:${port}/write" }]\n`;
+/** Waits until one of Prometheus's own metrics is above 0. */
+const awaitMetric = (name: string) =>
+  `timeout 60 sh -c 'until curl -s localhost:9090/metrics | grep -q "^${name}[^ ]* [1-9]"; do sleep 0.5; done'`;
 
 export default (): Trials => ({
   recipe: 'prometheus',
@@ -12,13 +18,17 @@ export default (): Trials => ({
   version: `prometheus --version 2>&1 | awk 'NR == 1 { sub(/\\+.*/, "", $3); print "Prometheus", $3 }'`,
   probe: '{ command = "curl -s localhost:9090/api/v1/status/config | grep -q job_name", timeout = "2s" }',
   files: {
-    main: { dest: '/etc/prometheus/prometheus.yml', content: main('job_name: one') },
+    main: { dest: '/etc/prometheus/prometheus.yml', content: main(SCRAPED) },
     rules: { dest: '/etc/prometheus/rules/site.yml', content: null },
     stray: { dest: '/etc/prometheus/stray/site.yml', content: null },
   },
   ask: `curl -sm 5 localhost:9090/api/v1/status/config | jq -r .data.yaml | sed -n 's/.*job_name: //p'
     curl -sm 5 localhost:9090/api/v1/rules | jq -r '.data.groups[].rules[].name'`,
   serves: 'one',
+  data: {
+    fill: awaitMetric('prometheus_tsdb_head_samples_appended_total'),
+    directories: ['/var/lib/prometheus'],
+  },
   trials: [
     {
       kind: 'add',
@@ -56,6 +66,14 @@ export default (): Trials => ({
       change: { stray: rules('stray') },
       outcome: 'unverified',
       says: /rule_files/,
+    },
+    { kind: 'add', name: 'a `remote_write` whose receiver is down', change: { main: remoteWrite(9998) } },
+    {
+      kind: 'change',
+      name: 'the URL of that `remote_write`, which has a backlog',
+      before: awaitMetric('prometheus_remote_storage_samples_retried_total'),
+      change: { main: remoteWrite(9999) },
+      after: 'curl -s localhost:9090/api/v1/status/config | grep -q :9999/write',
     },
   ],
 });

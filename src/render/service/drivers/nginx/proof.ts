@@ -50,7 +50,12 @@ export function nginxStrategy(workers: ProofStrategy, spec: ServiceSpec, os: Ope
         if (!isBusy && !hasForked && hasFailed) return { state: 'rejected', reason: 'its reload failed' };
         // An old worker that hangs is no reason for a rollback. It keeps the files from being in effect.
         const isInconclusive = result.isInconclusive ?? (hasForked && !hasFailed);
-        return { ...result, isInconclusive, isLoading: clock.monotonicMs() < loadingUntilMs };
+        return {
+          ...result,
+          isInconclusive,
+          isLoading: clock.monotonicMs() < loadingUntilMs,
+          ...(isBusy && { limitedBy: 'reloadTimeout' }),
+        };
       };
     },
   };

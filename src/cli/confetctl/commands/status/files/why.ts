@@ -228,7 +228,7 @@ function attemptsByRevision({ status, verify }: RenderWhyResponse, nowMs: number
 }
 
 const OUTCOMES: Readonly<Partial<Record<ServiceStatus_Result, string>>> = {
-  [ServiceStatus_Result.REJECTED]: 'rejected the file',
+  [ServiceStatus_Result.REJECTED]: 'did not take the file',
   [ServiceStatus_Result.RESTART_REQUIRED]: 'does not run with the file',
   [ServiceStatus_Result.NOT_RUNNING]: 'was not running',
 };

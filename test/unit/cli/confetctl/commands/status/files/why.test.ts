@@ -134,7 +134,7 @@ describe('why', () => {
         '',
       ].join('\n'),
     );
-    expect(stdout).toMatch(/^ {2}nginx {7}rejected the file, 1\ds ago: no new workers after 3 s$/m);
+    expect(stdout).toMatch(/^ {2}nginx {7}did not take the file, 1\ds ago: no new workers after 3 s$/m);
   });
 
   test('keeps attempts of different revisions apart, and names the commands', async () => {
