@@ -33,7 +33,7 @@ interface ProofTask {
   /** For the proof, and then again for the addresses. */
   readonly timeoutMs: number;
   /** The timeout of a proof that may come late: see `Proof.slowMs`. */
-  readonly slowTimeoutMs: number | undefined;
+  readonly slowTimeoutMs?: number | undefined;
   /** See ServiceSpec.healthyForMs. */
   readonly healthyForMs: number;
 }

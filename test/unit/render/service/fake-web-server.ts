@@ -33,6 +33,8 @@ export class FakeWebServer {
   main: SimulatedProcess | undefined;
   /** The file that the workers run with. */
   loaded: string | undefined;
+  /** How long a reload takes. */
+  reloadMs = 50;
   readonly #host: SimulatedHost;
   #unresponsiveUntilMs = 0;
 
@@ -65,7 +67,7 @@ export class FakeWebServer {
       texts.delete(PID_FILE);
       return;
     }
-    clock.schedule(Math.max(50, this.#unresponsiveUntilMs - clock.monotonicMs()), () => {
+    clock.schedule(Math.max(this.reloadMs, this.#unresponsiveUntilMs - clock.monotonicMs()), () => {
       const text = texts.get(CONFIG) ?? '';
       if (text.includes('broken')) {
         this.#unresponsiveUntilMs = clock.monotonicMs() + UNRESPONSIVE_MS;

@@ -24,6 +24,32 @@ import { systemError } from './simulated-host.js';
 
 beforeEach(newHost);
 
+describe('a slow proof', () => {
+  const slowSpec = (slowMs: number) => ({ ...webSpec, proof: { ...webSpec.proof, slowMs } });
+
+  test.each([
+    [0, 9_000, { status: 'active' }],
+    [0, 11_000, { status: 'rejected', reason: 'no new workers within 10 s', exceeded: 'reloadTimeout' }],
+    [15_000, 14_000, { status: 'active' }],
+    [15_000, 16_000, { status: 'rejected', reason: 'no new workers within 15 s', mayHeal: true }],
+  ])('of at least %d ms judges a reload of %d ms', async (slowMs, reloadMs, expected) => {
+    setSpec(slowSpec(slowMs));
+    web.reloadMs = reloadMs;
+    expect(await apply('second')).toMatchObject(expected);
+  });
+
+  test.each([
+    ['a port that stays closed', 'listen 81', /^nothing listens on port 81 within 3 s$/],
+    ['a service that exits', 'deadly', /^it exited/],
+  ])('doesn’t lengthen the wait for %s', async (_title, text, reason) => {
+    setSpec(slowSpec(60_000));
+    host.unbindablePorts.add(81);
+    const startMs = host.clock.monotonicMs();
+    expect((await apply(text)).reason).toMatch(reason);
+    expect(host.clock.monotonicMs() - startMs).toBeLessThan(5_000);
+  });
+});
+
 describe('a change of a running service', () => {
   test('is active when there are new workers', async () => {
     const result = await apply('second');
@@ -40,6 +66,7 @@ describe('a change of a running service', () => {
     expect(await apply('broken')).toMatchObject({
       status: 'rejected',
       reason: 'no new workers within 3 s',
+      exceeded: 'proofTimeout',
       output: 'web: broken',
       notified: true,
     });

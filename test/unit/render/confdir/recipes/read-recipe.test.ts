@@ -132,6 +132,19 @@ describe('a recipe', () => {
     });
     expect(valid(['# nothing'], base)).toEqual({ ...base, files: own.files });
   });
+
+  test.each([
+    ['timeout = "9s"', 90_000],
+    ['slow = true', 0],
+    ['slow = false', undefined],
+  ])('with %s in its proof has a slowMs of %s', (field, slowMs) => {
+    const base = valid([
+      'programs = ["web"]',
+      'reload_signal = "SIGHUP"',
+      'proof = { workers = "w", slow = "90s" }',
+    ]);
+    expect(valid([`proof = { ${field} }`], base).proof).toEqual({ type: 'workers', title: 'w', slowMs });
+  });
 });
 
 describe('an error in a recipe', () => {

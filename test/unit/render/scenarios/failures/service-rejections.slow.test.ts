@@ -241,6 +241,26 @@ describe('a rejected file that can’t be replaced because the disk is full', ()
   });
 });
 
+test.each([
+  ['reloadTimeout', 'reload_cmd_timeout'],
+  ['proofTimeout', 'proof.timeout'],
+] as const)(
+  'a change and a rollback that exceed the %s aren’t called rejected',
+  async (exceeded, setting) => {
+    const rig = await started();
+    const apply = rig.service.apply.bind(rig.service);
+    rig.service.apply = async (...args) => ({ ...(await apply(...args)), exceeded });
+    rig.service.refuses = () => true;
+    await rig.put({ '/a': '2' });
+    expect(rig.out('x')).toBe('1');
+    const { lastError } = rig.status('x');
+    expect(lastError).toContain('web timed out loading the new file');
+    expect(lastError).toContain('web timed out loading the previous configuration as well');
+    expect(lastError).toContain(setting);
+    expect(lastError).not.toMatch(/reject|repairing/);
+  },
+);
+
 describe('a service that rejects the previous files as well', () => {
   test('keeps them, is asked again with growing delays, and says so', async () => {
     const rig = await started();

@@ -450,8 +450,8 @@ describe('the proof', () => {
       timeoutMs: 3_000,
       healthyForMs: 0,
     };
-    const { status, reason } = await host.finish(prove(task, master, forever));
-    return `${status}: ${reason}`;
+    const { status, reason, exceeded } = await host.finish(prove(task, master, forever));
+    return `${exceeded ?? status}: ${reason}`;
   }
   const own = (pid: number): string => `[emerg] ${pid}#0: bind() failed`;
   const ofLua = (pid: number): string => `[error] ${pid}#0: init_by_lua error`;
@@ -468,9 +468,9 @@ describe('the proof', () => {
     ],
     ['outlasts an error that Lua only logs', 20, ofLua, true, /^active/],
     ['outlasts an emergency from which it recovers', 1_000, own, true, /^active/],
-    ['ignores the emergency of a check', 20, foreign, false, /^rejected: no new workers within 3 s$/],
+    ['ignores the emergency of a check', 20, foreign, false, /^proofTimeout: no new workers within 3 s$/],
     ['waits for a large configuration', 20_000, foreign, true, /^active/],
-    ['gives up on a master that hangs', 1e9, foreign, false, /^rejected: no new workers within 3\d s$/],
+    ['gives up on a master that hangs', 1e9, foreign, false, /^reloadTimeout: no new workers within 3\d s$/],
   ])('%s', async (_title, loadingMs, line, loads, expected) => {
     expect(await reload(loadingMs, line, loads)).toMatch(expected);
   });
@@ -485,7 +485,7 @@ describe('the proof', () => {
   });
 
   test('fails if workers are missing, although the log says nothing', async () => {
-    expect(await reload(20, foreign, true, 2)).toBe('rejected: only 1 of 2 new workers within 3 s');
+    expect(await reload(20, foreign, true, 2)).toBe('proofTimeout: only 1 of 2 new workers within 3 s');
   });
 });
 
