@@ -362,7 +362,7 @@ function timeoutAdvice(change: TimedOut, rollback?: TimedOut): string | undefine
   if (exceeded === undefined) return undefined;
   const setting =
     exceeded === 'reloadTimeout' ? 'reload_cmd_timeout in the resource' : 'proof.timeout in its recipe';
-  return `If the service is only slow, set ${setting} to a longer time than that`;
+  return `If the service is only slow, raise ${setting}`;
 }
 
 function restartSteps({ service }: OfService, { dest }: Situation): readonly Step[] {
