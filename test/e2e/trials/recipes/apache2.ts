@@ -163,6 +163,8 @@ export default (): Trials => ({
         ${inBackground('curl -s localhost/slow', '/run/lock/begun')}`,
       change: { main: main(host(8080, 'one')) },
       serves: serves('one - -', second, 'welcome worker'),
+      // The request has held the reload up beyond the 5 seconds that other proofs get.
+      after: "journalctl -u confetd | grep 'has reloaded' | tail -n1 | grep -E 'after ([5-9]|[0-9]{2})[. ]'",
     },
   ],
 });

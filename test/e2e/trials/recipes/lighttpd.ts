@@ -4,6 +4,7 @@ import type { Trials } from '../types.js';
 const [first, second, third] = PAIRS;
 
 const main = (sites: string, bind = '127.0.0.2') => `server.bind = "${bind}"
+server.port := 8090
 server.modules += ("mod_openssl", "mod_auth", "mod_authn_file")
 $SERVER["socket"] == ":8443" {
   ssl.engine = "enable"
@@ -39,7 +40,7 @@ export default (): Trials => ({
     ...[8080, 8081, 8082].map((port) => askHttp(`localhost:${port}`)),
     askCertificate(8443),
     askHttp('-u bob:bob localhost:8080/welcome/'),
-    askHttp('127.0.0.2/welcome/'),
+    askHttp('127.0.0.2:8090/welcome/'),
   ].join('\n'),
   serves: serves('one - -'),
   trials: [
@@ -124,7 +125,7 @@ export default (): Trials => ({
       kind: 'restart',
       name: 'another `server.bind` with the same port',
       change: { main: main(TWO, 'localhost') },
-      says: /still listens on 127.0.0.2:80/,
+      says: /still listens on 127.0.0.2:8090/,
       serves: serves('two - -', second, 'welcome', '-'),
     },
     {

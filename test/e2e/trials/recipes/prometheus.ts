@@ -6,8 +6,9 @@ scrape_configs: [${jobs.map((job) => `{ ${job} }`).join(', ')}]
 const rules = (name: string, expression = 'up') =>
   `groups: [{ name: all, rules: [{ record: ${name}, expr: "${expression}" }] }]\n`;
 const SCRAPED = 'job_name: one, scrape_interval: 1s, static_configs: [{ targets: ["localhost:9090"] }]';
+/** With metadata, the flush would take a second minute. */
 const remoteWrite = (port: number) =>
-  `${main(SCRAPED)}remote_write: [{ url: "http://127.0.0.1:${port}/write" }]\n`;
+  `${main(SCRAPED)}remote_write: [{ url: "http://127.0.0.1:${port}/write", metadata_config: { send: false } }]\n`;
 /** Waits until one of Prometheus's own metrics is above 0. */
 const awaitMetric = (name: string) =>
   `timeout 60 sh -c 'until curl -s localhost:9090/metrics | grep -q "^${name}[^ ]* [1-9]"; do sleep 0.5; done'`;
@@ -60,13 +61,6 @@ export default (): Trials => ({
       says: /can't read/,
     },
     { kind: 'rollback', name: 'a file that fails the probe', change: { main: main() } },
-    {
-      kind: 'role',
-      name: "rules that rule_files doesn't name",
-      change: { stray: rules('stray') },
-      outcome: 'unverified',
-      says: /rule_files/,
-    },
     { kind: 'add', name: 'a `remote_write` whose receiver is down', change: { main: remoteWrite(9998) } },
     {
       kind: 'change',
@@ -74,6 +68,13 @@ export default (): Trials => ({
       before: awaitMetric('prometheus_remote_storage_samples_retried_total'),
       change: { main: remoteWrite(9999) },
       after: 'curl -s localhost:9090/api/v1/status/config | grep -q :9999/write',
+    },
+    {
+      kind: 'role',
+      name: "rules that rule_files doesn't name",
+      change: { stray: rules('stray') },
+      outcome: 'unverified',
+      says: /rule_files/,
     },
   ],
 });
