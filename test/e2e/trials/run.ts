@@ -117,10 +117,16 @@ export class TrialRun {
     const filled = await this.#host.checksums(directories);
     if (isDeepStrictEqual(filled, empty)) this.faults.push(`no data was added to ${directories.join(', ')}`);
 
-    await this.#host.tryService();
+    const tried = await this.#host.tryService();
+    if (!tried.includes('passes its check'))
+      this.faults.push(`no check passed in \`service try\`:\n${tried}`);
     this.#expect('the data after `service try`', await this.#host.checksums(directories), filled);
     const changed = Object.entries(this.#texts).map(([name, text]) => [name, text && `${text}\n`]);
+    const names = Object.keys(this.#texts).filter((name) => this.#texts[name]);
+    const earlier = await this.#host.lastChecks(names);
     await this.#host.put(Object.fromEntries(changed));
+    if (isDeepStrictEqual(await this.#host.lastChecks(names), earlier))
+      this.faults.push('no check ran for the changed files');
     await this.#host.put(this.#texts);
     this.#expect('the data after the checks', await this.#host.checksums(directories), filled);
 

@@ -20,6 +20,7 @@ const Status = v.object({
     }),
   ),
 });
+const Checks = v.object({ check: v.unknown(), verify: v.unknown() });
 
 export type FileStatus = v.InferOutput<typeof Status>['resources'][number];
 
@@ -140,11 +141,22 @@ export class TrialHost {
     return stdout.split('\n').sort();
   }
 
-  /** Runs `confetctl service try` with the trials' settings, and ignores its verdict. */
-  async tryService(): Promise<void> {
+  /** The last runs of `check_cmd` and `verify_cmd` for the files, with their times. */
+  async lastChecks(names: readonly string[]): Promise<unknown[]> {
+    const runs = [];
+    for (const name of names) {
+      const why = await this.#host.sh(`${CONFETCTL} why --local -w json '${this.#file(name).dest}'`);
+      runs.push(v.parse(Checks, JSON.parse(why)));
+    }
+    return runs;
+  }
+
+  /** Runs `confetctl service try` with the trials' settings, and returns its output. */
+  async tryService(): Promise<string> {
     const { recipe, settings = {} } = this.#data;
     const flags = Object.entries(settings).map(([key, value]) => `--set '${key}=${value}'`);
-    await this.#host.run(`confetctl service try ${recipe} ${flags.join(' ')}`);
+    const { stdout, stderr } = await this.#host.run(`confetctl service try ${recipe} ${flags.join(' ')}`);
+    return stdout + stderr;
   }
 
   async ask(): Promise<string> {
