@@ -25,7 +25,10 @@ export default (): Trials => ({
   unit: 'mosquitto.service',
   version: "mosquitto -h | sed -n 's/^mosquitto version/Mosquitto/p'",
   probe: '{ command = "mosquitto_pub -u alice -P alice -t probe -n", timeout = "2s" }',
-  setup: PAIRS.map(({ serial, crt, key }) => `echo '${crt}${key}' >/root/${serial}.pem`).join('\n'),
+  // A check must keep away from the PID file and the database even if an included file has their settings.
+  setup: `${PAIRS.map(({ serial, crt, key }) => `echo '${crt}${key}' >/root/${serial}.pem`).join('\n')}
+    sed -i /^pid_file/d /etc/mosquitto/mosquitto.conf
+    printf 'pid_file /run/mosquitto/mosquitto.pid\\npersistence true\\n' >/etc/mosquitto/conf.d/state.conf`,
   files: {
     main: { dest: '/etc/mosquitto/mosquitto.conf', append: true, content: '' },
     listeners: {
@@ -48,6 +51,10 @@ export default (): Trials => ({
       if openssl s_client -tls1_2 -connect 127.0.0.1:8883 -cert $pem </dev/null >/dev/null; then echo ca=$(basename $pem .pem); fi
     done`,
   serves: serves(),
+  data: {
+    fill: 'mosquitto_pub -u alice -P alice -q 1 -t kept -r -m message',
+    directories: ['/var/lib/mosquitto'],
+  },
   trials: [
     {
       kind: 'add',
@@ -101,7 +108,19 @@ export default (): Trials => ({
       serves: serves({ pair: second, ca: third }),
       says: /cafile/,
     },
-    { kind: 'bad', name: 'an unknown setting', change: { main: 'bogus 1\n' }, says: /bogus/ },
+    {
+      kind: 'bad',
+      name: 'an unknown setting',
+      change: { main: 'bogus 1\n' },
+      says: /Unknown configuration variable.*mosquitto\.conf:\d+.*\| bogus 1/,
+    },
+    {
+      kind: 'bad',
+      name: 'an invalid value in conf.d',
+      change: { listeners: listeners('max_qos 7') },
+      says: /between 0 and 2.* at '?\/etc\/mosquitto\/conf\.d\/listeners\.conf:8/,
+      after: 'test -s /run/mosquitto/mosquitto.pid',
+    },
     {
       kind: 'bad',
       name: 'a password file that only root can read',
