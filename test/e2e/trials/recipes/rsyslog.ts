@@ -7,6 +7,13 @@ ruleset(name="r${port}") { action(type="omfile" file="/var/log/answers-${port}" 
 input(type="imtcp" address="${address}" port="${port}" ruleset="r${port}")
 `;
 const main = (answer: string, more = '') => input(5140, answer) + more;
+/** Forwards the facility local5, and keeps its messages on disk while the collector is down. */
+const forwarder = (
+  port: number,
+) => `local5.* action(type="omfwd" target="127.0.0.1" port="${port}" protocol="tcp"
+  queue.type="LinkedList" queue.filename="backlog" queue.saveOnShutdown="on" action.resumeRetryCount="-1")
+`;
+const [DEAD_COLLECTOR, COLLECTOR] = [9, 5150];
 
 export default (): Trials => ({
   recipe: 'rsyslog',
@@ -18,13 +25,28 @@ export default (): Trials => ({
   files: {
     main: { dest: '/etc/rsyslog.conf', append: true, content: main('one') },
     fragment: { dest: '/etc/rsyslog.d/extra.conf', content: null },
+    forwarder: { dest: '/etc/rsyslog.d/forward.conf', content: forwarder(DEAD_COLLECTOR) },
   },
   ask: `for port in 5140 5141; do
       : >/var/log/answers-$port
       logger --tcp --server 127.0.0.1 --port $port question && sleep 0.2 && tail -n 1 /var/log/answers-$port || echo -
     done`,
   serves: 'one -',
+  data: {
+    fill: `seq 300 | logger -p local5.info -t backlog
+      timeout 20 sh -c 'until grep -q "backlog.* 300$" /var/log/syslog; do sleep 0.1; done'`,
+    directories: ['/var/spool/rsyslog'],
+  },
   trials: [
+    {
+      kind: 'change',
+      name: 'a collector that is down, while messages wait for it',
+      before: `systemd-run --unit collector systemd-socket-activate -l 127.0.0.1:${COLLECTOR} --accept --inetd \\
+        sh -c 'cat >>/root/collected'`,
+      change: { forwarder: forwarder(COLLECTOR) },
+      outcome: 'restarted',
+      after: `timeout 60 sh -c 'until grep -qs "backlog.* 300$" /root/collected; do sleep 0.2; done'`,
+    },
     {
       kind: 'change',
       name: 'a template',

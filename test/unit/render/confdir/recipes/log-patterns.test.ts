@@ -77,6 +77,8 @@ const LINES: Readonly<Record<string, { loaded: string[]; refused?: string[]; oth
     refused: [
       "Dec 23 17:29:26 vm rsyslogd: error during parsing file a.conf, on or before line 3: parameter 'foo' not known [v8.2302.0 try https://www.rsyslog.com/e/2207 ]",
       'activation of module imklog failed [v8.2504.0 try https://www.rsyslog.com/e/2145 ]',
+      'bound address 10.9.9.9 IP free [v8.2610.0 try https://www.rsyslog.com/e/2186 ]',
+      'an error of a later version [v8.2610.0 try https://www.rsyslog.com/e/20071 ]',
     ],
     others: [
       'Dec 23 17:29:26 vm app[7]: GET /[a] start',
@@ -85,6 +87,10 @@ const LINES: Readonly<Record<string, { loaded: string[]; refused?: string[]; oth
       '2026-12-23T17:29:26.465364+00:00 vm app[7]: GET /x [v8 try https://www.rsyslog.com/e/2207 ]',
       'Dec 23 17:29:26 vm rsyslogd: cannot connect to log:514 [v8.2302.0 try https://www.rsyslog.com/e/2027 ]',
       'cannot connect to log:514 [v8.2302.0 try https://www.rsyslog.com/e/2027 ]',
+      'action-1-builtin:omfwd queue[DA]: queue files exist on disk, re-starting with 305 messages. [v8.2302.0 try https://www.rsyslog.com/e/0 ]',
+      'Dec 23 17:29:26 vm rsyslogd: main Q:Reg: high activity - starting 1 additional worker thread(s) [v8.2302.0 try https://www.rsyslog.com/e/2439 ]',
+      'Dec 23 17:29:26 vm rsyslogd: warning during parsing file a.conf, on or before line 4: backward-compatible insecure default in use [v8.2610.0 try https://www.rsyslog.com/e/2357 ]',
+      'Dec 23 17:29:26 vm rsyslogd: imjournal: No statefile exists, /a will be created [v8.2504.0 try https://www.rsyslog.com/e/2040 ]',
     ],
   },
 };
