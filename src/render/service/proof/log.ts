@@ -9,6 +9,10 @@ const MAX_JOURNAL_LINES = 1_000;
 const RECENT_BYTES = 1 << 20;
 /** How far back the last load is looked for in a log file, and in its rotated predecessor. */
 const HISTORY_BYTES = 16 << 20;
+/** The start time of a process is known only roughly. */
+const START_MARGIN_MS = 1_000;
+/** The files in which syslog collects the lines of all programs. Any account can log there under any name. */
+const SHARED_LOG = /^\/var\/log\/(?:syslog|messages|daemon\.log)$/;
 
 /** A line of a log that one of the patterns of a proof matches. */
 interface LogEntry {
@@ -49,24 +53,32 @@ const NO_HISTORY: ErrorsByLog = { file: new EarlierErrors([]), journal: new Earl
 /**
  * Verifies the reload of a service that logs whether it has loaded a new configuration. Both its log file and its
  * journal are read: a file that syslog writes lacks the lines that a rule discards, and those that journald drops while
- * syslog's socket is full.
+ * syslog's socket is full. A shared file is ignored if the journal shows the service's loads, because only the unit's
+ * processes can write to that.
  */
 export function logStrategy(
   proof: Proof & { type: 'log' },
   spec: ServiceSpec,
   os: OperatingSystem,
 ): ProofStrategy {
-  const { logFile = '' } = spec;
   const journal = (sinceMs: number): Promise<string> => readJournal(spec, os, sinceMs, MAX_JOURNAL_LINES);
+  /** Returns the log file to read, or '' for none. An earlier process may have logged elsewhere than `main` does. */
+  const selectFile = async (main: ProcessInfo | undefined): Promise<string> => {
+    const { logFile = '' } = spec;
+    if (!SHARED_LOG.test(logFile)) return logFile;
+    const sinceMs =
+      main === undefined ? 0 : os.clock.wallMs() - (await os.processes.ageMs(main)) - START_MARGIN_MS;
+    return showsLoad(findEntries(await journal(sinceMs), proof)) ? '' : logFile;
+  };
   /**
    * An open file isn't required: syslog writes the logs of some services, and others open theirs only to write a line.
    */
-  const writesLog = async ({ pid }: ProcessInfo, recent: string): Promise<boolean> =>
+  const writesLog = async ({ pid }: ProcessInfo, logFile: string, recent: string): Promise<boolean> =>
     (await os.processes.hasOpen(pid, logFile)) ||
     findMatches(recent, proof.loaded).length > 0 ||
     findMatches(await journal(0), proof.loaded).length > 0;
   /** `recent` is the end of the log file, which is enough if it shows a load. A log that shows none gets the other's errors. */
-  const readHistory = async (recent: string): Promise<ErrorsByLog> => {
+  const readHistory = async (logFile: string, recent: string): Promise<ErrorsByLog> => {
     let inFile = findEntries(recent, proof);
     if (logFile !== '' && !showsLoad(inFile)) inFile = await readEntries(logFile, proof, os);
     if (logFile !== '' && !showsLoad(inFile))
@@ -81,14 +93,15 @@ export function logStrategy(
   let beforeChange = NO_HISTORY;
   return {
     async captureBaseline(before, _signal, change) {
+      const logFile = await selectFile(before);
       if (logFile === '' && !(spec.unit !== undefined && (await os.hasSystemd())))
         throw new Error('it has no log_file');
       let position = await os.files.size(logFile);
       const sinceMs = os.clock.wallMs();
       const recent = await os.files.lines(logFile, Math.max(0, position - RECENT_BYTES));
-      if (before !== undefined && !(await writesLog(before, recent.text)))
+      if (before !== undefined && !(await writesLog(before, logFile, recent.text)))
         throw new Error(`it doesn't write to ${logFile || "systemd's journal"}: set its log_file`);
-      const earlier = proof.refused === undefined ? NO_HISTORY : await readHistory(recent.text);
+      const earlier = proof.refused === undefined ? NO_HISTORY : await readHistory(logFile, recent.text);
       // Otherwise the last load may have been that of the new files.
       const isFirst = change?.purpose !== 'rollback' && change?.isResumed !== true;
       if (isFirst) beforeChange = earlier;

@@ -32,6 +32,14 @@ export default (): Trials => ({
     { kind: 'add', name: 'an address', change: { main: main(instance(1, [1, 2])) }, serves: '1 2' },
     { kind: 'change', name: 'an address', change: { main: main(instance(1, [1, 3])) }, serves: '1 3' },
     { kind: 'remove', name: 'an address', change: { main: main(instance(1, [1])) }, serves: '1' },
+    {
+      kind: 'change',
+      name: "a comment, while another program writes keepalived's errors to the shared log",
+      before: `systemd-run --unit imitation sh -c \\
+        'while sleep 0.05; do echo "Jan  1 00:00:00 host Keepalived[1]: (Line 1) imitated" >>/var/log/syslog; done'`,
+      change: { main: main(`# a comment\n${instance(1, [1])}`) },
+      after: 'systemctl stop imitation',
+    },
     { kind: 'role', name: 'an included file', change: { part: instance(2, [4]) }, serves: '1 4' },
     {
       kind: 'bad',

@@ -14,8 +14,16 @@ const SPAWN_FAILURE =
  * Adds what the master process shows to the proof by new `workers`. It blocks its signals until it has loaded the files
  * and started the workers, or has logged an error and given up. That line alone isn't enough: after one about a port
  * that is taken, nginx tries again. Its own errors have the level `emerg`, and those of its Lua module a lower one.
+ *
+ * Others may get text into the log, so an alert about spawning counts only if workers are missing. `expectedWorkers`
+ * returns how many the files on disk ask for, or undefined if that is unknown, in which case the alert counts.
  */
-export function nginxStrategy(workers: ProofStrategy, spec: ServiceSpec, os: OperatingSystem): ProofStrategy {
+export function nginxStrategy(
+  workers: ProofStrategy,
+  spec: ServiceSpec,
+  os: OperatingSystem,
+  expectedWorkers: (main: ProcessInfo) => Promise<number | undefined>,
+): ProofStrategy {
   const { processes, files, clock } = os;
   const { logFile = '' } = spec;
   const isLoading = async ({ pid }: ProcessInfo): Promise<boolean> =>
@@ -31,8 +39,15 @@ export function nginxStrategy(workers: ProofStrategy, spec: ServiceSpec, os: Ope
       const limitMs = clock.monotonicMs() + spec.reloadTimeoutMs;
       let loadingUntilMs = Number.NEGATIVE_INFINITY;
       // A worker that was just started has no title yet.
-      const hasNewChild = async ({ pid }: ProcessInfo): Promise<boolean> =>
-        (await processes.children(pid)).some((child) => !old.has(processKey(child)));
+      const newChildren = async ({ pid }: ProcessInfo): Promise<readonly ProcessInfo[]> =>
+        (await processes.children(pid)).filter((child) => !old.has(processKey(child)));
+      let expected: Promise<number | undefined> | undefined;
+      const lacksWorkers = async (main: ProcessInfo): Promise<boolean> => {
+        expected ??= expectedWorkers(main);
+        const count = (await expected) ?? Number.POSITIVE_INFINITY;
+        const titles = await processes.commandLines((await newChildren(main)).map(({ pid }) => pid));
+        return titles.filter((title) => !title.startsWith('nginx: cache ')).length < count;
+      };
       const hasLogged = async ({ pid }: ProcessInfo, line: RegExp): Promise<boolean> => {
         const ownPid = (await processes.namespacePids(pid)).at(-1);
         return [...(await files.tail(logFile, logEnd)).matchAll(line)].some(
@@ -40,13 +55,19 @@ export function nginxStrategy(workers: ProofStrategy, spec: ServiceSpec, os: Ope
         );
       };
       return async (main, deadline) => {
-        const result = await poll(main, deadline);
-        if (await hasLogged(main, SPAWN_FAILURE))
-          return { state: 'rejected', reason: "it couldn't start all of its new workers" };
-        if (result.state !== 'pending') return result;
+        let result = await poll(main, deadline);
+        const hasAlert = await hasLogged(main, SPAWN_FAILURE);
+        if (result.state !== 'pending' && !hasAlert) return result;
+        // Asked before the children are counted, because a master that is busy may start more of them.
         const isBusy = await isLoading(main);
+        if (hasAlert && (await lacksWorkers(main))) {
+          const reason = "it couldn't start all of its new workers";
+          if (!isBusy) return { state: 'rejected', reason };
+          result = { state: 'pending', reason, isInconclusive: false };
+        }
+        if (result.state !== 'pending') return result;
         if (isBusy) loadingUntilMs = Math.min(clock.monotonicMs() + HANDOVER_MS, limitMs);
-        const [hasForked, hasFailed] = [await hasNewChild(main), await hasLogged(main, ERROR)];
+        const [hasForked, hasFailed] = [(await newChildren(main)).length > 0, await hasLogged(main, ERROR)];
         if (!isBusy && !hasForked && hasFailed) return { state: 'rejected', reason: 'its reload failed' };
         // An old worker that hangs is no reason for a rollback. It keeps the files from being in effect.
         const isInconclusive = result.isInconclusive ?? (hasForked && !hasFailed);

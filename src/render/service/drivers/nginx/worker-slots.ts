@@ -40,12 +40,21 @@ export function demandOf(
   return { workers: stated ?? (isComplete ? '1' : undefined), logs: logs.size };
 }
 
+/** How many workers the master starts; undefined if that is unknown. */
+export async function demandedWorkers(
+  { workers }: Demand,
+  processes: Processes,
+): Promise<number | undefined> {
+  return workers === 'auto' ? processes.onlineCpus() : Number(workers) || undefined;
+}
+
 export function workerSlotCounter(
   processes: Processes,
 ): (master: ProcessInfo, demand: Demand) => Promise<WorkerSlots> {
   /** A retired worker stays retired, so its title isn't read again. */
   let retired = new Set<string>();
-  return async ({ pid }, { workers, logs = 0 }) => {
+  return async ({ pid }, demand) => {
+    const { logs = 0 } = demand;
     const children = await processes.children(pid);
     const others = children.filter((child) => !retired.has(processKey(child)));
     const titles = await processes.commandLines(others.map((child) => child.pid));
@@ -54,8 +63,7 @@ export function workerSlotCounter(
     const old = retired.size;
     // With a cache, each reload also starts a manager and a loader.
     const helpers = titles.some((title) => title.includes('cache manager')) ? 2 : 0;
-    const configured = workers === 'auto' ? await processes.onlineCpus() : Number(workers);
-    const needed = Math.max(1, configured || current.size) + helpers;
+    const needed = Math.max(1, (await demandedWorkers(demand, processes)) ?? current.size) + helpers;
     // A reload opens each log a second time. The master closes the old ones before it starts workers, which reuse that room.
     const spare = Math.max(SPARE_DESCRIPTORS, logs - DESCRIPTORS_PER_CHILD * needed);
     const { limit, open = Math.max(ASSUMED_DESCRIPTORS, logs) + DESCRIPTORS_PER_CHILD * children.length } =

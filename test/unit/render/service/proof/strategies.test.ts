@@ -205,6 +205,27 @@ describe('a log file', () => {
     });
   });
 
+  test.each([
+    ['/var/log/syslog', 'web is ready\n', 'web is ready', 'pending'],
+    ['/var/log/syslog', 'web is ready\n', 'error: line 3', 'pending'],
+    ['/var/log/syslog', '', 'web is ready', 'active'],
+    ['/var/log/syslog', '', 'error: line 3', 'rejected'],
+    [path, 'web is ready\n', 'error: line 3', 'rejected'],
+  ])(
+    'called %s, while the process has %j in the journal: %j is %s',
+    async (logFile, journal, line, state) => {
+      host.systemd = true;
+      host.texts.set(logFile, 'web is ready\n');
+      setJournal(0, 'web is ready\n');
+      setJournal(host.clock.wallMs() - 1_000, journal);
+      const spec = { ...webSpec, proof, logFile, unit: 'web.service' };
+      const strategy = createProofStrategy(spec, host, new StartInspector(host));
+      const poll = await strategy.captureBaseline(main, forever);
+      host.texts.set(logFile, `web is ready\n${line}\n`);
+      expect(await poll(main, forever)).toMatchObject({ state });
+    },
+  );
+
   test('proves nothing if the service doesn’t write to it', async () => {
     await expect(captureBaseline(proof)).rejects.toThrow(`it doesn't write to ${path}: set its log_file`);
     const spec = { ...webSpec, proof, logFile: undefined };

@@ -479,9 +479,22 @@ describe('the proof', () => {
     'no more than 1024 processes can be spawned',
     'fork() failed while spawning "worker process" (11: Resource temporarily unavailable)',
   ])('fails despite a new worker after: %s', async (alert) => {
+    host.texts.set(MAIN, 'worker_processes 2;');
     expect(await reload(0, (pid) => `[alert] ${pid}#0: ${alert}`, true)).toMatch(
       /^rejected: it couldn't start/,
     );
+  });
+
+  test.each([
+    ['worker_processes 1;', 8, /^active/],
+    ['', 8, /^active/],
+    ['worker_processes auto;', 1, /^active/],
+    ['worker_processes auto;', 2, /^rejected: it couldn't start/],
+  ])('believes an alert only if workers are missing: %j with %i CPUs', async (text, cpus, expected) => {
+    host.texts.set(MAIN, text);
+    host.processes.onlineCpus = async () => cpus;
+    const alert = (pid: number) => `[alert] ${pid}#0: no more than 1024 processes can be spawned`;
+    expect(await reload(200, alert, true)).toMatch(expected);
   });
 
   test('fails if workers are missing, although the log says nothing', async () => {
