@@ -12,6 +12,7 @@ import {
   firstPosition,
   isParse,
   lastLines,
+  MAX_CHECK_LINES,
   missingProgram,
   type PlannedCheck,
   planProposal,
@@ -371,7 +372,7 @@ function describeFailure(
   const [first] = examined;
   if (kind === 'check' && first !== undefined)
     return describeReason(checkFailure(result, first, files[0]?.resource.mainFileHint, redact), first.dest);
-  const output = redact(lastLines(result.output), firstPosition(result.output, examined));
+  const output = redact(lastLines(result.output, MAX_CHECK_LINES), firstPosition(result.output, examined));
   return `verify failed: ${describeExit(result.exit)}${output && `: ${output}`}`;
 }
 

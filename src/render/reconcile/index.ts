@@ -15,7 +15,7 @@ export type { Change } from './change.js';
 export { Activator } from './commands/activator.js';
 export { type PlannedCheck, planProposal } from './commands/check-plan.js';
 export { Checker, checkFailure } from './commands/checker.js';
-export { firstPosition } from './commands/diagnostics.js';
+export { firstPosition, MAX_CHECK_LINES } from './commands/diagnostics.js';
 export { lastLines, missingProgram, skippedProgram, skippingMissingPrograms } from './commands/output.js';
 export { distinctWarnings, findWarnings, isParse } from './commands/warnings.js';
 export { Controller, type ControllerDeps } from './controller.js';

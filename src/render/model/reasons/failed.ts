@@ -142,7 +142,7 @@ export const FAILED = {
     steps: () => [{ text: 'confetd tries again. If the error stays, please report it as a bug' }],
   }),
 
-  /** If `output` names lines of the file, it is reduced to those, and `isLocated` is set. */
+  /** `isLocated` is set if `output` names and quotes lines of the file. */
   CheckFailed: entry<CommandResult & Diagnosed & { isLocated: boolean; hint?: string | undefined }>({
     summary: 'check failed',
     keepsOldFile: always,

@@ -31,7 +31,13 @@ import {
 } from '../../service/index.js';
 import { type ReconcileListener, whileRunning } from '../listener.js';
 import { type FileInPlace, PER_FILE, type PlannedCheck, planCheck, planVerification } from './check-plan.js';
-import { aboutDestination, diagnostics, type Examined, firstPosition } from './diagnostics.js';
+import {
+  aboutDestination,
+  diagnostics,
+  type Examined,
+  firstPosition,
+  MAX_CHECK_LINES,
+} from './diagnostics.js';
 import { lastLines, redactOutput, skippedProgram } from './output.js';
 import { findWarnings, isParse } from './warnings.js';
 
@@ -173,7 +179,7 @@ export class Checker {
       reason: {
         code: 'VerifyFailed',
         exit,
-        output: lastLines(redactOutput(output, files, this.#deps.sensitivity)),
+        output: lastLines(redactOutput(output, files, this.#deps.sensitivity), MAX_CHECK_LINES),
         rolledBack: false,
         ...(reportsHostError(output) && { mayHeal: true }),
       },
@@ -328,7 +334,7 @@ export function checkFailure(
 ): Reason {
   const located = diagnostics(result.output, examined);
   const output = redact(
-    located ?? lastLines(aboutDestination(result.output, examined)),
+    located ?? lastLines(aboutDestination(result.output, examined), MAX_CHECK_LINES),
     firstPosition(result.output, [examined]),
   );
   // nginx and Apache say this of a directive that belongs into another context.

@@ -2,6 +2,8 @@ import { basename } from 'node:path';
 
 /** Maximum number of diagnostics shown per run; later ones often follow from the first. */
 const MAX_SHOWN = 3;
+/** How many lines of a failed check are kept. Squid and Varnish print many after the one with the reason. */
+export const MAX_CHECK_LINES = 20;
 const MAX_LINE_CHARACTERS = 1_000;
 const MAX_SOURCE_CHARACTERS = 200;
 const MAX_QUOTED_LINES = 5;
@@ -16,35 +18,55 @@ export interface Examined {
 }
 
 /**
- * Returns what a command says about the lines of a file, as `NAME:LINE: MESSAGE` followed by the line itself;
- * undefined if its output names no line. Understands `FILE:12`, `FILE line 12` and `line 12 of FILE`, which covers
- * nginx, HAProxy, Apache, sshd, BIND and the many programs that report positions like compilers do.
+ * Returns the output of a command, in which a message about a line of the file has the form `NAME:LINE: MESSAGE` and is
+ * followed by the line itself; undefined if the output names no line. Understands `FILE:12`, `FILE line 12` and
+ * `line 12 of FILE`, which covers nginx, HAProxy, Apache, sshd, BIND and the many programs that report positions like
+ * compilers do. The last of the other lines are kept, because many programs give the reason on a line of its own.
  */
-export function diagnostics(output: string, { path, dest, content }: Examined): string | undefined {
-  const name = basename(dest);
+export function diagnostics(output: string, examined: Examined): string | undefined {
+  const { path, dest, content } = examined;
   const position = positionPattern(path, basename(path));
-  const lines = relevantLines(output);
-  const found: string[] = [];
-  for (const [index, whole] of lines.entries()) {
-    const line = whole.slice(0, MAX_LINE_CHARACTERS);
+  const lines = relevantLines(output).map((line) => line.slice(0, MAX_LINE_CHARACTERS));
+  const located: Part[] = [];
+  const others: Part[] = [];
+  for (let index = 0; index < lines.length; index++) {
+    const line = lines[index] ?? '';
     const match = position.exec(line);
-    if (match === null) continue;
+    if (match === null) {
+      if (line.trim() !== '') others.push({ index, text: line });
+      continue;
+    }
+    if (located.length === MAX_SHOWN) continue;
     const number = Number(match[1] ?? match[2] ?? match[3]);
-    const after = line.slice(match.index + match[0].length).replace(/^['"]?[\s\]):,]*/, '');
+    const after = line.slice(match.index + match[0].length).replace(/^['"]?(?:\.$|[\s\]):,]*)/, '');
     const before = `${beginning(lines, index)}${line.slice(0, match.index)}`.replace(
       /(?:\s+(?:in|at|on|parsing))?[\s['"(]*$/,
       '',
     );
     // Apache ends the line with a colon and explains on the next one.
-    const rest = after || (/:\s*$/.test(line) ? lines[index + 1] : '');
-    // HAProxy may name the position in the middle of a sentence. What others put before it is only a prefix.
-    const start = after === '' || HAPROXY_PREFIX.test(before) ? withoutPrefix(before) : '';
-    const message = [start, rest].join(' ').trim();
+    const rest = after || (/:\s*$/.test(line) ? lines[++index] : '');
+    const message = [withoutPrefix(before), rest].join(' ').trim();
     const source = sourceLine(content, number);
-    found.push(`${name}:${number}: ${message}${source && `\n  ${number} | ${source}`}`);
-    if (found.length === MAX_SHOWN) break;
+    const text = `${basename(dest)}:${number}: ${message}${source && `\n  ${number} | ${source}`}`;
+    located.push({ index, text });
   }
-  return found.length === 0 ? undefined : found.join('\n');
+  if (located.length === 0) return undefined;
+  // nginx and HAProxy give the reason with the position. Their other lines only say that the check has failed.
+  const isComplete = lines.some((line) => NGINX_PREFIX.test(line) || HAPROXY_PREFIX.test(line));
+  const kept = (isComplete ? [] : others.slice(-MAX_CHECK_LINES)).map(({ index, text }) => ({
+    index,
+    text: aboutDestination(text, examined),
+  }));
+  return [...located, ...kept]
+    .sort((a, b) => a.index - b.index)
+    .map(({ text }) => text)
+    .join('\n');
+}
+
+/** What is shown for the line of an output at `index`. */
+interface Part {
+  readonly index: number;
+  readonly text: string;
 }
 
 /**

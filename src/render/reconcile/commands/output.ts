@@ -2,7 +2,7 @@ import type { Exit, RunCommand } from '../../../lib/subprocess/index.js';
 import { lastLinesOf } from '../../../lib/text/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Sensitivity } from '../../desired/index.js';
-import { firstPosition } from './diagnostics.js';
+import { firstPosition, MAX_CHECK_LINES } from './diagnostics.js';
 
 const MAX_LINES = 5;
 const MAX_CHARACTERS = 2_000;
@@ -10,9 +10,9 @@ const MAX_CHARACTERS = 2_000;
 const HAPROXY_PREAMBLE = /^\[NOTICE\][ \d/]*\(\d+\) : (?:haproxy version|path to executable) is .*\n/gm;
 
 /** The end of a command's output, for messages and records. */
-export function lastLines(output: string): string {
+export function lastLines(output: string, limit = MAX_LINES): string {
   const lines = output.replace(HAPROXY_PREAMBLE, '').trimEnd().split('\n');
-  return lastLinesOf(lines, MAX_LINES).join('\n').slice(-MAX_CHARACTERS);
+  return lastLinesOf(lines, limit).join('\n').slice(-MAX_CHARACTERS);
 }
 
 /** What a command or a service has said about these files, as far as it may be shown. */
@@ -23,7 +23,7 @@ export function redactOutput(
 ): string {
   const resources = files.map(({ resource }) => resource);
   if (!sensitivity.hasSensitiveOutput(resources)) return output;
-  const lines = lastLines(output);
+  const lines = lastLines(output, MAX_CHECK_LINES);
   const examined = files.map(({ resource: { dest }, content }) => ({
     path: dest,
     dest,

@@ -38,7 +38,7 @@ import { CONFDIR_FLAG, loadRecipes, serviceNameArgument } from './recipes.js';
 
 const COMMAND_TIMEOUT_MS = 30_000;
 /** Number of lines that are shown from the end of a failed check's output. */
-const MAX_OUTPUT_LINES = 5;
+const MAX_OUTPUT_LINES = 20;
 
 export const serviceTry = command({
   synopsis: 'NAME [--set KEY=VALUE]…',

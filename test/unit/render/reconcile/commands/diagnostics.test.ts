@@ -48,6 +48,36 @@ test.each([
   expect(diagnostics(output, examined)).toBe(`app.conf:2: ${message}\n  2 | two wrong;`);
 });
 
+test.each([
+  [
+    'Mosquitto',
+    `17: Error: max_qos must be between 0 and 2 inclusive.\n17: Error found at ${path}:2.\n`,
+    '17: Error: max_qos must be between 0 and 2 inclusive.\napp.conf:2: Error found\n  2 | two wrong;',
+  ],
+  [
+    'Squid',
+    `ERROR: '.a.b' is a subdomain of '.b'\nFATAL: Bungled ${path} line 2: two\n\nTerminated abnormally.\n`,
+    "ERROR: '.a.b' is a subdomain of '.b'\napp.conf:2: Bungled two\n  2 | two wrong;\nTerminated abnormally.",
+  ],
+  [
+    'a program that gives it before the position',
+    `unknown word in ${path}:2, giving up\n`,
+    'app.conf:2: unknown word giving up\n  2 | two wrong;',
+  ],
+  [
+    'a program that gives it after a warning',
+    `${path}:1: deprecated\n${path} has no listener\n`,
+    `app.conf:1: deprecated\n  1 | one\n${dest} has no listener`,
+  ],
+])('the reason is kept for %s', (_, output, expected) => {
+  expect(diagnostics(output, examined)).toBe(expected);
+});
+
+test('of a long output, the position and the last lines are kept', () => {
+  const shown = diagnostics(`${path}:9: bad\n${'noise\n'.repeat(1_000)}last\n`, examined);
+  expect(shown).toBe(`app.conf:9: bad\n${'noise\n'.repeat(19)}last`);
+});
+
 test('three diagnostics at most; a line that the file does not have is only named', () => {
   const output = [9, 1, 2, 3].map((line) => `${path}:${line}: bad\n`).join('');
   expect(diagnostics(output, examined)).toBe(
