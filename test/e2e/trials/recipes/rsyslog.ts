@@ -14,6 +14,10 @@ const forwarder = (
   queue.type="LinkedList" queue.filename="backlog" queue.saveOnShutdown="on" action.resumeRetryCount="-1")
 `;
 const [DEAD_COLLECTOR, COLLECTOR] = [9, 5150];
+/** Waits until the last message of a backlog is in a file. */
+const arrives = (tag: string, file: string) =>
+  `timeout 60 sh -c 'until grep -qs "${tag}.* 300$" ${file}; do sleep 0.2; done'`;
+const backlog = (tag: string) => `seq 300 | logger -p local5.info -t ${tag}; ${arrives(tag, '/var/log/syslog')}`;
 
 export default (): Trials => ({
   recipe: 'rsyslog',
@@ -32,20 +36,19 @@ export default (): Trials => ({
       logger --tcp --server 127.0.0.1 --port $port question && sleep 0.2 && tail -n 1 /var/log/answers-$port || echo -
     done`,
   serves: 'one -',
-  data: {
-    fill: `seq 300 | logger -p local5.info -t backlog
-      timeout 20 sh -c 'until grep -q "backlog.* 300$" /var/log/syslog; do sleep 0.1; done'`,
-    directories: ['/var/spool/rsyslog'],
-  },
+  data: { fill: backlog('first'), directories: ['/var/spool/rsyslog'] },
   trials: [
     {
       kind: 'change',
       name: 'a collector that is down, while messages wait for it',
-      before: `systemd-run --unit collector systemd-socket-activate -l 127.0.0.1:${COLLECTOR} --accept --inetd \\
+      // confetd ignores a message that the last start has logged too, so that start must have had no backlog.
+      before: `systemctl stop syslog.socket rsyslog; rm /var/spool/rsyslog/backlog*; systemctl start rsyslog
+        ${backlog('second')}
+        systemd-run --unit collector systemd-socket-activate -l 127.0.0.1:${COLLECTOR} --accept --inetd \\
         sh -c 'cat >>/root/collected'`,
       change: { forwarder: forwarder(COLLECTOR) },
       outcome: 'restarted',
-      after: `timeout 60 sh -c 'until grep -qs "backlog.* 300$" /root/collected; do sleep 0.2; done'`,
+      after: arrives('second', '/root/collected'),
     },
     {
       kind: 'change',

@@ -57,6 +57,17 @@ describe('check, verify and reload', () => {
     );
   });
 
+  test.each([{ checkCmd: 'check {{.src}}' }, { verifyCmd: 'verify' }])(
+    'the reason survives the lines that follow it, as in Varnish’s output: %j',
+    async (command) => {
+      const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+      rig.output = () => `Symbol not found\n${'a detail\n'.repeat(10)}`;
+      rig.onRun = () => 1;
+      await rig.start(resource('x', command));
+      expect(rig.status('x').lastError).toContain('Symbol not found');
+    },
+  );
+
   test('leaves a change that waits for its reload to the next start, even without a state directory', async () => {
     const declared = resource('x', { reloadCmd: 'reload', minReloadIntervalMs: 30_000 });
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template('x', '$/a');
