@@ -113,7 +113,8 @@ export class TrialRun {
   async #checkWithData({ fill, directories }: NonNullable<Trials['data']>): Promise<void> {
     const { unit } = this.#data;
     const empty = await this.#host.checksums(directories);
-    await this.#script(`${fill}\nsystemctl stop ${unit}`);
+    // A socket would start the daemon again.
+    await this.#script(`${fill}\nsystemctl stop $(systemctl show --value -p TriggeredBy ${unit}) ${unit}`);
     const filled = await this.#host.checksums(directories);
     if (isDeepStrictEqual(filled, empty)) this.faults.push(`no data was added to ${directories.join(', ')}`);
 
