@@ -16,8 +16,10 @@ const forwarder = (
 const [DEAD_COLLECTOR, COLLECTOR] = [9, 5150];
 /** Waits until the last message of a backlog is in a file. */
 const arrives = (tag: string, file: string) =>
-  `timeout 60 sh -c 'until grep -qs "${tag}.* 300$" ${file}; do sleep 0.2; done'`;
-const backlog = (tag: string) => `seq 300 | logger -p local5.info -t ${tag}; ${arrives(tag, '/var/log/syslog')}`;
+  `timeout 60 sh -c 'until grep -qs "${tag}.* 30$" ${file}; do sleep 0.2; done'`;
+/** One process for each message, because journald drops some of a burst. */
+const backlog = (tag: string) =>
+  `seq 30 | xargs -n 1 logger -p local5.info -t ${tag}; ${arrives(tag, '/var/log/syslog')}`;
 
 export default (): Trials => ({
   recipe: 'rsyslog',
@@ -42,7 +44,7 @@ export default (): Trials => ({
       kind: 'change',
       name: 'a collector that is down, while messages wait for it',
       // confetd ignores a message that the last start has logged too, so that start must have had no backlog.
-      before: `systemctl stop syslog.socket rsyslog; rm /var/spool/rsyslog/backlog*; systemctl start rsyslog
+      before: `systemctl stop syslog.socket rsyslog; rm -r /var/spool/rsyslog/backlog*; systemctl start rsyslog
         ${backlog('second')}
         systemd-run --unit collector systemd-socket-activate -l 127.0.0.1:${COLLECTOR} --accept --inetd \\
         sh -c 'cat >>/root/collected'`,
