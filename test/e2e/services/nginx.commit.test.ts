@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
@@ -104,6 +104,13 @@ http {
     ]);
     expect(await fetchPage()).toBe('second');
     expect(pid()).toBe(main);
+  });
+
+  test('an alert in the log doesn’t count if all workers have started', async () => {
+    const alert = `2026/01/01 00:00:00 [alert] ${pid()}#0: no more than 1024 processes can be spawned\n`;
+    const timer = setInterval(() => appendFileSync(spec.logFile ?? '', alert), 5);
+    const [result] = await change(configuration('second')).finally(() => clearInterval(timer));
+    expect([result.status, await fetchPage()]).toEqual(['active', 'second']);
   });
 
   test('each of several reloads without a pause is proven by its own workers', async () => {
