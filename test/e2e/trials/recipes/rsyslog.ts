@@ -79,6 +79,12 @@ export default (): Trials => ({
       change: { fragment: 'action(type="omfile" file="/var/log/a" bogus="1")\n' },
       says: /bogus/,
     },
+    {
+      kind: 'bad',
+      name: 'a listener with TLS, but without a certificate',
+      change: { fragment: 'input(type="imtcp" port="6514" StreamDriver.Name="gtls" StreamDriver.Mode="1")\n' },
+      says: /no certificate/,
+    },
     { kind: 'remove', name: 'an input', change: { fragment: null }, serves: 'two -', outcome: 'restarted' },
     {
       kind: 'bad',
