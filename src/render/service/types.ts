@@ -140,8 +140,8 @@ type Evidence =
   | { readonly type: 'exit' }
   /** The main process has started new workers: children whose command lines match the regular expression `title`. */
   | { readonly type: 'workers'; readonly title: string }
-  /** The service has reopened its listening sockets. */
-  | { readonly type: 'sockets' }
+  /** The service has reopened its listening sockets. While it keeps an old one, `orLog` decides. */
+  | { readonly type: 'sockets'; readonly orLog?: (Proof & { type: 'log' }) | undefined }
   /**
    * The service has logged a line since the reload that matches `loaded`. A line that matches `refused` means that it
    * rejected the configuration.

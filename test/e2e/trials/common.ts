@@ -32,6 +32,20 @@ export const inBackground = (client: Script, sign: string): Script =>
   `systemd-run --quiet sh -c '${client}'
   timeout 20 sh -c 'until [ -e ${sign} ]; do sleep 0.1; done'`;
 
+/** Runs a web server on port 8080, also after a reboot. Its answer is "stored", can be cached, and takes a second. */
+export const START_ORIGIN: Script = `cat >/srv/origin.py <<END
+import http.server, time
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        time.sleep(1)
+        self.wfile.write(b"HTTP/1.0 200 OK\\r\\nCache-Control: max-age=999\\r\\nContent-Length: 6\\r\\n\\r\\nstored")
+http.server.ThreadingHTTPServer(("", 8080), Handler).serve_forever()
+END
+  printf '%s\\n' [Service] 'ExecStart=python3 /srv/origin.py' [Install] WantedBy=multi-user.target \\
+    >/etc/systemd/system/origin.service
+  systemctl enable --now origin
+  curl -fsS --retry 9 --retry-connrefused localhost:8080`;
+
 /** A line of a password file for Apache and nginx. The password is the user's name. */
 export const HTPASSWD = {
   alice: 'alice:$apr1$xTthDewR$GOhllE2It82VjXOiPRAVK/\n',

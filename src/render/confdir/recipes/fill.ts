@@ -122,12 +122,10 @@ function fillProof(proof: Proof, values: SettingValues): Proof {
   switch (proof.type) {
     case 'workers':
       return { ...proof, title: fillPattern(proof.title, values) };
+    case 'sockets':
+      return proof.orLog === undefined ? proof : { ...proof, orLog: fillLogProof(proof.orLog, values) };
     case 'log':
-      return {
-        ...proof,
-        loaded: fillPattern(proof.loaded, values),
-        refused: proof.refused && fillPattern(proof.refused, values),
-      };
+      return fillLogProof(proof, values);
     case 'haproxy':
       return { ...proof, socket: fillText(proof.socket, values) };
     case 'query':
@@ -140,6 +138,14 @@ function fillProof(proof: Proof, values: SettingValues): Proof {
     default:
       return proof;
   }
+}
+
+function fillLogProof(proof: Proof & { type: 'log' }, values: SettingValues): typeof proof {
+  return {
+    ...proof,
+    loaded: fillPattern(proof.loaded, values),
+    refused: proof.refused && fillPattern(proof.refused, values),
+  };
 }
 
 function fillQuery(query: ProofQuery, values: SettingValues): ProofQuery {

@@ -177,8 +177,11 @@ function readSettings(table: Fields | undefined, base: Recipe | undefined): Read
     if (unknown !== undefined)
       table.error(name, `the default of ${name} contains {{${unknown}}}, which is not a setting above it`);
     const find = details?.string('find');
-    if (find !== undefined && !/^\/[^*]*\*[^*]*$/.test(find))
-      details?.error('find', 'find needs an absolute path with one * for the version, such as "/opt/app-*"');
+    if (find !== undefined && !/^\/[^*{}]*(?:\*|\{[^*{}/]+\})[^*{}]*$/.test(find))
+      details?.error(
+        'find',
+        'find needs an absolute path with one * for the version, such as "/opt/app-*", or with one list of names, such as "/opt/{new,old}"',
+      );
     settings.set(name, {
       fallback: fallback ?? inherited?.fallback,
       elsewhere: details?.string('elsewhere') ?? inherited?.elsewhere,
@@ -252,16 +255,15 @@ function readProofOfKind(kind: ProofKind, fields: Fields, reader: RecipeValueRea
     case 'sockets':
       if (fields.boolean(kind) === false)
         return fields.error(kind, `${kind} = false proves nothing: write ${kind} = true`);
-      return { type: kind };
+      return kind === 'sockets' && fields.has('or_log')
+        ? { type: kind, orLog: readLogProof('or_log', fields, reader) }
+        : { type: kind };
     case 'workers': {
       const title = reader.pattern(fields, kind);
       return title === undefined ? undefined : { type: kind, title };
     }
-    case 'log': {
-      const loaded = reader.pattern(fields, kind);
-      const refused = reader.pattern(fields, 'refused');
-      return loaded === undefined ? undefined : { type: kind, loaded, refused };
-    }
+    case 'log':
+      return readLogProof(kind, fields, reader);
     case 'haproxy': {
       const socket = reader.string(fields, kind);
       return socket === undefined ? undefined : { type: kind, socket };
@@ -275,6 +277,16 @@ function readProofOfKind(kind: ProofKind, fields: Fields, reader: RecipeValueRea
       return { type: 'query', query, changes, refused };
     }
   }
+}
+
+function readLogProof(
+  key: string,
+  fields: Fields,
+  reader: RecipeValueReader,
+): (Proof & { type: 'log' }) | undefined {
+  const loaded = reader.pattern(fields, key);
+  const refused = reader.pattern(fields, 'refused');
+  return loaded === undefined ? undefined : { type: 'log', loaded, refused };
 }
 
 function readProofQuery(

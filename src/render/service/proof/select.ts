@@ -20,7 +20,7 @@ export function createProofStrategy(
     case 'workers':
       return workersStrategy(proof.title, os);
     case 'sockets':
-      return socketsStrategy(os);
+      return socketsStrategy(os, proof.orLog && logStrategy(proof.orLog, spec, os));
     case 'query':
       return queryStrategy(proof, os, (main) => inspector.commandContext(spec, main));
     case 'log':

@@ -1,4 +1,4 @@
-import { HTPASSWD, occupyPort } from '../common.js';
+import { HTPASSWD, occupyPort, START_ORIGIN } from '../common.js';
 import type { Trials } from '../types.js';
 
 // Squid answers each request itself, with a redirect that names the rule.
@@ -10,6 +10,9 @@ const main = (rules: string, descriptors = 1024) => `http_port 3128
 max_filedescriptors ${descriptors}
 shutdown_lifetime 0 seconds
 pinger_enable off
+cache_dir ufs /var/spool/squid/\${process_number} 16 1 1
+acl origin port 8080
+http_access allow origin
 http_access allow localhost manager
 auth_param basic program /usr/lib/squid/basic_ncsa_auth /etc/squid/htpasswd
 acl users proxy_auth REQUIRED
@@ -23,12 +26,19 @@ ${rule('listed', 'listed', '"/etc/squid/domains.txt"')}${rules}http_access deny 
 const ask = (domain: string, options = '') =>
   `curl -sm 5 -o /dev/null -x localhost:3128 ${options} -w '%{http_code}%{redirect_url}\\n' ${domain}.test | sed -E 's|302http://(.*)/|\\1|'`;
 const TWO = rule('a', 'two');
+const WORKERS = 'workers 2\n';
 
 export default (): Trials => ({
   recipe: 'squid',
   unit: 'squid.service',
   version: `squid -v | sed -En 's/^Squid Cache: Version /Squid /p'`,
   probe: `{ command = "curl -fsS -x localhost:3128 a.test", timeout = "2s" }`,
+  data: {
+    fill: `${START_ORIGIN}
+      curl -fsS -x localhost:3128 127.0.0.1:8080
+      timeout 10 sh -c 'until grep -rq stored /var/spool/squid; do sleep 0.1; done'`,
+    directories: ['/var/spool/squid'],
+  },
   files: {
     main: { dest: '/etc/squid/squid.conf', content: main(rule('a', 'one')) },
     site: { dest: '/etc/squid/conf.d/site.conf', content: null },
@@ -119,5 +129,29 @@ export default (): Trials => ({
       change: { main: main(`${TWO}access_log stdio:/etc/squid/access.log\n`) },
     },
     { kind: 'rollback', name: 'rules that fail the probe', change: { main: main('') } },
+    {
+      kind: 'restart',
+      name: '`workers`',
+      allowRestart: true,
+      change: { main: main(WORKERS + TWO) },
+      // Squid adds up the descriptors of its workers.
+      serves: 'two 403 403 listed welcome 2048',
+    },
+    {
+      kind: 'add',
+      name: 'a rule, with two workers',
+      change: { main: main(WORKERS + TWO + rule('b', 'new')) },
+      serves: 'two new 403 listed welcome 2048',
+    },
+    {
+      kind: 'rollback',
+      name: "a log that can't be opened, with two workers",
+      change: { main: main(`${WORKERS}${TWO}access_log stdio:/etc/squid/access.log\n`) },
+    },
+    {
+      kind: 'rollback',
+      name: 'rules that fail the probe, with two workers',
+      change: { main: main(WORKERS) },
+    },
   ],
 });

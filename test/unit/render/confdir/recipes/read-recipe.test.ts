@@ -56,6 +56,10 @@ describe('a recipe', () => {
   test.each([
     ['{ workers = "^web: worker$", timeout = "3s" }', { type: 'workers', title: '^web: worker$' }],
     ['{ sockets = true }', { type: 'sockets' }],
+    [
+      '{ sockets = true, or_log = "ready", refused = "error" }',
+      { type: 'sockets', orLog: { type: 'log', loaded: 'ready', refused: 'error' } },
+    ],
     ['{ log = "ready", refused = "error" }', { type: 'log', loaded: 'ready', refused: 'error' }],
     ['{ haproxy = "/run/master.sock" }', { type: 'haproxy', socket: '/run/master.sock' }],
     [

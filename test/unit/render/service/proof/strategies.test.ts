@@ -261,6 +261,37 @@ describe('sockets', () => {
     expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'it listens on no port' });
   });
 
+  describe('with a log', () => {
+    const proof: Proof = { type: 'sockets', orLog: { type: 'log', loaded: '^ready', refused: '^error' } };
+    const { logFile = '' } = webSpec;
+    const write = (line: string) => host.texts.set(logFile, `${host.texts.get(logFile) ?? ''}${line}\n`);
+
+    test.each([
+      ['ready', 'active'],
+      ['error', 'rejected'],
+    ])('that says "%s" are %s although they are old', async (line, state) => {
+      host.listen(main, 22);
+      write('ready');
+      const poll = await captureBaseline(proof);
+      expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
+      write(line);
+      expect(await poll(main, forever)).toMatchObject({ state });
+    });
+
+    test('that the service doesn’t write still prove a reload, and show nothing while they are shared', async () => {
+      host.listen(main, 22);
+      const poll = await captureBaseline(proof);
+      expect(await poll(main, forever)).toMatchObject({ state: 'pending', isInconclusive: false });
+      const worker = host.start('web', { parent: main.pid });
+      for (const inode of main.sockets) worker.sockets.add(inode);
+      expect(await poll(main, forever)).toMatchObject({ state: 'pending', isInconclusive: true });
+      host.kill(worker.pid);
+      main.sockets.clear();
+      host.listen(main, 22);
+      expect(await poll(main, forever)).toMatchObject({ state: 'active' });
+    });
+  });
+
   test('are missing if the service can listen nowhere', async () => {
     host.listen(main, 22);
     const poll = await captureBaseline({ type: 'sockets' });
