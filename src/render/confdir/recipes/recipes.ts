@@ -70,7 +70,10 @@ export class Recipes {
   }
 }
 
-/** Returns the installed versions, highest first, for an absolute path with one `*` in place of the version. */
+/**
+ * Returns the installed versions, highest first, for an absolute path with one `*` in place of the version. For a path
+ * with `{new,old}`, returns those of these names with which it exists, in that order.
+ */
 type FindVersions = (pattern: string) => readonly string[];
 
 const VERSION = /^\d+(?:\.\d+)*$/;
@@ -85,6 +88,9 @@ function withInstalledVersions(recipe: Recipe, findVersions: FindVersions): Reci
 }
 
 export const findVersionsOnDisk: FindVersions = (pattern) => {
+  const [list, names] = /\{(.*)\}/.exec(pattern) ?? [];
+  if (list !== undefined && names !== undefined)
+    return names.split(',').filter((name) => existsSync(pattern.replace(list, () => name)));
   const [before = '', after = ''] = pattern.split('*');
   const [suffix = ''] = after.split('/');
   const prefix = basename(`${before}*`).slice(0, -1);

@@ -91,7 +91,7 @@ export interface Setting {
   readonly fallback: string | undefined;
   /** The default to use if the service's main configuration file is not in its default directory. */
   readonly elsewhere?: string | undefined;
-  /** An absolute path with `*` in place of a version. The highest version that it finds replaces the default. */
+  /** An absolute path with `*` or `{new,old}` in place of a version. The highest one that it finds replaces the default. */
   readonly find?: string | undefined;
   /** The versions that `find` has found on this host, highest first. */
   readonly installed?: readonly string[];

@@ -18,6 +18,7 @@ describe('findVersionsOnDisk', () => {
     ['pg/*/bin', ['pg/9.6/bin', 'pg/17/bin', 'pg/15/bin', 'pg/18/lib', 'pg/old/bin'], ['17', '15', '9.6']],
     ['php*-fpm', ['php8.4-fpm', 'php8.10-fpm', 'php-fpm', 'php8.4-cgi'], ['8.10', '8.4']],
     ['missing/*', [], []],
+    ['{new,gone,old}/bin', ['old/bin', 'gone/lib', 'new/bin'], ['new', 'old']],
   ])('finds %s, highest first', (pattern, paths, versions) => {
     for (const path of paths) mkdirSync(join(root, path), { recursive: true });
     expect(findVersionsOnDisk(join(root, pattern))).toEqual(versions);
