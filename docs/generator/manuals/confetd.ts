@@ -63,7 +63,7 @@ const SUPERVISED_COMMAND = section(
     ],
     [
       'kill_signal',
-      `the signal that ends the command, sent to its process group; default ${EXEC_DEFAULTS.killSignal}`,
+      'the signal that ends the command, sent to its process group; default SIGTERM, but a service whose recipe has a `stop_signal` is first stopped with that',
     ],
     [
       'kill_timeout',

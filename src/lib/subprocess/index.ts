@@ -36,4 +36,11 @@ export {
   unsupportedAction,
   withQuotedPaths,
 } from './substitute.js';
-export type { CommandContext, CommandResult, CommandSpec, Credentials, RunCommand } from './types.js';
+export type {
+  CommandContext,
+  CommandOptions,
+  CommandResult,
+  CommandSpec,
+  Credentials,
+  RunCommand,
+} from './types.js';

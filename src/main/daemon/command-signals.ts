@@ -81,7 +81,7 @@ export class CommandSignals {
    */
   #receiveWithoutProcess(signal: NodeJS.Signals): void {
     if (this.#declared === undefined) this.#early.add(signal);
-    const named = namedBy(this.#command, this.#known);
+    const named = namedBy(this.#command, this.services);
     const expected = named.length > 0 ? named : (this.#declared ?? []);
     if (signal === 'SIGQUIT' || expected.some(({ gracefulStopSignal }) => gracefulStopSignal === signal))
       this.#stop(signal);
@@ -96,10 +96,11 @@ export class CommandSignals {
   }
 
   #stoppedBy(signal: NodeJS.Signals): readonly GracefulStop[] {
-    return this.#known.filter(({ gracefulStopSignal }) => gracefulStopSignal === signal);
+    return this.services.filter(({ gracefulStopSignal }) => gracefulStopSignal === signal);
   }
 
-  get #known(): readonly GracefulStop[] {
+  /** The services that the command may run. Those of conf.d come first. */
+  get services(): readonly GracefulStop[] {
     return [...(this.#declared ?? []), ...this.#shipped];
   }
 }

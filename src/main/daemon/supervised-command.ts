@@ -1,7 +1,7 @@
 import { isatty } from 'node:tty';
 import { withTimeout } from '../../lib/io/index.js';
 import { isEndedBy, loadChildStarter, shellExitCode } from '../../lib/subprocess/index.js';
-import { type ExecSettings, Supervisor } from '../../render/service/index.js';
+import { type ExecSettings, linuxOs, namedBy, Supervisor, stopServices } from '../../render/service/index.js';
 import type { CommandSignals } from './command-signals.js';
 import type { DaemonContext } from './context.js';
 
@@ -18,9 +18,15 @@ export async function createSupervisor(
   endOfReloads: () => Promise<void>,
   { clock, log, lifecycle }: DaemonContext,
 ): Promise<Supervisor> {
+  const os = linuxOs(clock);
+  const killSignal = settings.killSignal ?? 'SIGTERM';
+  /** The signal that ends the command's own process. */
+  const ownSignal = () =>
+    settings.killSignal ?? namedBy(settings.command, signals.services)[0]?.stopSignal ?? killSignal;
   const supervisor = new Supervisor(settings, {
     log,
-    start: await loadChildStarter(clock, { sharesTerminal: isatty(0), orphanSignal: settings.killSignal }),
+    start: await loadChildStarter(clock, { sharesTerminal: isatty(0), orphanSignal: ownSignal() }),
+    stopServices: (child, timeoutMs) => stopServices(child, signals.services, timeoutMs, os),
     // A renderer that isn't running has no reloads.
     endOfReloads: () =>
       withTimeout(clock, settings.killTimeoutMs + MAX_ROLLBACK_MS, endOfReloads()).catch(() => {}),
@@ -30,7 +36,7 @@ export async function createSupervisor(
   lifecycle.add({
     async close() {
       const exit = await supervisor.stop();
-      const sent = [settings.killSignal, signals.stopSignal ?? settings.killSignal];
+      const sent = [killSignal, ownSignal(), signals.stopSignal ?? killSignal];
       if (exit !== undefined && !sent.some((signal) => isEndedBy(signal, exit)))
         lifecycle.replaceExitCode(shellExitCode(exit));
     },

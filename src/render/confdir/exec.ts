@@ -12,7 +12,7 @@ export function readExec(fields: Fields, command?: readonly string[]): ExecSetti
   const configured = fields.command('command');
   const settings = {
     reloadSignal: readReloadSignal(fields) ?? EXEC_DEFAULTS.reloadSignal,
-    killSignal: fields.signal('kill_signal') ?? EXEC_DEFAULTS.killSignal,
+    killSignal: fields.signal('kill_signal'),
     killTimeoutMs: fields.duration('kill_timeout') ?? EXEC_DEFAULTS.killTimeoutMs,
     splayMs: fields.duration('splay', 'zero') ?? EXEC_DEFAULTS.splayMs,
     healthyForMs: fields.duration('healthy_for', 'zero') ?? EXEC_DEFAULTS.healthyForMs,

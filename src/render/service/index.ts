@@ -54,7 +54,13 @@ export { loadingOf, slowProofTimeoutMs } from './recipe/roles.js';
 export { redactNotInEffect, redactQuotes, redactResult } from './report/quotes.js';
 export type { ActivationContext, LoadBalancer, Preparation, Service, Services } from './service.js';
 export { createServices } from './services.js';
-export { type GracefulStop, mainProcesses, namedBy, stopGracefully } from './supervisor/graceful-stop.js';
+export {
+  type GracefulStop,
+  mainProcesses,
+  namedBy,
+  stopGracefully,
+  stopServices,
+} from './supervisor/graceful-stop.js';
 export { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from './supervisor/settings.js';
 export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
 export type {

@@ -68,6 +68,8 @@ export interface ServiceSpec {
   readonly startCmd: CommandSpec | undefined;
   /** Whether `startCmd` comes from the file that names the `driver`, so that `Driver.startCommand` replaces it. */
   readonly hasDriverStart?: boolean | undefined;
+  /** The signal with which confetd stops the service, where systemd doesn't. Default: SIGTERM. */
+  readonly stopSignal?: NodeJS.Signals | undefined;
   /** The signal at which the service stops accepting connections, and exits after the last one. */
   readonly gracefulStopSignal?: NodeJS.Signals | undefined;
   /** Whether its PID file stays after a clean stop. Without a unit, a stop then looks like a crash. */
@@ -111,6 +113,8 @@ export interface ReloadCommand {
    * none of the service's files.
    */
   readonly asService?: boolean;
+  /** Runs first, with the same account: see `control/before-reload.ts`. */
+  readonly beforeCmd?: CommandSpec | undefined;
 }
 
 /** How a service loads the files of one role, and how that is verified. Its `checkUser` applies to the comparison. */

@@ -76,6 +76,7 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       cleanupCmd: command(recipe.cleanupCmd),
       startCmd: command(recipe.startCmd),
       hasDriverStart: recipe.hasDriverStart,
+      stopSignal: recipe.stopSignal,
       gracefulStopSignal: recipe.gracefulStopSignal,
       keepsPidFile: recipe.keepsPidFile,
       probe: recipe.probe && fillProbe(recipe.probe, values),
@@ -107,7 +108,11 @@ function fillLoading(loading: Loading, values: SettingValues): Loading {
   return {
     reload:
       typeof reload === 'object' && 'command' in reload
-        ? { ...reload, command: fillCommand(reload.command, values) }
+        ? {
+            ...reload,
+            command: fillCommand(reload.command, values),
+            ...(reload.beforeCmd && { beforeCmd: fillCommand(reload.beforeCmd, values) }),
+          }
         : reload,
     restartFor: restartFor.map((pattern) => fillPattern(pattern, values)),
     listen: listen.map((pattern) => fillPattern(pattern, values)),

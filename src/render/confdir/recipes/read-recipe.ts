@@ -66,7 +66,7 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     checkArgs: reader.options(root, 'check_args') ?? base?.checkArgs ?? [],
     localAddresses: reader.addresses(root, 'local_addresses') ?? base?.localAddresses ?? [],
     cleanupCmd: reader.serviceCommand(root, 'cleanup_cmd') ?? base?.cleanupCmd,
-    reload: readReload(root, reader.serviceCommand(root, 'reload_cmd')) ?? base?.reload,
+    reload: readReload(root, reader, reader.serviceCommand(root, 'reload_cmd')) ?? base?.reload,
     restartFor: reader.patterns(root, 'restart_for') ?? base?.restartFor ?? [],
     ...(readComparison(root, reader) ?? {
       compareCmd: base?.compareCmd,
@@ -74,6 +74,7 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     }),
     startCmd: reader.serviceCommand(root, 'start_cmd') ?? base?.startCmd,
     hasDriverStart: root.has('driver') || (base?.hasDriverStart === true && !root.has('start_cmd')),
+    stopSignal: root.signal('stop_signal') ?? base?.stopSignal,
     gracefulStopSignal: root.choice('graceful_stop_signal', FORWARDED_SIGNALS) ?? base?.gracefulStopSignal,
     keepsPidFile: root.boolean('keeps_pid_file') ?? base?.keepsPidFile,
     listen: reader.addresses(root, 'listen') ?? base?.listen ?? [],
@@ -136,7 +137,7 @@ function readRoles(
 
 /** Reads the keys of a role that replace those of `inherited`. */
 function readLoading(fields: Fields, reader: RecipeValueReader, inherited: Loading): Partial<Loading> {
-  const reload = readReload(fields, reader.command(fields, 'reload_cmd'));
+  const reload = readReload(fields, reader, reader.command(fields, 'reload_cmd'));
   const restartFor = reader.patterns(fields, 'restart_for');
   const listen = reader.addresses(fields, 'listen');
   const comparison = readComparison(fields, reader);
@@ -199,7 +200,11 @@ function readSettings(table: Fields | undefined, base: Recipe | undefined): Read
   return settings;
 }
 
-function readReload(root: Fields, command: CommandSpec | undefined): Recipe['reload'] {
+function readReload(
+  root: Fields,
+  reader: RecipeValueReader,
+  command: CommandSpec | undefined,
+): Recipe['reload'] {
   const signal = root.signal('reload_signal');
   const restart = root.boolean('restart') === true;
   const [first, second] = ['reload_cmd', 'reload_signal', ...(restart ? ['restart'] : [])].filter((key) =>
@@ -208,11 +213,14 @@ function readReload(root: Fields, command: CommandSpec | undefined): Recipe['rel
   if (first !== undefined && second !== undefined)
     return root.error(second, `${first} and ${second} both reload the service: keep one`);
   const written = root.boolean('reload_as_service');
+  const beforeCmd = reader.serviceCommand(root, 'before_reload_cmd');
   if (command !== undefined) {
     const namesFile = hasPlaceholder(command) || settingsIn(commandText(command)).includes('config');
     const asService = written ?? (namesFile || undefined);
-    return { command, ...(asService !== undefined && { asService }) };
+    return { command, ...(asService !== undefined && { asService }), ...(beforeCmd && { beforeCmd }) };
   }
+  if (beforeCmd !== undefined)
+    root.error('before_reload_cmd', 'before_reload_cmd needs a reload_cmd beside it');
   if (written === true) root.error('reload_as_service', 'reload_as_service needs a reload_cmd beside it');
   if (signal !== undefined) return { signal };
   return restart ? 'restart' : undefined;

@@ -217,10 +217,10 @@ export const shippedRecipes = {
   },
 };
 
-/** The shipped recipes with a graceful stop signal. Only those are parsed, which saves time at the start. */
+/** The shipped recipes with a stop signal of either kind. Only those are parsed, which saves time at the start. */
 export function shippedGracefulStops(): readonly GracefulStop[] {
   return shippedRecipes.names
-    .filter((name) => readPackageFile(`${SHIPPED_DIRECTORY}/${name}.toml`).includes('graceful_stop_signal'))
+    .filter((name) => readPackageFile(`${SHIPPED_DIRECTORY}/${name}.toml`).includes('stop_signal'))
     .map((name) => shippedRecipes.read(name))
     .flatMap((recipe) => ('error' in recipe ? [] : recipe));
 }

@@ -229,8 +229,9 @@ export class Loader {
     this.#confdErrors = confdErrors;
     const messages = [...this.#confdErrors, ...this.#templateErrors].map(({ message }) => message);
     const services = new Map(resources.flatMap(({ service }) => (service ? [[service.id, service]] : [])));
-    const gracefulStops = [...services.values()].map(({ programs, gracefulStopSignal }) => ({
+    const gracefulStops = [...services.values()].map(({ programs, stopSignal, gracefulStopSignal }) => ({
       programs,
+      stopSignal,
       gracefulStopSignal,
     }));
     emit({ type: 'configuration', resources: resources.length, problems: messages, gracefulStops });

@@ -17,7 +17,8 @@ import {
   type Services,
 } from '../../service/index.js';
 import { type ReconcileListener, whileRunning } from '../listener.js';
-import { lastLines, redactOutput } from './output.js';
+import { redactOutput } from './output.js';
+import { lastLinesWithError } from './reload-output.js';
 import { findWarnings } from './warnings.js';
 
 /**
@@ -122,7 +123,7 @@ export class Activator {
       isService: reloader.spec !== undefined,
       dests: resources.map(({ dest }) => dest),
       purpose,
-      result: { ...result, output: lastLines(redactOutput(result.output, loaded, sensitivity)) },
+      result: { ...result, output: lastLinesWithError(redactOutput(result.output, loaded, sensitivity)) },
       probeDoubt: result.probeDoubts?.values().next().value,
       isRuntimeUpdate: result.status !== 'rejected' && !hasReloaded,
       isInterrupted: this.#isInterrupted(result),

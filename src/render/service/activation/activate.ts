@@ -49,7 +49,10 @@ import { update } from './update.js';
 /** Has the service load the files, and finds out whether it runs with them. Rejects if the service can't be observed. */
 export async function activate(task: Activation): Promise<ServiceResult> {
   const { change, plan, state, check } = task;
-  if (change.purpose === 'change') state.wasRestarted = plan.action.type === 'restart';
+  if (change.purpose === 'change') {
+    state.wasRestarted = plan.action.type === 'restart';
+    state.notesBeforeChange = undefined;
+  }
   state.hasFailedProbe = false;
 
   // Load, prove and probe. Most changes take exactly one `attempt`.

@@ -101,7 +101,8 @@ async function judgeStop(task: Activation, { result, lookup }: Loaded): Promise<
 
 /** Adds what the service has logged to what it has answered. A service may log its answer too. */
 export async function withLog(task: Activation, result: ServiceResult): Promise<ServiceResult> {
-  const [answer, log] = [result.output.trimEnd(), await task.readLogTail()];
+  const hasFailedStart = !isRunning(result) && task.steps.recorded.some(({ type }) => type === 'start');
+  const [answer, log] = [result.output.trimEnd(), await task.logTail.read(hasFailedStart)];
   return { ...result, output: log.includes(answer) ? log : `${answer}\n${log}`.trimEnd() };
 }
 

@@ -52,6 +52,7 @@ export async function start(
     addresses: task.addresses.after,
     find: () => findCurrent(task).then(mainProcess),
   };
+  await task.logTail.mark();
   const started = await steps.record('start', () => startService(request, signal));
   const { ok, main, launched, text: reason, output } = started;
   if (started.isDenied === true) return { result: resultOf(task, 'rejected', reason, { output }) };

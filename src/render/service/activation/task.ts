@@ -5,6 +5,7 @@ import type { StartInspector } from '../check/inspector.js';
 import type { Analysis, Driver } from '../drivers/driver.js';
 import type { ServiceObserver } from '../observation/observer.js';
 import type { TrackedService } from '../observation/state.js';
+import type { LogTail } from '../os/log-tail.js';
 import type { LaunchedCommand, ProcessInfo } from '../os/operating-system.js';
 import { type Action, timeOfCheck } from '../plan/decide.js';
 import type { Plan } from '../plan/plan.js';
@@ -50,8 +51,7 @@ export interface Activation extends TrackedService, Pick<ActivationContext, 'onR
   readonly interference: Interference;
   readonly replaced: ReplacedVersions;
   readonly steps: StepRecorder;
-  /** Reads what the service has logged since the activation began. */
-  readonly readLogTail: () => Promise<string>;
+  readonly logTail: LogTail;
 }
 
 /**
@@ -60,7 +60,7 @@ export interface Activation extends TrackedService, Pick<ActivationContext, 'onR
  */
 export interface Attempt
   extends HealthTask,
-    Pick<Activation, 'check' | 'onRestart' | 'inspector' | 'isInOtherContainer'> {
+    Pick<Activation, 'check' | 'onRestart' | 'inspector' | 'isInOtherContainer' | 'logTail'> {
   readonly strategy: ProofStrategy;
   readonly action: Action;
   /** The service as it was last found. */

@@ -1,5 +1,6 @@
 import { messageOf, systemCode } from '../../../lib/index.js';
 import {
+  type CommandOptions,
   type CommandSpec,
   commandText,
   commandTitle,
@@ -15,6 +16,7 @@ import { findMainProcess } from '../process/find.js';
 import { findUnit } from '../process/systemd.js';
 import { terminateProcesses } from '../process/terminate.js';
 import type { CheckContext, ReloadCommand, ServiceChange, ServiceSpec } from '../types.js';
+import { runBeforeReload } from './before-reload.js';
 import { describeDenial } from './denial.js';
 import { findStartCommand, hasSupervisor, type Restarter } from './start.js';
 
@@ -25,10 +27,14 @@ interface ReloadTask {
   readonly spec: ServiceSpec;
   readonly os: OperatingSystem;
   readonly inspector: StartInspector;
-  readonly change: Pick<ServiceChange, 'files'>;
+  readonly change: Pick<ServiceChange, 'files'> & Partial<Pick<ServiceChange, 'purpose'>>;
+  /** See `ServiceState`. Undefined where nothing is remembered from a change to its rollback. */
+  readonly state?: { notesBeforeChange?: string | undefined };
 }
 
 type RestartTask = ReloadTask & { readonly driver: Restarter };
+
+type ReloadOptions = CommandOptions & { readonly context?: CheckContext };
 
 export interface ReloadResult {
   readonly ok: boolean;
@@ -75,8 +81,8 @@ export async function reload(
 
 /** Runs a reload command, for each file if it names one. `main` is undefined for a unit without a process. */
 export async function reloadByCommand(
-  { command, asService }: ReloadCommand,
-  { spec, os, inspector, change: { files } }: ReloadTask,
+  { command, asService, beforeCmd }: ReloadCommand,
+  { spec, os, inspector, state = {}, change: { files, purpose } }: ReloadTask,
   main: ProcessInfo | undefined,
   signal: AbortSignal,
 ): Promise<ReloadResult> {
@@ -86,32 +92,29 @@ export async function reloadByCommand(
   } catch (error) {
     return { ok: false, text: messageOf(error), output: '', notified: false };
   }
+  let options: ReloadOptions = { ...(context && { context }), timeoutMs: spec.reloadTimeoutMs, signal };
+  if (beforeCmd !== undefined) {
+    const { extraMs, notes } = await runBeforeReload(beforeCmd, options, os);
+    if (purpose === 'change') state.notesBeforeChange ??= notes;
+    const env = { CONFETD_BEFORE_CHANGE: (purpose === 'rollback' && state.notesBeforeChange) || '' };
+    options = { ...options, env, timeoutMs: options.timeoutMs + extraMs };
+  }
   const [first = command, ...others] = hasPlaceholder(command)
     ? files.map(({ dest }) => substituteDest(command, dest))
     : [];
-  let result = await runReload(first, spec, os, signal, context);
+  let result = await runReload(first, options, os);
   for (const next of others)
-    if (result.ok) result = { ...(await runReload(next, spec, os, signal, context)), notified: true };
+    if (result.ok) result = { ...(await runReload(next, options, os)), notified: true };
   return result;
 }
 
 async function runReload(
   command: CommandSpec,
-  spec: ServiceSpec,
+  options: ReloadOptions,
   os: OperatingSystem,
-  signal: AbortSignal,
-  context?: CheckContext,
 ): Promise<ReloadResult> {
-  const {
-    ok,
-    exit,
-    output: printed,
-  } = await os.run(command, {
-    ...(context && { context }),
-    timeoutMs: spec.reloadTimeoutMs,
-    signal,
-  });
-  const output = hideSecrets(printed, context?.secrets ?? {}, commandText(command));
+  const { ok, exit, output: printed } = await os.run(command, options);
+  const output = hideSecrets(printed, options.context?.secrets ?? {}, commandText(command));
   const text = `${commandTitle(command)}: ${describeExit(exit)}`;
   const denial = ok ? undefined : describeDenial(output);
   if (denial !== undefined) return { ok, text: `${text}: ${denial}`, output, notified: false };
@@ -144,7 +147,7 @@ export async function sendSignal(
     // Without root, a polkit rule may let confetd have systemd do the reload.
     const unit = systemCode(error) === 'EPERM' ? await findUnit(spec, os, signal) : undefined;
     return unit?.mainPid === main.pid
-      ? runReload(['systemctl', 'reload', '--', unit.name], spec, os, signal)
+      ? runReload(['systemctl', 'reload', '--', unit.name], { timeoutMs: spec.reloadTimeoutMs, signal }, os)
       : notSignalled(main, name, spec, error);
   }
 }
@@ -155,18 +158,19 @@ export async function sendSignal(
  */
 async function stop(main: ProcessInfo, task: RestartTask): Promise<ReloadResult> {
   const { spec, os } = task;
+  const { stopSignal = 'SIGTERM' } = spec;
   const start = await findStartCommand(task);
   if ('problem' in start && !(await hasSupervisor(main, os))) {
     const text = `it has to be restarted, and ${start.problem}`;
     return { ok: false, text, output: '', notified: false };
   }
   try {
-    await terminateProcesses([main], spec.reloadTimeoutMs, os);
-    return signalled(main, 'SIGTERM');
+    await terminateProcesses([main], spec.reloadTimeoutMs, os, stopSignal);
+    return signalled(main, stopSignal);
   } catch (error) {
-    if (systemCode(error) === 'EPERM') return notSignalled(main, 'SIGTERM', spec, error);
+    if (systemCode(error) === 'EPERM') return notSignalled(main, stopSignal, spec, error);
     // The process has got the signal. Without `notified`, it would pass for a service that somebody else has stopped.
-    const { text } = signalled(main, 'SIGTERM');
+    const { text } = signalled(main, stopSignal);
     return {
       ok: false,
       text: `${text}: can't see whether it exits: ${messageOf(error)}`,

@@ -11,6 +11,8 @@ export interface ServiceState {
   /** The main process when it was last seen. */
   lastMain: ProcessInfo | undefined;
   pidBeforeChange?: number;
+  /** What the recipe's `before_reload_cmd` has noted before the last change, for its rollback. */
+  notesBeforeChange?: string | undefined;
   /** Whether the service exited because of a change, although it appears to have been stopped on purpose. */
   hasCrashed: boolean;
   /**

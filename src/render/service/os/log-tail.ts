@@ -7,18 +7,36 @@ const MAX_LINES = 20;
 const MAX_JOURNAL_LINES = 200;
 const JOURNAL_TIMEOUT_MS = 5_000;
 
-/** Reads the last lines that a service has logged since {@link markLogEnd}. */
-type ReadLogTail = () => Promise<string>;
+/** What a service has logged since an activation began, or since its last start in that activation. */
+export interface LogTail {
+  /** Forgets the lines so far. Called before a start, so that the old process's shutdown doesn't pass for its failure. */
+  mark(): Promise<void>;
+  /**
+   * Reads the last lines of the log file, or else of the journal. A start may fail before the service opens its log file,
+   * so after such a failure, the unit's standard output and error follow the lines of that file.
+   */
+  read(hasFailedStart: boolean): Promise<string>;
+}
 
 /** Remembers the current end of a service's log file or journal. */
-export async function markLogEnd(spec: ServiceSpec, os: OperatingSystem): Promise<ReadLogTail> {
+export async function markLogEnd(spec: ServiceSpec, os: OperatingSystem): Promise<LogTail> {
   const { logFile = '' } = spec;
-  const end = await os.files.size(logFile);
-  const sinceMs = os.clock.wallMs();
-  return async () =>
-    lastDistinctLines(
-      (await os.files.tail(logFile, end)) || (await readJournal(spec, os, sinceMs, MAX_JOURNAL_LINES)),
-    );
+  const findEnd = async () => ({ size: await os.files.size(logFile), atMs: os.clock.wallMs() });
+  let end = await findEnd();
+  const journal = (...matches: string[]) => readJournal(spec, os, end.atMs, MAX_JOURNAL_LINES, matches);
+  return {
+    async mark() {
+      // An error must not keep a service that has just been stopped from being started.
+      end = await findEnd().catch(() => end);
+    },
+    async read(hasFailedStart) {
+      const logged = await os.files.tail(logFile, end.size);
+      if (logged === '') return lastDistinctLines(await journal());
+      return lastDistinctLines(
+        hasFailedStart ? `${logged.trimEnd()}\n${await journal('_TRANSPORT=stdout')}` : logged,
+      );
+    },
+  };
 }
 
 /** Whether the beginning of an output may be missing, because only the last lines of a log are kept. */
@@ -32,11 +50,12 @@ export async function readJournal(
   os: OperatingSystem,
   sinceMs: number,
   maxLines: number,
+  matches: readonly string[] = [],
 ): Promise<string> {
   if (unit === undefined || !(await os.hasSystemd())) return '';
   const range = [`--since=@${(sinceMs / 1000).toFixed(3)}`, `--lines=${maxLines}`];
   const journal = await os.run(
-    ['journalctl', `--unit=${unit}`, ...range, '--output=cat', '--no-pager', '--quiet'],
+    ['journalctl', `--unit=${unit}`, ...range, '--output=cat', '--no-pager', '--quiet', ...matches],
     { timeoutMs: JOURNAL_TIMEOUT_MS },
   );
   return journal.ok ? journal.output : '';

@@ -3,13 +3,14 @@ import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { pollUntil } from '../os/poll.js';
 
 /**
- * Sends SIGTERM to the processes, and SIGKILL to those that remain after `timeoutMs`. Rejects with a system error such
+ * Sends `stopSignal` to the processes, and SIGKILL to those that remain after `timeoutMs`. Rejects with a system error such
  * as EPERM.
  */
 export async function terminateProcesses(
   processes: readonly ProcessInfo[],
   timeoutMs: number,
   os: OperatingSystem,
+  stopSignal: NodeJS.Signals = 'SIGTERM',
 ): Promise<void> {
   const signal = (target: ProcessInfo, name: NodeJS.Signals): void => {
     try {
@@ -22,7 +23,7 @@ export async function terminateProcesses(
     const current = await Promise.all(processes.map(({ pid }) => os.processes.find(pid)));
     return processes.filter(({ started }, index) => current[index]?.started === started);
   };
-  for (const target of processes) signal(target, 'SIGTERM');
+  for (const target of processes) signal(target, stopSignal);
   // A lookup that fails, as for lack of descriptors, is repeated.
   const haveExited = async (): Promise<boolean> => (await survivors().catch(() => processes)).length === 0;
   if (await pollUntil(haveExited, timeoutMs, os.clock)) return;

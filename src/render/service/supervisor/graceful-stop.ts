@@ -1,21 +1,22 @@
-// Tells whether a signal asks the supervised command's program to finish its requests and exit, and passes that on.
+// Stops the services that the supervised command runs, with the signals that their recipes name.
 
 import { basename } from 'node:path';
 import { type Backoff, backoffMs } from '../../../lib/index.js';
-import type { CommandSpec } from '../../../lib/subprocess/index.js';
+import type { Child, CommandSpec } from '../../../lib/subprocess/index.js';
 import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
 import { pollUntil } from '../os/poll.js';
 import { programNames, runsProgram } from '../process/search.js';
 import { supervisedProcesses } from '../process/supervised.js';
-import { ifAlive } from '../process/tree.js';
+import { terminateProcesses } from '../process/terminate.js';
+import { ifAlive, processTree } from '../process/tree.js';
 import type { ServiceSpec } from '../types.js';
 import type { Supervisor } from './supervisor.js';
 
 /** The signal is repeated, because HAProxy loses one that arrives while it starts or reloads. */
 const REPEAT_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
-/** What a recipe says about the graceful stop of its service. */
-export type GracefulStop = Pick<ServiceSpec, 'programs' | 'gracefulStopSignal'>;
+/** What a recipe says about the signals that stop its service. */
+export type GracefulStop = Pick<ServiceSpec, 'programs' | 'stopSignal' | 'gracefulStopSignal'>;
 
 /** The services whose program is the first word of the command. */
 export function namedBy(command: CommandSpec, services: readonly GracefulStop[]): readonly GracefulStop[] {
@@ -28,9 +29,38 @@ export async function mainProcesses(
   services: readonly GracefulStop[],
   os: OperatingSystem,
 ): Promise<readonly ProcessInfo[]> {
-  const processes = await supervisedProcesses(os).catch(() => []);
+  return mainsAmong(await supervisedProcesses(os).catch(() => []), services);
+}
+
+function mainsAmong(
+  processes: readonly ProcessInfo[],
+  services: readonly GracefulStop[],
+): readonly ProcessInfo[] {
   const own = processes.filter((one) => services.some((service) => runsProgram(service, one)));
   return own.filter(({ parent }) => !own.some(({ pid }) => pid === parent));
+}
+
+/**
+ * Stops the services with a `stopSignal` among a child's processes, and kills those that outlast `timeoutMs`. Only their
+ * main processes get that signal, since other programs may ignore it. Resolves with the milliseconds that remain. Does
+ * nothing without /proc, and never rejects.
+ */
+export async function stopServices(
+  { pid }: Child,
+  services: readonly GracefulStop[],
+  timeoutMs: number,
+  os: OperatingSystem,
+): Promise<number> {
+  const deadlineMs = os.clock.monotonicMs() + timeoutMs;
+  const root = pid === undefined ? undefined : await os.processes.find(pid).catch(() => undefined);
+  const tree = root === undefined ? [] : await processTree(root, os).catch(() => []);
+  const own = services.filter(({ stopSignal }) => stopSignal !== undefined);
+  await Promise.allSettled(
+    mainsAmong(tree, own).map((main) =>
+      terminateProcesses([main], timeoutMs, os, own.find((one) => runsProgram(one, main))?.stopSignal),
+    ),
+  );
+  return Math.max(0, deadlineMs - os.clock.monotonicMs());
 }
 
 /**

@@ -9,8 +9,8 @@ export interface ExecSettings {
   readonly command: CommandSpec;
   /** Signal to send when files have changed. `none` leaves the child alone; if undefined, it is restarted. */
   readonly reloadSignal: NodeJS.Signals | 'none' | undefined;
-  /** Signal that asks the child to exit. */
-  readonly killSignal: NodeJS.Signals;
+  /** Signal that asks the child to exit. If undefined: the `stop_signal` of a service that it runs, and then SIGTERM. */
+  readonly killSignal: NodeJS.Signals | undefined;
   /** Time after `killSignal` until the child's process group gets SIGKILL. */
   readonly killTimeoutMs: number;
   /** Maximum random delay before a reload, so that hosts don't all reload at the same time. */
@@ -22,7 +22,7 @@ export interface ExecSettings {
 
 export const EXEC_DEFAULTS: Omit<ExecSettings, 'command'> = {
   reloadSignal: undefined,
-  killSignal: 'SIGTERM',
+  killSignal: undefined,
   killTimeoutMs: 30_000,
   splayMs: 0,
   healthyForMs: 1_000,

@@ -14,6 +14,8 @@ interface SupervisorDeps {
   readonly start: StartChild;
   /** Resolves once the reloads that are under way have ended, with their rollbacks. Never rejects. */
   readonly endOfReloads: () => Promise<void>;
+  /** Without a `kill_signal`: see `stopServices`. */
+  readonly stopServices: (child: Child, timeoutMs: number) => Promise<number>;
 }
 
 /**
@@ -137,8 +139,11 @@ export class Supervisor implements SupervisedProgram {
   }
 
   async #terminate(child: Child): Promise<void> {
-    const { killSignal: signal, killTimeoutMs } = this.#settings;
-    if (await child.terminate(killTimeoutMs, signal))
+    const { killSignal, killTimeoutMs } = this.#settings;
+    const remainingMs =
+      killSignal === undefined ? await this.#deps.stopServices(child, killTimeoutMs) : killTimeoutMs;
+    const signal = killSignal ?? 'SIGTERM';
+    if (await child.terminate(remainingMs, signal))
       this.#deps.log.warn(
         { killTimeoutMs, signal },
         'the supervised command did not exit within its kill_timeout, and was killed',

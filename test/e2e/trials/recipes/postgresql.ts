@@ -32,6 +32,10 @@ export default (suite: Suite): Trials => {
       openssl s_client -starttls postgres -connect 127.0.0.1:5432 </dev/null | openssl x509 -noout -serial
       psql -XAtw -h 127.0.0.1 -U postgres -c "select 'admitted'" || echo denied`,
     serves: serves('4MB 100 0'),
+    data: {
+      fill: `runuser -u postgres -- psql -c 'create unlogged table kept as select 7'`,
+      directories: [`/var/lib/postgresql/${version}/main`],
+    },
     trials: [
       {
         kind: 'add',
@@ -68,9 +72,19 @@ export default (suite: Suite): Trials => {
       {
         kind: 'restart',
         name: 'the removal of max_connections',
+        before: `systemd-run --uid postgres sh -c 'sleep 100 | psql'`,
         change: { fragment: null },
         allowRestart: true,
         serves: serves('4MB 100 0'),
+        after: `[ "$(runuser -u postgres -- psql -XAt -c 'table kept')" = 7 ]`,
+      },
+      {
+        kind: 'rollback',
+        name: 'a wal_level that is too low for a replication slot',
+        before: `runuser -u postgres -- psql -c "select pg_create_physical_replication_slot('slot')"`,
+        change: { fragment: 'wal_level = minimal\nmax_wal_senders = 0\n' },
+        allowRestart: true,
+        says: /FATAL: +physical replication slot/,
       },
       {
         kind: 'role',

@@ -1,8 +1,12 @@
-import { realpathSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { asUser } from '../../../e2e/recipes/as-user.js';
+import { killDaemon } from '../../../e2e/recipes/processes.js';
 import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { run } from '../../../support/child.js';
+import { Child, run } from '../../../support/child.js';
+import { Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.js';
+import { peer } from '../../../support/peers.js';
 
 describeRecipe({
   recipe: 'postgresql',
@@ -61,4 +65,105 @@ ${include === undefined ? '' : `include '${include}'`}
       },
     };
   },
+});
+
+/** A server with an unlogged table, which loses its rows unless the server stops cleanly, and an idle session. */
+async function serverInUse({ isSupervised = false, log = 'postgres.log' } = {}) {
+  const [directory, home] = [scratch(), scratch()];
+  chmodSync(directory, 0o777);
+  const programs = dirname(realpathSync(peer('postgres') ?? ''));
+  const [become, ...as] = asUser('postgres');
+  const [data, file, logFile] = [`${directory}/data`, `${directory}/postgresql.conf`, `${directory}/${log}`];
+  await run(become, [...as, `${programs}/initdb`, '-D', data, '-A', 'trust', '-U', 'postgres', '--no-sync']);
+  const base = `listen_addresses = ''
+unix_socket_directories = '${directory}'
+external_pid_file = '${directory}/postgres.pid'
+fsync = off
+max_wal_senders = 0
+`;
+  const connection = ['-h', directory, '-U', 'postgres'];
+  const settings = Object.entries({
+    name: 'postgresql',
+    allow_restart: true,
+    config: file,
+    pid_file: `${directory}/postgres.pid`,
+    log_file: logFile,
+    programs,
+    options: `-D ${data}`,
+    as_user: [become, ...as].join(' '),
+    psql: `${programs}/psql ${connection.join(' ')}`,
+  }).map(([name, value]) => `${name} = ${JSON.stringify(value)}`);
+  writeFiles(directory, { 'postgresql.conf': base });
+  writeFiles(home, {
+    'templates/a.tmpl': `${base}{{getv "/settings" ""}}`,
+    'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${file}"\nkeys = ["/settings"]\nservice = { ${settings.join(', ')} }\n`,
+  });
+  const start = [...as, `${programs}/postgres`, '-D', data, '-c', `config_file=${file}`];
+  const sql = async (query: string) =>
+    (await run(`${programs}/psql`, ['-XAt', ...connection, '-c', query])).stdout.trim();
+  const isUp = () => eventually(async () => expect(await sql('select 1')).toBe('1'));
+  if (!isSupervised) {
+    await run('sh', ['-c', '"$@" >/dev/null 2>&1 &', 'sh', become, ...start]);
+    await isUp();
+  }
+  // As in Debian, PATH has no postgres.
+  const env = { PATH: '/usr/bin:/bin' };
+  const args = ['--confdir', home, ...(isSupervised ? ['--', become, ...start] : [])];
+  const confetd = await Daemon.start({ cwd: home, args, env });
+  onTestFinished(async () => {
+    await confetd.stop();
+    killDaemon(directory);
+  });
+  await isUp();
+  await sql('create unlogged table kept as select 7');
+  new Child('sh', ['-c', 'sleep 100 | "$@"', 'sh', `${programs}/psql`, '-X', ...connection], {
+    cwd: directory,
+  });
+  await eventually(async () =>
+    expect(await sql("select count(*) from pg_stat_activity where state = 'idle'")).toBe('1'),
+  );
+  const put = (text: string) => confetd.confetctl('put', '--wait', '/settings', text);
+  return { directory, logFile, confetd, sql, put };
+}
+
+describe.skipIf(peer('postgres') === undefined)('a PostgreSQL that is in use', () => {
+  test.each([false, true])('is restarted cleanly; supervised: %s', async (isSupervised) => {
+    const { sql, put } = await serverInUse({ isSupervised });
+    expect(await put('shared_buffers = 20MB')).toMatchObject({ code: 0, stderr: '' });
+    expect([await sql('show shared_buffers'), await sql('table kept')]).toEqual(['20MB', '7']);
+  });
+
+  test('stops cleanly with the confetd that supervises it', async () => {
+    const { directory, confetd } = await serverInUse({ isSupervised: true });
+    expect(await confetd.stop()).toEqual({ code: 0, signal: null });
+    expect(existsSync(`${directory}/data/postmaster.pid`)).toBe(false);
+  });
+
+  test('has a log after a restart, and its reason for a failed start is quoted', async () => {
+    const { logFile, sql, put } = await serverInUse();
+    expect(await put('wal_level = logical')).toMatchObject({ code: 0 });
+    await sql('select missing_column');
+    expect(readFileSync(logFile, 'utf8')).toContain('missing_column');
+    expect(statSync(logFile).uid).toBe(statSync(`${dirname(logFile)}/data`).uid);
+
+    await sql("select pg_create_logical_replication_slot('slot', 'pgoutput')");
+    const { code, stderr } = await put('wal_level = replica');
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/FATAL: +logical replication slot/)]);
+    expect(stderr).not.toMatch(/shutdown request|checkpoint/);
+    expect([await sql('show wal_level'), await sql('table kept')]).toEqual(['logical', '7']);
+  });
+
+  test('is started even if it can’t open its log', async () => {
+    const { logFile, sql, put } = await serverInUse({ log: 'closed/postgres.log' });
+    mkdirSync(dirname(logFile), 0o555);
+    expect(await put('shared_buffers = 20MB')).toMatchObject({ code: 0, stderr: '' });
+    expect([await sql('show shared_buffers'), existsSync(logFile)]).toEqual(['20MB', false]);
+  });
+
+  test('is started after a crash', async () => {
+    const { directory, sql, put } = await serverInUse();
+    killDaemon(directory);
+    expect(await put('work_mem = 5MB')).toMatchObject({ code: 0 });
+    expect(await sql('show work_mem')).toBe('5MB');
+  });
 });

@@ -30,7 +30,7 @@ test('reads every key, and the command line takes precedence', () => {
   expect(read('', ['x']).settings).toEqual({
     command: ['x'],
     reloadSignal: undefined,
-    killSignal: 'SIGTERM',
+    killSignal: undefined,
     killTimeoutMs: 30_000,
     splayMs: 0,
     healthyForMs: 1_000,

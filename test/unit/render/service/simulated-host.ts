@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path';
 import { formatServerAddress } from '../../../../src/lib/address.js';
 import type { HttpResponse } from '../../../../src/lib/io/http.js';
-import type { CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
+import type { CommandOptions, CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
 import type {
   LaunchedCommand,
   ListeningSocket,
@@ -55,7 +55,10 @@ export class SimulatedHost implements OperatingSystem {
   readonly owners = new Map<string, number>();
   readonly permissions = new Map<string, { mode: number; gid: number }>();
   readonly installed = new Set(['web']);
-  readonly commands = new Map<string, () => Partial<CommandResult> | Promise<Partial<CommandResult>>>();
+  readonly commands = new Map<
+    string,
+    (options: CommandOptions) => Partial<CommandResult> | Promise<Partial<CommandResult>>
+  >();
   readonly daemons = new Map<string, () => LaunchStatus>();
   readonly pages = new Map<string, () => Partial<HttpResponse>>();
   readonly unixSockets = new Map<string, (text: string) => string>();
@@ -115,7 +118,8 @@ export class SimulatedHost implements OperatingSystem {
     return this.clock.until(call);
   }
 
-  readonly run: OperatingSystem['run'] = (spec, { timeoutMs, signal }) => {
+  readonly run: OperatingSystem['run'] = (spec, options) => {
+    const { timeoutMs, signal } = options;
     const command = joinCommand(spec);
     this.ran.push(command);
     const handler = this.commands.get(command);
@@ -136,7 +140,7 @@ export class SimulatedHost implements OperatingSystem {
         resolve(outcome);
       };
       signal?.addEventListener('abort', cancel);
-      void Promise.resolve(handler()).then((more) => end(result(more)));
+      void Promise.resolve(handler(options)).then((more) => end(result(more)));
       this.clock.schedule(timeoutMs, () => end(failed({ type: 'timedOut', timeoutMs })));
     });
   };

@@ -7,12 +7,12 @@ test('a line that a service repeats is shown once, with its last time', async ()
   const host = new SimulatedHost();
   const logFile = '/var/log/web.log';
   host.texts.set(logFile, 'old\n');
-  const readLogTail = await markLogEnd({ ...webSpec, logFile }, host);
+  const tail = await markLogEnd({ ...webSpec, logFile }, host);
   host.texts.set(
     logFile,
     'old\n2026/12/23 16:38:49 [emerg] port 80 is taken\n2026/12/23 16:38:50 [emerg] port 80 is taken\n2026/12/23 16:38:50 [emerg] port 81 is taken\n',
   );
-  expect(await readLogTail()).toBe(
+  expect(await tail.read(false)).toBe(
     '2026/12/23 16:38:50 [emerg] port 80 is taken\n2026/12/23 16:38:50 [emerg] port 81 is taken',
   );
 });
@@ -20,8 +20,8 @@ test('a line that a service repeats is shown once, with its last time', async ()
 test('the first line of a long entry is kept', async () => {
   const host = new SimulatedHost();
   const logFile = '/var/log/web.log';
-  const readLogTail = await markLogEnd({ ...webSpec, logFile }, host);
+  const tail = await markLogEnd({ ...webSpec, logFile }, host);
   const paths = Array.from({ length: 30 }, (_, index) => `\tno file ${index}\n`);
   host.texts.set(logFile, `module not found:\n${paths.join('')}`);
-  expect(await readLogTail()).toMatch(/^module not found:\n\tno file 0\n/);
+  expect(await tail.read(false)).toMatch(/^module not found:\n\tno file 0\n/);
 });

@@ -1,10 +1,19 @@
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { loadChildStarter, shellExitCode } from '../../../../../src/lib/subprocess/child.js';
+import { type GracefulStop, linuxOs, stopServices } from '../../../../../src/render/service/index.js';
 import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
 import { Supervisor } from '../../../../../src/render/service/supervisor/supervisor.js';
 import { eventually } from '../../../../support/daemon.js';
@@ -33,10 +42,18 @@ const WAIT = 'say up; while :; do sleep 0.02; done';
 
 async function supervise(
   settings: Partial<ExecSettings> & Pick<ExecSettings, 'command'>,
-  { sharesTerminal = false, endOfReloads = async () => {} } = {},
+  { sharesTerminal = false, endOfReloads = async () => {}, services = [] as readonly GracefulStop[] } = {},
 ): Promise<Supervisor> {
   const start = await loadChildStarter(new NodeClock(), { sharesTerminal });
-  supervisor = new Supervisor({ ...EXEC_DEFAULTS, ...settings }, { log: silentLog, start, endOfReloads });
+  supervisor = new Supervisor(
+    { ...EXEC_DEFAULTS, ...settings },
+    {
+      log: silentLog,
+      start,
+      endOfReloads,
+      stopServices: (child, timeoutMs) => stopServices(child, services, timeoutMs, linuxOs(new NodeClock())),
+    },
+  );
   return supervisor;
 }
 
@@ -64,6 +81,24 @@ describe('a supervised child', () => {
       await eventually(() => expect(log()).toBe('up\n'));
       expect(await subject.stop()).toEqual({ signal: 'SIGTERM' });
       expect(log()).toBe('up\ndown\n');
+    },
+  );
+
+  test.each([
+    [undefined, 'INT'],
+    ['SIGTERM', 'TERM'],
+  ] as const)(
+    'with the kill_signal %s ends a service that has a stop_signal by %s',
+    async (killSignal, got) => {
+      symlinkSync('/bin/sh', join(directory, 'db'));
+      const traps = "trap 'echo INT >>log; exit' INT; trap 'echo TERM >>log; exit' TERM";
+      const command = script(`./db -c "${traps}; echo up >>log; while :; do sleep 0.02; done"`, 'sleep 1000');
+      const services = [{ programs: ['db'], stopSignal: 'SIGINT' }] as const;
+      const subject = await supervise({ command, killSignal }, { services });
+      subject.start();
+      await eventually(() => expect(log()).toBe('up\n'));
+      expect(await subject.stop()).toEqual({ signal: 'SIGTERM' });
+      expect(log()).toBe(`up\n${got}\n`);
     },
   );
 
