@@ -82,7 +82,9 @@ export default (): Trials => ({
     {
       kind: 'bad',
       name: 'a listener with TLS, but without a certificate',
-      change: { fragment: 'input(type="imtcp" port="6514" StreamDriver.Name="gtls" StreamDriver.Mode="1")\n' },
+      change: {
+        fragment: 'input(type="imtcp" port="6514" StreamDriver.Name="gtls" StreamDriver.Mode="1")\n',
+      },
       says: /no certificate/,
     },
     { kind: 'remove', name: 'an input', change: { fragment: null }, serves: 'two -', outcome: 'restarted' },
