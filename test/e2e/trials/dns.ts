@@ -22,6 +22,10 @@ ns A 127.0.0.1
 ${www === undefined ? '' : `www A 10.0.0.${www}`}
 `;
 
+/** Adds a record to a zone by a dynamic update. */
+export const addRecord = (origin: string): Script =>
+  `printf '%s\\n' 'server 127.0.0.1' 'zone ${origin}' 'update add new.${origin} 60 A 10.0.0.9' send | nsupdate`;
+
 /** The file of other.test, which confetd doesn't manage. */
 export const OTHER_ZONE = '/etc/other.test.zone';
 export const WRITE_OTHER_ZONE: Script = `cat >${OTHER_ZONE} <<'END'\n${zone(1, 1)}END`;

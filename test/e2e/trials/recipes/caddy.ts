@@ -5,10 +5,16 @@ const [first, second, third] = PAIRS;
 
 const main = (sites: string) => `{
   auto_https off
+  skip_install_trust
 }
 import /etc/caddy/sites/*
 :8443 {
   tls /etc/caddy/site.crt /etc/caddy/site.key
+}
+:8444 {
+  tls internal {
+    on_demand
+  }
 }
 ${sites}`;
 const site = (port: number, answer: string, more = '') => `:${port} {\n  respond ${answer}\n  ${more}\n}\n`;
@@ -28,6 +34,8 @@ export default (): Trials => ({
   },
   ask: [...[8080, 8081, 8082].map((port) => askHttp(`localhost:${port}`)), askCertificate(8443)].join('\n'),
   serves: serves('one - -'),
+  // The request makes Caddy issue a certificate, which it stores beside its CA and its autosaved configuration.
+  data: { fill: 'curl -sSkm 20 https://issued.localhost:8444/', directories: ['/var/lib/caddy'] },
   trials: [
     {
       kind: 'add',

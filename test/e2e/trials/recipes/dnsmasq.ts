@@ -2,7 +2,7 @@ import { askHost, PROBE, UNHEALTHY } from '../dns.js';
 import type { Trials } from '../types.js';
 
 const host = (name: string, number: number) => `host-record=www.${name}.test,10.0.0.${number}\n`;
-const main = (lines: string) => `no-resolv\n${lines}`;
+const main = (lines: string) => `no-resolv\ndhcp-range=10.0.0.100,10.0.0.150\n${lines}`;
 const outcome = 'restarted';
 
 export default (): Trials => ({
@@ -16,6 +16,14 @@ export default (): Trials => ({
   },
   ask: `${askHost('www.a.test')}\n${askHost('www.b.test')}`,
   serves: '1 -',
+  // The host has no DHCP client, so dnsmasq reads the lease from its file.
+  data: {
+    fill: `systemctl stop dnsmasq
+      echo '0 02:00:00:00:00:01 10.0.0.100 client *' >/var/lib/misc/dnsmasq.leases
+      systemctl start dnsmasq
+      test "$(${askHost('client')})" = 100`,
+    directories: ['/var/lib/misc'],
+  },
   trials: [
     {
       kind: 'add',

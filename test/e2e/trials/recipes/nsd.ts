@@ -35,6 +35,10 @@ export default (): Trials => ({
   },
   ask: [askHost('www.a.test'), askHost('www.b.test'), askHost('www.a.test', '127.0.0.2')].join('\n'),
   serves: '1 - -',
+  data: {
+    fill: `cp ${OTHER_ZONE} /etc/nsd/added.test.zone\nnsd-control addzone added.test primary`,
+    directories: ['/var/lib/nsd'],
+  },
   trials: [
     ...zoneTrials(list, (answers) => `${answers} -`),
     {
