@@ -1,4 +1,13 @@
-import { addRecord, askHost, OTHER_ZONE, PROBE, WRITE_OTHER_ZONE, zone, zoneTrials } from '../dns.js';
+import {
+  addRecord,
+  askHost,
+  OTHER_ZONE,
+  PROBE,
+  UNHEALTHY,
+  WRITE_OTHER_ZONE,
+  zone,
+  zoneTrials,
+} from '../dns.js';
 import type { Trials } from '../types.js';
 
 const list = (...names: readonly string[]) =>
@@ -53,7 +62,7 @@ export default (): Trials => ({
   recipe: 'knot',
   unit: 'knot.service',
   version: "knotd --version | sed -n 's/.*Knot DNS[^0-9]*/Knot DNS /p'",
-  probe: PROBE,
+  probe: PROBE.replace('www.a.test', 'www.a.test www.whole.test'),
   setup: [
     WRITE_OTHER_ZONE,
     writeZone('updated'),
@@ -103,6 +112,7 @@ export default (): Trials => ({
     },
     { kind: 'role', name: 'a file in $INCLUDE', change: { whole: host(2) }, serves: '5 - 2 - 2 1 1' },
     { kind: 'bad', name: 'an invalid address in $INCLUDE', change: { whole: host(999) } },
+    { kind: 'rollback', name: 'a file in $INCLUDE that fails the probe', change: { whole: host(UNHEALTHY) } },
     {
       kind: 'role',
       name: 'a file in $INCLUDE, with zonefile-load: difference',

@@ -72,7 +72,12 @@ export default (): Trials => ({
     {
       kind: 'change',
       name: 'the end of updates for a zone that has had some',
-      before: addRecord('dynamic.test'),
+      // Otherwise named would write the update into the file later, which confetd reports as an edit.
+      before: `cd /var/lib/bind
+        cp -p dynamic.test.zone /tmp
+        ${addRecord('dynamic.test')}
+        rndc sync dynamic.test
+        cp -p /tmp/dynamic.test.zone .`,
       change: { main: main({ dynamic: '' }) },
     },
     {
