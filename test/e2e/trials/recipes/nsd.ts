@@ -36,7 +36,10 @@ export default (): Trials => ({
   ask: [askHost('www.a.test'), askHost('www.b.test'), askHost('www.a.test', '127.0.0.2')].join('\n'),
   serves: '1 - -',
   data: {
-    fill: `cp ${OTHER_ZONE} /etc/nsd/added.test.zone\nnsd-control addzone added.test primary`,
+    // Debian's unit starts NSD as a root that may not write the files of other accounts, such as this list.
+    fill: `cp ${OTHER_ZONE} /etc/nsd/added.test.zone
+      nsd-control addzone added.test primary
+      chmod 666 /var/lib/nsd/zone.list`,
     directories: ['/var/lib/nsd'],
   },
   trials: [
