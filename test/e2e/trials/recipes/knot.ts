@@ -58,7 +58,7 @@ const host = (number: number) => `www A 10.0.0.${number}\n`;
 const writeZone = (name: string, records = '') =>
   `cat >/var/lib/knot/${name}.test.zone <<'END'\n${zone(1)}${records}\nEND`;
 
-export default (): Trials => ({
+export default (suite: Suite): Trials => ({
   recipe: 'knot',
   unit: 'knot.service',
   version: "knotd --version | sed -n 's/.*Knot DNS[^0-9]*/Knot DNS /p'",
@@ -114,6 +114,19 @@ export default (): Trials => ({
     { kind: 'bad', name: 'an invalid address in $INCLUDE', change: { whole: host(999) } },
     { kind: 'rollback', name: 'a file in $INCLUDE that fails the probe', change: { whole: host(UNHEALTHY) } },
     {
+      kind: 'add',
+      name: 'include-from',
+      suites: ['sid'],
+      change: { main: main('127.0.0.1@53', 'include-from: child.parent.test') },
+    },
+    {
+      kind: 'role',
+      name: 'a zone with include-from',
+      suites: ['sid'],
+      change: { parent: zone(10, 2) },
+      serves: '5 - 2 - 2 1 2',
+    },
+    {
       kind: 'role',
       name: 'a file in $INCLUDE, with zonefile-load: difference',
       change: { difference: host(2) },
@@ -125,21 +138,8 @@ export default (): Trials => ({
       name: 'that file after its zone has got a higher serial',
       before: "sed -i 's/1 ; serial/2 ; serial/' /var/lib/knot/difference.test.zone",
       change: { difference: host(3) },
-      serves: '5 - 2 - 2 3 1',
+      serves: `5 - 2 - 2 3 ${suite === 'sid' ? 2 : 1}`,
       outcome: 'unverified',
-    },
-    {
-      kind: 'add',
-      name: 'include-from',
-      suites: ['sid'],
-      change: { main: main('127.0.0.1@53', 'include-from: child.parent.test') },
-    },
-    {
-      kind: 'role',
-      name: 'a zone with include-from',
-      suites: ['sid'],
-      change: { parent: zone(10, 2) },
-      serves: '5 - 2 - 2 3 2',
     },
   ],
 });

@@ -79,6 +79,8 @@ export default (): Trials => ({
         rndc sync dynamic.test
         cp -p /tmp/dynamic.test.zone .`,
       change: { main: main({ dynamic: '' }) },
+      // The update has raised the serial beyond the file's.
+      outcome: 'unverified',
     },
     {
       kind: 'bad',
