@@ -1,3 +1,4 @@
+import type { Suite } from '../../../support/booted-host.js';
 import {
   addRecord,
   askHost,
