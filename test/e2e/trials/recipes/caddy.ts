@@ -11,7 +11,7 @@ import /etc/caddy/sites/*
 :8443 {
   tls /etc/caddy/site.crt /etc/caddy/site.key
 }
-https://:8444 {
+https://issued.localhost:8444 {
   tls internal {
     on_demand
   }

@@ -72,15 +72,16 @@ export default (): Trials => ({
     {
       kind: 'change',
       name: 'the end of updates for a zone that has had some',
-      // Otherwise named would write the update into the file later, which confetd reports as an edit.
-      before: `cd /var/lib/bind
+      // named writes the update into the file, which confetd would repair as an edit. So that is undone beforehand.
+      before: `systemctl stop confetd
+        cd /var/lib/bind
         cp -p dynamic.test.zone /tmp
         ${addRecord('dynamic.test')}
         rndc sync dynamic.test
-        cp -p /tmp/dynamic.test.zone .`,
+        timeout 20 sh -c 'until grep -q 10.0.0.9 dynamic.test.zone; do sleep 0.1; done'
+        cp -p /tmp/dynamic.test.zone .
+        systemctl start confetd`,
       change: { main: main({ dynamic: '' }) },
-      // The update has raised the serial beyond the file's.
-      outcome: 'unverified',
     },
     {
       kind: 'bad',
