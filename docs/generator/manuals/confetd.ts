@@ -111,7 +111,7 @@ const SIGNALS = section(
     ],
     [
       'SIGQUIT for a supervised nginx, SIGUSR1 for HAProxy',
-      'confetd shuts down as at SIGTERM, but passes this signal to the program’s main process, and waits for its exit without `kill_timeout`. A later SIGTERM ends that wait. A program that hasn’t started yet is not started',
+      'confetd shuts down as at SIGTERM, but passes this signal to the program’s main process within a second, and waits for its exit without `kill_timeout`. A later SIGTERM ends that wait. A program that hasn’t started yet is not started',
     ],
   ]),
   paragraph(

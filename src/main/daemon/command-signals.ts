@@ -14,8 +14,8 @@ import type { DaemonContext } from './context.js';
 
 /**
  * Receives the signals that are meant for the supervised command, from long before its start. It forwards them, except
- * that the graceful stop signal of the command's program shuts the daemon down. The program gets that signal only after
- * the last reload, which would otherwise make a stopping HAProxy accept connections again.
+ * that the graceful stop signal of the command's program shuts the daemon down. The program gets that signal only
+ * once no more reloads are started, because one would make a stopping HAProxy accept connections again.
  */
 export class CommandSignals {
   readonly #command: CommandSpec;
@@ -51,7 +51,7 @@ export class CommandSignals {
     this.#early.clear();
   }
 
-  /** Passes the graceful stop signal on, if there was one. Call it once the renderer has shut down. */
+  /** Passes the graceful stop signal on, if there was one. Call it once the renderer starts no more reloads. */
   async passOnStop(): Promise<void> {
     const signal = this.#stopSignal;
     if (signal === undefined || this.#supervised === undefined) return;

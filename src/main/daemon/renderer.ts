@@ -12,6 +12,7 @@ import {
   StaleLists,
 } from '../../fleet/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
+import { withTimeout } from '../../lib/io/index.js';
 import { usesColor } from '../../lib/text/index.js';
 import { storeOf } from '../../render/backends/index.js';
 import { type RenderEvent, terminal } from '../../render/index.js';
@@ -25,6 +26,9 @@ import { localAccessWarningListener } from './privilege-warnings.js';
 import type { DaemonServer } from './server.js';
 import { createSupervisor } from './supervised-command.js';
 import { readyStatus } from './systemd.js';
+
+/** How long a reload that is under way may delay the stop of the supervised program. */
+const LAST_RELOAD_MS = 1_000;
 
 /**
  * Connects a renderer to the server, the coordination with other hosts, the supervised command, systemd and the
@@ -137,9 +141,17 @@ export async function createRenderer(
   lifecycle.onReload(() => {
     renderer.reload().catch((error) => log.error({}, `SIGHUP: ${messageOf(error)}`));
   });
-  // The program needn't wait for the components that talk to the store, which may be unreachable.
-  lifecycle.add({ close: async () => await signals?.passOnStop() });
-  lifecycle.add({ close: () => renderer.shutdown() });
+  lifecycle.add({
+    // A graceful stop, and that of a host that leaves, doesn't wait for a change that is still being monitored. The renderer
+    // sees the program's stop, ends that change, and so passes a rollout's turn on.
+    async close() {
+      const shutdown = renderer.shutdown();
+      await withTimeout(clock, LAST_RELOAD_MS, shutdown).catch(() => {});
+      await signals?.passOnStop();
+      if (flags.ephemeral) void supervised?.stop();
+      await shutdown;
+    },
+  });
   return renderer;
 }
 

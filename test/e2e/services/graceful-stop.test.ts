@@ -32,9 +32,9 @@ function commandOf({ name, directory }: Balancer): readonly string[] {
 const behindScript = (command: readonly string[]) => ['sh', '-c', '"$@"; exit $?', 'sh', ...command];
 
 /** Starts an ephemeral host that supervises `command`. A graceful stop has to outlast its `kill_timeout`. */
-function startHost({ directory }: Balancer, url: string, command: readonly string[]): Child {
+function startHost({ directory }: Balancer, url: string, command: readonly string[], name = 'pod'): Child {
   writeFiles(directory, { 'confetd.toml': '[exec]\nkill_timeout = "1ms"\n' });
-  const flags = ['--name=pod', '--ephemeral', '--confdir=.', '--config-file=confetd.toml'];
+  const flags = [`--name=${name}`, '--ephemeral', '--confdir=.', '--config-file=confetd.toml'];
   const host = spawnConfetd(['etcdv3', `--node=${url}`, ...flags, '--', ...command], { cwd: directory });
   onTestFinished(async () => {
     await host.end('SIGKILL');
@@ -58,6 +58,8 @@ async function supervise(balancer: Balancer, command = commandOf(balancer)) {
   await eventually(() => balancer.get('/'), { what: () => host.output });
   const records = async () => (await store.confetctl('get', '--prefix', '--keys-only', '/_confetd/')).stdout;
   await eventually(async () => expect(await records()).toContain('hosts/pod'));
+  // Until confetd has seen its own program, it can't rule out one that another test runs in a container.
+  await store.confetctl('wait');
   return { store, backend, host, records };
 }
 
@@ -130,6 +132,32 @@ describe.skipIf(!peers('nginx', 'haproxy'))('the graceful stop signal of a super
     expect([await held.result, await host.exited], host.output).toEqual(['done', CLEAN_EXIT]);
     expect(await records(), host.output).not.toContain('/pod');
   });
+
+  test.each(['SIGUSR1', 'SIGTERM'] as const)(
+    'ends a turn in a rollout at %s, and passes it on',
+    async (signal) => {
+      const store = await startStore();
+      const server = (address: string) => JSON.stringify({ address, off: true });
+      await store.confetctl('put', '/web/a', server('127.0.0.1:2'));
+      async function startPod(name: string, healthyFor: string) {
+        const balancer = await Balancer.create('haproxy');
+        const rollout = `rollout = { name = "web", healthy_for = "${healthyFor}" }\n`;
+        appendFileSync(join(balancer.directory, 'conf.d/web.toml'), rollout);
+        const host = startHost(balancer, store.url, commandOf(balancer), name);
+        await host.printed(SUPERVISED_STARTED);
+        await eventually(async () =>
+          expect(await store.confetctl('wait', '--strict', `--hosts=${name}`)).toMatchObject({ code: 0 }),
+        );
+        return { host, config: join(balancer.directory, 'config') };
+      }
+      const [first, second] = [await startPod('pod1', '1h'), await startPod('pod2', '100ms')];
+      const put = store.confetctl('put', '--wait', '/web/b', server('127.0.0.1:3'));
+      await waitForFile(first.config, (text) => text.includes('127.0.0.1:3 '));
+      await first.host.end(signal);
+      expect(await put, first.host.output).toMatchObject({ code: 0 });
+      expect(readFileSync(second.config, 'utf8')).toContain('127.0.0.1:3 ');
+    },
+  );
 
   test('is repeated for a HAProxy that has lost it during somebody else’s reload', async () => {
     const { host } = await supervise(await Balancer.create('haproxy'));

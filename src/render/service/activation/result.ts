@@ -91,10 +91,11 @@ async function judgeStop(task: Activation, { result, lookup }: Loaded): Promise<
   const verdict = state.hasFailedProbe === true ? 'unclear' : 'clean';
   if (isInStop(lookup)) return verdict;
   if (before.state !== 'running' || !result.notified) return undefined;
-  // Without a PID file or a unit, a crash leaves no more behind than a stop does.
+  // Without a PID file or a unit, a crash leaves no more behind than a stop does, unless confetd has made that stop.
   const isKnown =
     before.hasPidFile ||
     observer.sawStopping(before.main) ||
+    (await os.supervised?.state())?.is === 'stopped' ||
     (await findUnit(spec, os, signal)) !== undefined;
   return isKnown ? verdict : 'unclear';
 }
