@@ -103,6 +103,11 @@ export default (): Trials => ({
       serves: '5 - 2 3 2 OFF',
     },
     {
+      kind: 'remove',
+      name: 'querylog no, which is the default',
+      change: { main: main({ ...WITHOUT_QUERY_LOG, options: '' }) },
+    },
+    {
       kind: 'change',
       name: 'ixfr-from-differences moves to the options',
       change: { main: main({ dynamic: '', ixfr: '', options: `querylog no; ${IXFR}` }) },
