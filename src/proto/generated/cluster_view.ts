@@ -7,6 +7,7 @@
 /* eslint-disable */
 import { BinaryReader, type BinaryWriter, takeWriter, wrongWireType } from "../wire.js";
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
+import { Problem } from "./render.js";
 
 export const protobufPackage = "confetdpb";
 
@@ -34,6 +35,8 @@ export interface ClusterViewResponse {
   diskError: string;
   /** Whether the responding member can't apply changes because of `disk_error`. */
   isStalled: boolean;
+  /** The responding member's part of its daemon's list. */
+  problems: Problem[];
 }
 
 export interface MemberState {
@@ -95,6 +98,7 @@ function createBaseClusterViewResponse(): ClusterViewResponse {
     claimedBy: "",
     diskError: "",
     isStalled: false,
+    problems: [],
   };
 }
 
@@ -120,6 +124,9 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     }
     if (message.isStalled !== false) {
       writer.uint32(72).bool(message.isStalled);
+    }
+    for (const v of message.problems) {
+      Problem.encode(v!, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -179,6 +186,12 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
             message.isStalled = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 82) throw wrongWireType(tag);
+
+            message.problems.push(Problem.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -201,6 +214,7 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     message.claimedBy = object.claimedBy ?? "";
     message.diskError = object.diskError ?? "";
     message.isStalled = object.isStalled ?? false;
+    message.problems = object.problems?.map((e) => Problem.fromPartial(e)) || [];
     return message;
   },
 };

@@ -57,6 +57,10 @@ export interface Reason {
   steps: NextStep[];
   /** How a warning counts for a command whose change concerns the file: unconfirmed, unchecked, unhealthy, warned, or empty. */
   caveat: string;
+  /** How urgent it is: critical or warning. Empty for a note, a past event and a pending change, which are no `Problem`. */
+  severity: string;
+  /** It makes `confetctl status` exit with 1. Unlike the severity, this says whether confetd does its job. */
+  isError: boolean;
   quotes: Reason_Quotes;
   /** How a command ended, and the end of what it or a service has written; redacted if it may quote a sensitive file. */
   exit: Exit | undefined;
@@ -107,6 +111,21 @@ export enum Reason_Quotes {
   /** NAMES - Only the names of keys, files and hosts. */
   NAMES = 2,
   NOTHING = 3,
+}
+
+/** An entry in a daemon's list of what is wrong now. The status, the web page and the metrics all show that list. */
+export interface Problem {
+  /**
+   * What it is about: the path of a file, the name of a hook or a rollout, the prefix of a list, or the flag that names a
+   * certificate. Empty for the daemon or its member as a whole. Never the value of a key.
+   */
+  subject: string;
+  /** It always has a severity and a step. */
+  reason:
+    | Reason
+    | undefined;
+  /** The number of further subjects with this code and severity, which the list leaves out. Only the last entry has it. */
+  more: number;
 }
 
 /** Something that an operator can do about a problem. */
@@ -586,6 +605,8 @@ export interface RenderStatusResponse {
   /** The name of this host, whether or not it reports. */
   host: string;
   staleLists: StaleList[];
+  /** All that is wrong with the daemon now, including its member: critical entries first, then errors. */
+  problems: Problem[];
 }
 
 /** A prefix that no list sync (`confetctl apply --follow` or `--interval`) has kept equal to a source for 30 s. */
@@ -1048,6 +1069,8 @@ function createBaseReason(): Reason {
     summary: "",
     steps: [],
     caveat: "",
+    severity: "",
+    isError: false,
     quotes: 0,
     exit: undefined,
     output: "",
@@ -1086,6 +1109,12 @@ export const Reason: MessageFns<Reason> = {
     }
     if (message.caveat !== "") {
       writer.uint32(162).string(message.caveat);
+    }
+    if (message.severity !== "") {
+      writer.uint32(178).string(message.severity);
+    }
+    if (message.isError !== false) {
+      writer.uint32(184).bool(message.isError);
     }
     if (message.quotes !== 0) {
       writer.uint32(168).int32(message.quotes);
@@ -1188,6 +1217,18 @@ export const Reason: MessageFns<Reason> = {
             if (tag !== 162) throw wrongWireType(tag);
 
             message.caveat = reader.string();
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) throw wrongWireType(tag);
+
+            message.severity = reader.string();
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) throw wrongWireType(tag);
+
+            message.isError = reader.bool();
             continue;
           }
           case 21: {
@@ -1324,6 +1365,8 @@ export const Reason: MessageFns<Reason> = {
     message.summary = object.summary ?? "";
     message.steps = object.steps?.map((e) => NextStep.fromPartial(e)) || [];
     message.caveat = object.caveat ?? "";
+    message.severity = object.severity ?? "";
+    message.isError = object.isError ?? false;
     message.quotes = object.quotes ?? 0;
     message.exit = (object.exit !== undefined && object.exit !== null) ? Exit.fromPartial(object.exit) : undefined;
     message.output = object.output ?? "";
@@ -1345,6 +1388,79 @@ export const Reason: MessageFns<Reason> = {
     message.item = object.item ?? "";
     message.isExpected = object.isExpected ?? false;
     message.since = object.since ?? 0;
+    return message;
+  },
+};
+
+function createBaseProblem(): Problem {
+  return { subject: "", reason: undefined, more: 0 };
+}
+
+export const Problem: MessageFns<Problem> = {
+  encode(message: Problem, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.subject !== "") {
+      writer.uint32(10).string(message.subject);
+    }
+    if (message.reason !== undefined) {
+      Reason.encode(message.reason, writer.uint32(18).fork()).join();
+    }
+    if (message.more !== 0) {
+      writer.uint32(24).uint32(message.more);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Problem {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProblem();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.reason = Reason.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.more = reader.uint32();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Problem>, I>>(base?: I): Problem {
+    return Problem.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Problem>, I>>(object: I): Problem {
+    const message = createBaseProblem();
+    message.subject = object.subject ?? "";
+    message.reason = (object.reason !== undefined && object.reason !== null)
+      ? Reason.fromPartial(object.reason)
+      : undefined;
+    message.more = object.more ?? 0;
     return message;
   },
 };
@@ -4192,6 +4308,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     servesKeys: false,
     host: "",
     staleLists: [],
+    problems: [],
   };
 }
 
@@ -4277,6 +4394,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     for (const v of message.staleLists) {
       StaleList.encode(v!, writer.uint32(642).fork()).join();
+    }
+    for (const v of message.problems) {
+      Problem.encode(v!, writer.uint32(730).fork()).join();
     }
     return writer;
   },
@@ -4456,6 +4576,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.staleLists.push(StaleList.decode(reader, reader.uint32()));
             continue;
           }
+          case 91: {
+            if (tag !== 730) throw wrongWireType(tag);
+
+            message.problems.push(Problem.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -4498,6 +4624,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.servesKeys = object.servesKeys ?? false;
     message.host = object.host ?? "";
     message.staleLists = object.staleLists?.map((e) => StaleList.fromPartial(e)) || [];
+    message.problems = object.problems?.map((e) => Problem.fromPartial(e)) || [];
     return message;
   },
 };

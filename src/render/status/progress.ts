@@ -310,6 +310,7 @@ export class RenderProgress {
       configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
       configErrorCount: errors.length,
       staleLists: [],
+      problems: [],
       declared:
         selection === 'notable' || selection === 'reported' || selection === 'all' ? this.#declared() : [],
       skippedKeys: this.#skippedKeys(),

@@ -53,5 +53,6 @@ async function viewCluster(
     diskError: '',
     isStalled: false,
     claimedBy: '',
+    problems: [],
   };
 }

@@ -1,0 +1,40 @@
+// What the lists of problems of a renderer and of a member have in common. See `Problem` in render.proto.
+
+import { groupsOf } from '../lib/index.js';
+import type { Problem } from './generated/render.js';
+
+/** The most urgent first. Alerts have the same names in their label `severity`. */
+export const SEVERITIES = ['critical', 'warning'] as const;
+export type Severity = (typeof SEVERITIES)[number];
+
+/** The columns that the renderer's and the member's tables of reasons share. See `Reason` in render.proto. */
+export interface ProblemClass {
+  readonly severity: Severity;
+  readonly isError: boolean;
+}
+
+/** Bounds the entries, and so the series of the metric, of each code and severity. */
+const MAX_SUBJECTS = 20;
+
+/**
+ * Sorts a list, critical entries first and then errors, and bounds it without dropping a reason: the last entry that stays
+ * of a code counts the others in `more`. The first subjects by name stay, so that the series of a metric don't come and
+ * go. A subject has each code once. Lists that are abridged already may be joined and abridged again.
+ */
+export function abridgeProblems(problems: readonly Problem[]): Problem[] {
+  const sorted = problems.toSorted((a, b) => rank(a) - rank(b) || compare(a.subject, b.subject));
+  return groupsOf(sorted, ({ reason }) => `${reason?.severity} ${reason?.code}`).flatMap((group) => {
+    const distinct = groupsOf(group, ({ subject }) => subject).map(([first]) => first);
+    const kept = distinct.slice(0, MAX_SUBJECTS);
+    const more = distinct.reduce((sum, { more }) => sum + more, distinct.length - kept.length);
+    return kept.map((problem, index) => ({ ...problem, more: index === kept.length - 1 ? more : 0 }));
+  });
+}
+
+function rank({ reason }: Problem): number {
+  return (reason?.severity === 'critical' ? 0 : 2) + (reason?.isError ? 0 : 1);
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b);
+}
