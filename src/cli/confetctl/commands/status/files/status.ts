@@ -3,6 +3,8 @@
 import { type GoJsonObject, oneLine, printableLine } from '../../../../../lib/text/index.js';
 import {
   type CommandStatus,
+  type Problem,
+  Reason,
   RenderStatusResponse,
   type ResourceStatus,
 } from '../../../../../proto/generated/render.js';
@@ -14,7 +16,7 @@ import { listTable } from '../../../../output/table.js';
 import { goQuote } from '../../../../output/text.js';
 import { formatAge, formatTimestamp } from '../../../../output/time.js';
 import { hookJson, hookSummary } from '../../../files/hooks.js';
-import { commandJson, serviceJson, statusJson, timeJson } from '../../../files/json.js';
+import { commandJson, serviceJson, statusJson, stepsJson, timeJson } from '../../../files/json.js';
 import type { ConnectionContext } from '../../../invocation/suggestions.js';
 import { staleListLines, staleListsJson } from './stale-lists.js';
 import { describeNextStep, sourceLine, unlistedFilesNote } from './status-text.js';
@@ -63,6 +65,7 @@ export function responseJson(response = RenderStatusResponse.fromPartial({})): G
     source_since: timeJson(response.sourceSince),
     ...snakeCase(response, 'sourceWhere', 'sourceError', 'configErrors', 'configErrorCount', 'warnings'),
     stale_lists: staleListsJson(response),
+    daemon_problems: response.problems.map(problemJson),
     hidden_files: response.hidden || undefined,
     hidden_hooks: response.hiddenHooks || undefined,
     hooks: response.hooks.map(hookJson),
@@ -81,6 +84,11 @@ export function responseJson(response = RenderStatusResponse.fromPartial({})): G
       ...snakeCase(resource, 'renderMs'),
     })),
   };
+}
+
+function problemJson({ subject, more, reason = Reason.fromPartial({}) }: Problem): GoJsonObject {
+  const { code, severity, isError, message, steps } = reason;
+  return { code, severity, is_error: isError, subject, more, message, ...stepsJson(steps) };
 }
 
 export function formatFields(response: RenderStatusResponse, nowMs: number): string {

@@ -1,6 +1,7 @@
 import type { sendUnaryData } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import {
+  Problem,
   RenderService,
   RenderStatusResponse,
   ResourceStatus,
@@ -169,4 +170,17 @@ test.each([
   } finally {
     server.stop();
   }
+});
+
+test('has the daemon’s list of problems in JSON', async () => {
+  const reason = {
+    code: 'NotRunning',
+    severity: 'warning',
+    message: 'stopped',
+    steps: [{ text: 'Start it' }],
+  };
+  const problems = [Problem.fromPartial({ subject: '/etc/a', more: 2, reason })];
+  expect(JSON.parse(await printed({ problems }, '-w', 'json')).daemon_problems).toEqual([
+    { ...reason, is_error: false, subject: '/etc/a', more: 2, steps: [{ text: 'Start it', command: null }] },
+  ]);
 });
