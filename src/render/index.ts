@@ -60,7 +60,9 @@ export type {
 export { RendererSession, type SessionDeps, type SessionWaitOptions } from './session.js';
 export {
   type DrainQuery,
+  encodeReason,
   type HostDrainState,
+  listProblems,
   type RenderSummary,
   terminal,
 } from './status/index.js';

@@ -1,7 +1,8 @@
 import { codeOf } from '../../lib/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
 import { plural, printableLine, truncated } from '../../lib/text/index.js';
-import { Reason, type StaleList } from '../../proto/generated/render.js';
+import type { Reason, StaleList } from '../../proto/generated/render.js';
+import { encodeReason } from '../../render/index.js';
 import { type Entry, withPrefix } from '../api.js';
 import { LIST_SYNCS_PREFIX } from '../keys.js';
 import { type FollowDeps, follow } from '../records/follow.js';
@@ -103,31 +104,15 @@ function explain(
   { listSync, running }: FollowedPrefix,
   storeFlags: readonly string[],
 ): Reason {
-  const heading = `the list at ${prefix} is stale, and at least ${roundedDown(ageSeconds)} old`;
+  const list = { item: prefix, age: roundedDown(ageSeconds) };
+  const situation = { dest: '', storeFlags };
   if (running.length === 0)
-    return Reason.fromPartial({
-      code: 'ListSyncGone',
-      item: prefix,
-      message: `${heading}: its list sync, ${listSync.by}, isn't running, or is cut off`,
-      steps: [
-        { text: 'Start the list sync again' },
-        {
-          text: 'If the prefix no longer needs one',
-          command: 'forget',
-          operands: [prefix],
-          storeFlags: [...storeFlags],
-        },
-      ],
-    });
+    return encodeReason({ code: 'ListSyncGone', ...list, listSync: listSync.by }, situation);
   const causes = new Set(
     running.map(({ by, problem }) => `list sync ${by}: ${problem ?? 'no recent report'}`),
   );
-  return Reason.fromPartial({
-    code: 'ListSyncFailing',
-    item: prefix,
-    message: `${heading}: ${[...causes].sort().slice(0, MAX_NAMED_LIST_SYNCS).join('; ')}`,
-    steps: [{ text: "See the list sync's log, which has the source's own messages" }],
-  });
+  const detail = [...causes].sort().slice(0, MAX_NAMED_LIST_SYNCS).join('; ');
+  return encodeReason({ code: 'ListSyncFailing', ...list, detail }, situation);
 }
 
 /** Each host writes its report again when this text changes, so the steps grow with the age. */

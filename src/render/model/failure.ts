@@ -37,16 +37,15 @@ export function reasonOf(error: unknown): Reason {
   if (error instanceof ReasonError) return error.reason;
   const detail = messageOf(error);
   if (isBug(error)) return { code: 'UnexpectedError', detail };
+  const errno = systemCode(error) ?? (error instanceof Error ? systemCode(error.cause) : undefined);
   switch (codeOf(error)) {
     case 'template':
       return { code: 'TemplateFailed', detail, position: positionOf(error) };
     case 'config':
       return { code: 'ConfigInvalid', detail };
     case 'data_dir':
-      return { code: 'StateFailed', detail };
-    default: {
-      const errno = systemCode(error) ?? (error instanceof Error ? systemCode(error.cause) : undefined);
+      return { code: 'StateFailed', errno, detail };
+    default:
       return { code: 'WriteFailed', errno, detail };
-    }
   }
 }

@@ -1,6 +1,7 @@
 import { describeExit, type Exit } from '../../lib/subprocess/index.js';
 import * as api from '../../proto/generated/render.js';
 import {
+  classOf,
   describeReason,
   nextSteps,
   REASONS,
@@ -38,6 +39,7 @@ export function encodeReason(reason: Reason | Warning, situation: Situation): ap
   const cause = 'cause' in reason ? reason.cause : undefined;
   const fields: PartialMessage<api.Reason> = {
     ...reason,
+    ...classOf(reason),
     summary,
     caveat,
     quotes: quotes && QUOTES[quotes],

@@ -16,6 +16,7 @@ export {
 } from './drain.js';
 export { encodeReason } from './encode.js';
 export { hookEvent, withHookOutcomes, withHooks } from './hooks.js';
+export { listProblems } from './problem-list.js';
 export { RenderProgress } from './progress.js';
 export { awaitServers, encodeAwaited } from './readiness.js';
 export { Reporter, type ReporterDeps } from './reporter.js';

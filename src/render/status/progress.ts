@@ -104,9 +104,8 @@ function isEmptied(configuration: Loader['configuration']): boolean {
   return isEmpty === true && files.some(({ resources, hooks }) => resources.length + hooks.length > 0);
 }
 
-/** Whether a warning tells what happened when the file was last written, rather than what is wrong with it now. */
 function isPastEvent({ code }: Warning): boolean {
-  return code === 'EditOverwritten' || code === 'CertificateNamesLost';
+  return REASONS[code].isPastEvent === true;
 }
 
 /**

@@ -16,6 +16,7 @@ import {
   type ServiceStatus,
   type Status,
 } from '../../proto/generated/render.js';
+import { listProblems } from '../../render/index.js';
 import { caveatOf, isWarning, sortedBySeverity } from '../../success/index.js';
 import { type ContentOrigin, maySee, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { Explanation, FileOrigins } from './render-control.js';
@@ -64,6 +65,11 @@ export class Redactor {
   }
 
   status(status: RenderStatusResponse): RenderStatusResponse {
+    const visible = this.#visibleStatus(status);
+    return { ...visible, problems: listProblems(visible) };
+  }
+
+  #visibleStatus(status: RenderStatusResponse): RenderStatusResponse {
     const resources = status.resources.filter((file) => this.#shows(file)).map((file) => this.#file(file));
     const hooks = status.hooks.filter((hook) => this.#shows(hook)).map((hook) => this.#hook(hook));
     const visible = {
@@ -191,6 +197,8 @@ export class Redactor {
       message,
       summary,
       steps: ownSteps,
+      severity: reason.severity,
+      isError: reason.isError,
       caveat,
       rolledBack,
       usesLastValid: reason.usesLastValid,
@@ -241,7 +249,8 @@ function hideProblem(problem: RenderProblem): RenderProblem {
 }
 
 function hideList(reason: Reason | undefined): Reason {
-  return Reason.fromPartial({ code: reason?.code ?? '', message: HIDDEN_LIST });
+  const { code, severity, isError } = reason ?? Reason.fromPartial({});
+  return Reason.fromPartial({ code, severity, isError, message: HIDDEN_LIST });
 }
 
 /** Keeps only the code of a warning that puts the change in doubt. */

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { STATES, stateText } from '../../../src/proto/render-status.js';
 import { REASONS, type Reason, stateOf } from '../../../src/render/model/index.js';
+import { critical } from '../../../src/render/model/reasons/entry.js';
 
 const page = readFileSync('docs/reference/states.md', 'utf8');
 
@@ -25,4 +26,10 @@ test('docs/reference/states.md lists each reason under its state', () => {
     heading: stateOf({ code } as Reason).replace('UpToDate', 'Warnings'),
   }));
   expect(rows).toEqual(expected);
+});
+
+test('docs/reference/states.md names each reason that is always critical', () => {
+  const [, named = ''] = /These entries are \*\*critical\*\*:(.*)/.exec(page) ?? [];
+  const codes = Object.entries(REASONS).filter(([, { severity }]) => severity === critical);
+  for (const [code] of codes) expect(named).toContain(`\`${code}\``);
 });

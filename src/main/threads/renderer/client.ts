@@ -21,7 +21,7 @@ import {
 import type { BriefStatus, FileSelection } from '../../../proto/index.js';
 import type { SourcePosition } from '../../../render/backends/index.js';
 import { formatProblem } from '../../../render/confdir/index.js';
-import type { RenderSummary } from '../../../render/index.js';
+import { listProblems, type RenderSummary } from '../../../render/index.js';
 import type { ExecSettings } from '../../../render/service/index.js';
 import { CurrentTemplate } from '../../../render/template/index.js';
 import type { CheckRequest, RenderControl } from '../../../server/index.js';
@@ -167,7 +167,7 @@ export class RendererClient implements RenderControl {
   /** Adds what the daemon has to say about itself. */
   #withDaemon<Status extends RenderStatusResponse | BriefStatus>(status: Status): Status {
     const { warnings, staleLists, reportedAs, flags } = this.#options;
-    return {
+    const joined: RenderStatusResponse | BriefStatus = {
       ...status,
       warnings: [...status.warnings, ...(warnings?.() ?? [])],
       staleLists: staleLists?.() ?? [],
@@ -175,6 +175,7 @@ export class RendererClient implements RenderControl {
       servesKeys: this.#options.servesClients,
       host: reportedAs?.() || fleetHostName(flags.name),
     };
+    return { ...status, ...joined, problems: listProblems(joined) };
   }
 
   async refresh(timeoutMs: number): Promise<RenderRefreshResponse> {

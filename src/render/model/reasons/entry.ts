@@ -2,7 +2,7 @@
 
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
 import { printableLine, truncatedList } from '../../../lib/text/index.js';
-import type { Step, StepCommand } from '../../../proto/index.js';
+import type { Severity, Step, StepCommand } from '../../../proto/index.js';
 import type { Caveat } from '../../../success/index.js';
 
 export type StateName = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed';
@@ -45,6 +45,15 @@ export interface ReasonEntry<Fields> {
   readonly quotes?: 'nothing' | 'names' | 'ownFile';
   /** How a warning counts for a command whose change concerns the file: see `success/findings.ts`. */
   readonly caveat?: Caveat;
+  /**
+   * How the reason counts in the daemon's list of problems; `none` keeps it out. By default, that is so for a pending
+   * change, a past event and a note, and all else is a warning.
+   */
+  severity?(fields: Fields): Severity | 'none';
+  /** Whether a warning makes `status` exit with 1, as the states Failed and Blocked do. */
+  readonly isError?: true;
+  /** Whether a warning tells what has happened at the last change, rather than what is wrong now. */
+  readonly isPastEvent?: true;
   /** Whether the old file stays as a whole, so that the changes of its other keys don't arrive either. */
   keepsOldFile?(fields: Fields): boolean;
   /** What has happened; by default, the summary. No code may depend on the wording, and commands belong in `steps`. */
@@ -66,6 +75,7 @@ export type Variants<Table> = {
 }[keyof Table];
 
 export const always = (): boolean => true;
+export const critical = (): Severity => 'critical';
 
 /** A step that consists of a command of confetctl. `purpose` introduces it, such as `To end the pause`. */
 export function run(purpose: string, command: StepCommand, ...operands: readonly string[]): Step {

@@ -1,13 +1,14 @@
 import type { ErrorPosition } from '../../../lib/index.js';
 import type { Exit } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';
-import type { Step } from '../../../proto/index.js';
+import type { Severity, Step } from '../../../proto/index.js';
 import type { TimeoutSetting } from '../../service/index.js';
 import { type PairProblem, pairText } from './certificates.js';
 import {
   always,
   commandText,
   correctionSteps,
+  critical,
   detailOf,
   entry,
   lines,
@@ -76,6 +77,7 @@ const NOT_LOADED = {
   /** There are no other files to roll back to. */
   ServiceFailed: entry<ServiceResult & TimedOut>({
     summary: "its service didn't take its files",
+    severity: critical,
     message: (result) =>
       lines(
         `${result.service} ${failureVerb(result)} its files: ${serviceText(result)}`,
@@ -122,14 +124,16 @@ export const FAILED = {
   /** The destination can't be read or replaced. `errno` is a code such as ENOSPC, if the system has given one. */
   WriteFailed: entry<{ errno?: string | undefined; detail: string }>({
     summary: "it can't be written",
+    severity: severityOfWrite,
     keepsOldFile: always,
     quotes: 'ownFile',
     message: ({ detail, errno }) => detail + writeAdvice(errno),
     steps: (_, situation) => [retryAfterCorrection(situation)],
   }),
 
-  StateFailed: entry<{ detail: string }>({
+  StateFailed: entry<{ errno?: string | undefined; detail: string }>({
     summary: "its record in the state directory can't be read or saved",
+    severity: severityOfWrite,
     quotes: 'ownFile',
     message: detailOf,
     steps: (_, situation) => [retryAfterCorrection(situation)],
@@ -172,6 +176,7 @@ export const FAILED = {
 
   ReloadFailed: entry<CommandResult & { rolledBack: boolean }>({
     summary: 'reload failed',
+    severity: critical,
     keepsOldFile: ({ rolledBack }) => rolledBack,
     message: (reload) =>
       `reload failed: ${commandText(reload)}${reload.rolledBack ? '; the file was rolled back' : ''}`,
@@ -228,6 +233,8 @@ export const FAILED = {
       ProbeFailure & { cause?: Variants<typeof NOT_LOADED> | undefined }
   >({
     summary: "its service didn't take the new file",
+    severity: ({ rolledBack, cause }) =>
+      rolledBack && cause?.code !== 'ServiceFailed' ? 'warning' : 'critical',
     keepsOldFile: ({ rolledBack }) => rolledBack,
     message(result) {
       const { service, rolledBack, awaitsStart, cause } = result;
@@ -258,6 +265,7 @@ export const FAILED = {
   /** The service has exited, or keeps exiting, since it loaded the files. */
   ServiceCrashed: entry<OfService & { needsOperator?: true }>({
     summary: 'its service has crashed',
+    severity: critical,
     message: ({ service, detail }) =>
       `${service} has crashed: ${detail}. If the last change caused that, correct or undo it`,
     steps: ({ service, needsOperator }, situation) => [
@@ -266,6 +274,13 @@ export const FAILED = {
         : [run(`To start ${service} with the files as they are`, 'retry', situation.dest)]),
       ...undoSteps(situation),
     ],
+  }),
+
+  /** Concerns the whole daemon. `detail` is the backend's error. */
+  SourceLost: entry<{ source: string; detail: string }>({
+    summary: "the keys' backend can't be reached",
+    message: ({ source, detail }) => `the source ${source} is lost, so all files stay as they are: ${detail}`,
+    steps: () => [{ text: 'Repair the backend, or the way to it. confetd then continues by itself' }],
   }),
 
   /** A command or a request has failed. `isMissed`: the hook has started after the change that a caller waits for. */
@@ -285,6 +300,11 @@ export const FAILED = {
     },
   }),
 };
+
+/** A full disk is critical. */
+function severityOfWrite({ errno }: { readonly errno?: string | undefined }): Severity {
+  return errno === 'ENOSPC' || errno === 'EDQUOT' ? 'critical' : 'warning';
+}
 
 const NOT_ROLLED_BACK = "The file can't be rolled back: the log says why. This is tried again";
 

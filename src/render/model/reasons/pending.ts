@@ -33,6 +33,7 @@ export const PENDING = {
   /** Each reload changes `keys`, which causes the next one. Without a `service`, it is `reload_cmd` that does. */
   ReloadLoop: entry<{ service?: string | undefined; keys: readonly string[] }>({
     summary: 'its reload seems to trigger itself',
+    severity: () => 'warning',
     message: ({ service, keys }) =>
       `${service === undefined ? 'reload_cmd' : `the reload of ${service}`} seems to trigger itself, and is slowed down: each time it runs, ${keys.join(', ')} changes, which the file is rendered from`,
   }),
@@ -71,6 +72,7 @@ export const PENDING = {
   /** Each run of the hook changes `keys`, which causes the next one. */
   HookLoop: entry<{ keys: readonly string[] }>({
     summary: 'the hook seems to trigger itself',
+    severity: () => 'warning',
     message: ({ keys }) =>
       `the hook seems to trigger itself, and is slowed down: each time it runs, ${keys.join(', ')} changes. Have it write outside of its keys, or narrow them`,
   }),
