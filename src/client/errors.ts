@@ -15,6 +15,19 @@ export function callError(error: unknown, endpoint: string, timeoutMs?: number):
   return new ConfetdError(code, describeStatus(code, details, endpoint, timeoutMs), { cause: error });
 }
 
+/**
+ * Whether a call has failed before any server could get it, as when its server has shut down since the last call. grpc-js
+ * 1.14 tells that from other `unavailable` errors only by its text.
+ */
+export function wasNeverSent(error: unknown): boolean {
+  const cause = error instanceof ConfetdError && error.code === 'unavailable' ? error.cause : undefined;
+  return (
+    cause instanceof Error &&
+    'details' in cause &&
+    String(cause.details).startsWith('No connection established')
+  );
+}
+
 function describeStatus(
   code: ErrorCode,
   details: string,

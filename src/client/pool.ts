@@ -9,7 +9,7 @@ import {
   type UserCredentials,
 } from './connection.js';
 import { type Endpoint, parseEndpoint } from './endpoint.js';
-import { callError } from './errors.js';
+import { callError, wasNeverSent } from './errors.js';
 import type { TlsOptions } from './tls-options.js';
 
 export interface ClientOptions
@@ -207,8 +207,8 @@ export class Pool {
         if (unavailable || timedOut) this.failOver(connection);
         const delayMs = backoffMs(attempt, RETRY_BACKOFF, random);
         if (timedOut) throw lastServerError ?? error;
-        if (!unavailable || kind === 'write' || remainingMs() <= delayMs || signal?.aborted === true)
-          throw error;
+        const isRepeatable = kind === 'read' ? unavailable : wasNeverSent(error);
+        if (!isRepeatable || remainingMs() <= delayMs || signal?.aborted === true) throw error;
         lastServerError = error;
         await sleep(clock, delayMs, signal);
       }

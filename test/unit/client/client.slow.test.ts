@@ -1,7 +1,13 @@
 import { status as grpcStatus, type ServerUnaryCall, type sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../src/lib/errors.js';
-import { KVService, PutResponse, RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
+import {
+  AuthenticateResponse,
+  AuthService,
+  KVService,
+  PutResponse,
+  RangeResponse,
+} from '../../../src/proto/generated/etcd_rpc.js';
 import {
   RenderService,
   RenderStatusResponse,
@@ -56,6 +62,28 @@ describe('calls', () => {
     const server = await kvServer({ kv: () => 5 });
     const response = await createClient([UNREACHABLE, server.endpoint]).put({ key: KEY });
     expect(response.header?.revision).toBe(5);
+  });
+
+  test('a write skips an endpoint that has shut down since the client connected to it', async () => {
+    // The login comes between the connection and the write, so it can place the shutdown there.
+    const logins = (before: () => void) =>
+      [
+        AuthService,
+        {
+          authenticate(_call: unknown, callback: sendUnaryData<AuthenticateResponse>) {
+            before();
+            callback(null, AuthenticateResponse.fromPartial({ token: 't' }));
+          },
+        },
+      ] as const;
+    const put = (_call: unknown, callback: sendUnaryData<PutResponse>) =>
+      callback(null, PutResponse.fromPartial({ header: header(5) }));
+    const leaving: FakeServer = await serve([logins(() => leaving.shutDown())]);
+    const staying = await serve([logins(() => {}), [KVService, { put }]]);
+    for (const server of [leaving, staying]) closeLater(server);
+    const credentials = { username: 'u', password: 'p' };
+    const client = createClient([leaving.endpoint, staying.endpoint], { credentials });
+    expect((await client.put({ key: KEY })).header?.revision).toBe(5);
   });
 
   test('a read fails over to the next endpoint when one is unavailable', async () => {

@@ -16,6 +16,8 @@ import { claimPort } from '../../support/ports.js';
 export interface FakeServer {
   readonly endpoint: string;
   stop(): void;
+  /** Stops listening and tells its clients so, but completes the calls in progress. */
+  shutDown(): void;
 }
 
 export async function serve(
@@ -30,7 +32,11 @@ export async function serve(
       else reject(error);
     });
   });
-  return { endpoint: `127.0.0.1:${port}`, stop: () => server.forceShutdown() };
+  return {
+    endpoint: `127.0.0.1:${port}`,
+    stop: () => server.forceShutdown(),
+    shutDown: () => server.tryShutdown(() => {}),
+  };
 }
 
 export const KEY = Buffer.from('k');
