@@ -32,7 +32,13 @@ export {
   stepText,
 } from './next-steps.js';
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
-export { abridgeProblems, type ProblemClass, SEVERITIES, type Severity } from './problems.js';
+export {
+  abridgeProblems,
+  type ProblemClass,
+  problemsOfStatus,
+  SEVERITIES,
+  type Severity,
+} from './problems.js';
 export {
   type BriefStatus,
   countFiles,

@@ -1,7 +1,8 @@
 // What the lists of problems of a renderer and of a member have in common. See `Problem` in render.proto.
 
 import { groupsOf } from '../lib/index.js';
-import type { Problem } from './generated/render.js';
+import { NextStep, type Problem, type Reason, type RenderStatusResponse } from './generated/render.js';
+import type { BriefStatus } from './render-status.js';
 
 /** The most urgent first. Alerts have the same names in their label `severity`. */
 export const SEVERITIES = ['critical', 'warning'] as const;
@@ -15,6 +16,40 @@ export interface ProblemClass {
 
 /** Bounds the entries, and so the series of the metric, of each code and severity. */
 const MAX_SUBJECTS = 20;
+
+/**
+ * Lists every reason of the files, hooks and list syncs in a status that has a severity, and those `ofDaemon`, which have no
+ * subject. A brief status must have all files with a warning or a problem.
+ */
+export function problemsOfStatus(
+  status: RenderStatusResponse | BriefStatus,
+  ofDaemon: readonly Reason[],
+): Problem[] {
+  const files = 'resources' in status ? status.resources : status.notableFiles;
+  const subjects = [...files, ...status.hooks.map(({ name, status }) => ({ dest: name, status }))];
+  return abridgeProblems([
+    ...subjects.flatMap(({ dest, status }) =>
+      problemsOf(dest, [status?.reason, ...(status?.warnings ?? [])]),
+    ),
+    ...status.staleLists.flatMap(({ prefix, reason }) => problemsOf(prefix, [reason])),
+    ...problemsOf('', ofDaemon),
+  ]).map(withStep);
+}
+
+function problemsOf(subject: string, reasons: readonly (Reason | undefined)[]): Problem[] {
+  return reasons.flatMap((reason) => (reason?.severity ? { subject, reason, more: 0 } : []));
+}
+
+/** A reason without steps has its advice in its message, and in the reference. */
+function withStep(problem: Problem): Problem {
+  const { reason } = problem;
+  if (reason === undefined || reason.steps.length > 0) return problem;
+  const step = NextStep.fromPartial({
+    text: `See ${reason.code} in docs/reference/states.md`,
+    isDetail: true,
+  });
+  return { ...problem, reason: { ...reason, steps: [step] } };
+}
 
 /**
  * Sorts a list, critical entries first and then errors, and bounds it without dropping a reason: the last entry that stays

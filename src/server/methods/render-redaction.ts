@@ -16,7 +16,7 @@ import {
   type ServiceStatus,
   type Status,
 } from '../../proto/generated/render.js';
-import { listProblems } from '../../render/index.js';
+import { problemsOfStatus } from '../../proto/index.js';
 import { caveatOf, isWarning, sortedBySeverity } from '../../success/index.js';
 import { type ContentOrigin, maySee, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { Explanation, FileOrigins } from './render-control.js';
@@ -66,7 +66,14 @@ export class Redactor {
 
   status(status: RenderStatusResponse): RenderStatusResponse {
     const visible = this.#visibleStatus(status);
-    return { ...visible, problems: listProblems(visible) };
+    const ofDaemon = status.problems.flatMap(({ subject, reason }) => {
+      if (subject !== '' || reason === undefined) return [];
+      if (this.#shows(WHOLE_HOST)) return reason;
+      // Every file depends on the source, so everybody learns that it is lost.
+      if (reason.code !== 'SourceLost') return [];
+      return visible.sourceError === status.sourceError ? reason : { ...reason, message: reason.summary };
+    });
+    return { ...visible, problems: problemsOfStatus(visible, ofDaemon) };
   }
 
   #visibleStatus(status: RenderStatusResponse): RenderStatusResponse {

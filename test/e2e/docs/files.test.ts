@@ -30,6 +30,6 @@ test('docs/reference/states.md lists each reason under its state', () => {
 
 test('docs/reference/states.md names each reason that is always critical', () => {
   const [, named = ''] = /These entries are \*\*critical\*\*:(.*)/.exec(page) ?? [];
-  const codes = Object.entries(REASONS).filter(([, { severity }]) => severity === critical);
+  const codes = Object.entries(REASONS).filter(([, row]) => row.severity === critical);
   for (const [code] of codes) expect(named).toContain(`\`${code}\``);
 });

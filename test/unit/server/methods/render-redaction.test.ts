@@ -8,6 +8,7 @@ import {
 } from '../../../../src/proto/generated/render.js';
 import type { Warning } from '../../../../src/render/model/index.js';
 import { encodeReason } from '../../../../src/render/status/encode.js';
+import { listProblems } from '../../../../src/render/status/problem-list.js';
 import { judgeRevision } from '../../../../src/render/status/verdict.js';
 import { Redactor, redactPreview, redactStatus } from '../../../../src/server/methods/render-redaction.js';
 
@@ -58,6 +59,28 @@ describe('for a user who may read only /web', () => {
     expect(noticesFor('/etc/db', { code: 'OtherWriter' })).toEqual([]);
     const hidden = noticesFor('/etc/db', { code: 'EditOverwritten', path: '/state/copy' });
     expect(JSON.stringify(hidden)).not.toContain('/state/copy');
+  });
+
+  test('the list of problems has no hidden file, and no text that the status withholds', () => {
+    const crashed = (dest: string) => ({
+      dest,
+      subtrees: [dest.replace('/etc', '')],
+      status: {
+        reason: encodeReason({ code: 'ServiceCrashed', service: 'nginx', detail: 'secret' }, { dest }),
+      },
+    });
+    const status = RenderStatusResponse.fromPartial({
+      resources: [crashed('/etc/web'), crashed('/etc/db')],
+      configErrors: ['secret'],
+      warnings: ['secret'],
+      sourceState: 'lost',
+    });
+    const { problems } = redactor.status({ ...status, problems: listProblems(status) });
+    expect(JSON.stringify(problems)).not.toContain('secret');
+    expect(problems).toMatchObject([
+      { subject: '/etc/web', reason: { code: 'ServiceCrashed', severity: 'critical', isError: true } },
+      { subject: '', reason: { code: 'SourceLost' } },
+    ]);
   });
 
   test('the writer of a key learns that the service of a hidden file is stopped, and no more', () => {
