@@ -47,6 +47,7 @@ layers:
     - http2/
     - http/
     - methods/
+    - problems/
     - authorization/
     - connection/ metrics-registry/
 

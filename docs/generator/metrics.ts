@@ -9,6 +9,7 @@ import {
   registerMetrics,
   registerSnapshotMetrics,
 } from '../../src/server/metrics/member.js';
+import { registerProblemMetric } from '../../src/server/metrics/problems.js';
 import { registerProxyMetrics } from '../../src/server/metrics/proxy.js';
 import { registerRenderMetrics } from '../../src/server/metrics/render.js';
 import { registerClientTraffic, registerPeerTraffic } from '../../src/server/metrics/traffic.js';
@@ -21,6 +22,7 @@ export function metricDefinitions(): readonly Metric[] {
   const unused = {} as never;
   const member = { identity: { memberId: 1n } } as never;
   registerRenderMetrics(registry, unused, unused);
+  registerProblemMetric(registry, unused, unused);
   registerMetrics(registry, member, unused, 0);
   registerMemberCounts(registry, member);
   registerClusterMetrics(registry, member, unused, unused);
@@ -36,6 +38,11 @@ export function metricDefinitions(): readonly Metric[] {
 
 /** A metric is in the first section that matches its name. */
 const SECTIONS = [
+  {
+    names: /^confetd_problem$/,
+    heading: 'Problems',
+    text: '`reason` is a [code](states.md), and `severity` is `critical` or `warning`. `subject` names a file, hook, rollout, list, other member or flag, or is empty.',
+  },
   {
     names: /^confetd_render_/,
     heading: 'Metrics of rendered files',
@@ -74,7 +81,7 @@ export function metricsPage(): string {
 
 confetd serves metrics for Prometheus at \`/metrics\`, on its client port and on the address that you give with \`--metrics-addr\`. The [guide to monitoring](../how-to/monitor.md) shows how to scrape them, and has alerts and a dashboard.
 
-If you watch only one metric, take \`confetd_render_resource_ready\`.
+If you watch only one metric, take \`confetd_problem\`.
 
 Counters start at 0 whenever the store or the renderer that they describe starts. confetd also serves the usual \`process_*\` and \`nodejs_*\` metrics. The metric \`nodejs_eventloop_active_seconds_total\`, the time during which the store's thread was busy, takes the place of \`nodejs_eventloop_lag_*\`.
 

@@ -48,10 +48,7 @@ export {
 } from './hosts/host-pattern.js';
 export { type Host, listHosts } from './hosts/list.js';
 export {
-  type ClusterView,
   describeDownMembers,
-  describeLostMajority,
-  downMembers,
   isHostOf,
   removedMembers,
   withPresence,

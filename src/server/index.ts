@@ -7,6 +7,7 @@
  * checks it before the handler runs. `peers/` receives Raft traffic, and `proxy/` forwards requests to a cluster.
  * `connection/` has what all protocols share: a client's address, and the memory budget for requests. Each part counts
  * in `metrics-registry/`; `metrics/` adds the state of the member and the renderer, and serves the metrics port.
+ * `problems/` finds what is wrong with the member, and joins that with the renderer's problems into the daemon's one list.
  *
  * Unfinished requests and unsent responses are bounded in memory, so a slow client gets backpressure or is
  * disconnected. An unexpected error is logged, and its details are not sent to the client.
@@ -25,13 +26,20 @@ export { importLocalApi, importRenderApi } from './lazy.js';
 export { Exposure } from './listener/exposure.js';
 export { type ConfiguredAddress, parseListenUrl } from './listener/listen-url.js';
 export { selfSignedCertificate } from './listener/self-signed.js';
-export { type ListenerTls, renewableTls, type TlsDeps, type TlsProtocol } from './listener/tls-files.js';
+export {
+  type ListenerTls,
+  lookAtListeners,
+  type RenewableTls,
+  renewableTls,
+  type TlsDeps,
+  type TlsProtocol,
+} from './listener/tls-files.js';
 export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.js';
 export type { LocalApi } from './local-api.js';
 export type { CheckRequest, RenderControl } from './methods/render-control.js';
 export { apiVersions } from './methods/versions.js';
 export { metricsAddresses } from './metrics/addresses.js';
-export { certificateExpiries, registerCertificateMetrics } from './metrics/certificates.js';
+export { registerCertificateMetrics } from './metrics/certificates.js';
 export { registerClusterMetrics } from './metrics/cluster.js';
 export { openMetricsListeners } from './metrics/listener.js';
 export {
@@ -40,10 +48,14 @@ export {
   registerMetrics,
   registerSnapshotMetrics,
 } from './metrics/member.js';
+export { registerProblemMetric } from './metrics/problems.js';
 export { registerRenderMetrics } from './metrics/render.js';
 export { registerPeerTraffic } from './metrics/traffic.js';
 export { Registry } from './metrics-registry/registry.js';
 export { PeerApi } from './peer-api.js';
 export { GrpcNetwork } from './peers/grpc-network.js';
 export { checkPeerIdentity, peerListenerAccess } from './peers/peer-identity.js';
+export { type CertificateLook, certificateProblems } from './problems/certificates.js';
+export type { OwnProblems } from './problems/list.js';
+export { watchMemberProblems } from './problems/member.js';
 export type { RenderApi } from './render-api.js';

@@ -20,14 +20,17 @@ import { renderPaths } from './methods/http-paths.js';
 import { renderMethods } from './methods/render.js';
 import { localRenderAuthorizer } from './methods/render-authorizer.js';
 import type { RenderControl } from './methods/render-control.js';
+import { registerProblemMetric } from './metrics/problems.js';
 import { registerRenderMetrics } from './metrics/render.js';
 import { Registry } from './metrics-registry/registry.js';
+import type { OwnProblems } from './problems/list.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
 const LOGIN_METHOD = '/etcdserverpb.Auth/Authenticate';
 
 export interface RenderApiOptions {
   readonly render: RenderControl;
+  readonly ownProblems?: OwnProblems | undefined;
   /** Client URLs of the store that the keys come from, which may have a web page; empty if it can't have one. */
   readonly stores?: readonly string[];
   /** The allowed origins and host names of HTTP requests. */
@@ -49,7 +52,8 @@ export class RenderApi extends Listener {
     const gate = new AdminGroupGate(adminGroup);
     const serve = gate.grpc(renderOnlyGrpc(options));
     const registry = new Registry();
-    registerRenderMetrics(registry, render, clock);
+    const poller = registerRenderMetrics(registry, render, clock);
+    registerProblemMetric(registry, options.ownProblems, () => poller);
     const paths = renderPaths(render, registry, clock, hasStoreCredentials || adminGroup !== undefined);
     const routes = [...pathRoutes(paths, PATH_FORMATTERS), ...noPageRoutes(() => webPageHint(stores))];
     super({
@@ -75,12 +79,15 @@ export class RenderApi extends Listener {
 /** Serves the gRPC calls of a daemon without a member. */
 export function renderOnlyGrpc({
   render,
+  ownProblems,
   stores = [],
   hasStoreCredentials,
   clock,
   log,
 }: RenderApiOptions): ServeStream {
-  const handlers = { ...renderMethods(render, localRenderAuthorizer(hasStoreCredentials)) };
+  const handlers = {
+    ...renderMethods(render, localRenderAuthorizer(hasStoreCredentials), undefined, ownProblems),
+  };
   const service = { definition: RenderService, handlers };
   const local = grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES });
   return (stream) => {

@@ -1,11 +1,6 @@
 import { computed, signal } from '@preact/signals';
-import {
-  type ClusterView,
-  describeDownMembers,
-  describeLostMajority,
-  downMembers,
-  withPresence,
-} from '../fleet/index.js';
+import { describeDownMembers, withPresence } from '../fleet/index.js';
+import { type ClusterView, describeLostMajority, downMembers } from '../proto/index.js';
 import { serverTime } from './api/gateway.js';
 import type { HistoryChange } from './api/history.js';
 import type { LocalStatus } from './api/render.js';

@@ -3,7 +3,7 @@ import { messageOf } from '../../lib/index.js';
 import { repeatDaily, warnAboutValidity } from '../../lib/net/index.js';
 import type { DaemonContext } from './context.js';
 
-const FLAGS = ['client-cert', 'client-cert-file', 'peer-client-cert-file'] as const;
+export const CLIENT_CERTIFICATE_FLAGS = ['client-cert', 'client-cert-file', 'peer-client-cert-file'] as const;
 
 /**
  * Warns now, and then once a day, if a certificate with which this daemon connects to others has expired, or will soon.
@@ -15,7 +15,7 @@ export async function monitorClientCertificates({
   log,
   lifecycle,
 }: DaemonContext): Promise<void> {
-  const given = FLAGS.filter((flag) => flags[flag] !== '');
+  const given = CLIENT_CERTIFICATE_FLAGS.filter((flag) => flags[flag] !== '');
   if (given.length === 0) return;
   const deps = { clock, log, stopped: lifecycle.stopped };
   const check = async (): Promise<void> => {

@@ -13,7 +13,6 @@ import { NodeRandom } from '../../lib/node/index.js';
 import {
   apiVersions,
   ClientApi,
-  certificateExpiries,
   GrpcNetwork,
   type MemberMeters,
   PeerApi,
@@ -25,8 +24,10 @@ import {
   registerMemberCounts,
   registerMetrics,
   registerPeerTraffic,
+  registerProblemMetric,
   registerRenderMetrics,
   registerSnapshotMetrics,
+  watchMemberProblems,
 } from '../../server/index.js';
 import { Passwords } from '../../store/auth/index.js';
 import { formatId } from '../../store/cluster/index.js';
@@ -44,6 +45,7 @@ import { memberKeys } from '../adapters/member-keys.js';
 import { sqliteStateDeps, withRowCache } from '../adapters/sqlite-state.js';
 import { BcryptClient } from '../threads/bcrypt/client.js';
 import { exportInThread } from '../threads/snapshot/client.js';
+import { watchCertificateProblems } from './certificate-problems.js';
 import type { DaemonContext } from './context.js';
 import { createPageLink } from './demo.js';
 import { adoptPeerUrls, settingsConflicts } from './existing-member.js';
@@ -168,6 +170,16 @@ export async function startMemberServer(
   });
   const scheduled = scheduleSnapshots(flags, { member, disk, clock, log, snapshots });
   if (scheduled !== undefined) registerSnapshotMetrics(registry, scheduled);
+  const ownProblems = watchMemberProblems({
+    member,
+    clock,
+    electionTimeoutMs: flags['election-timeout'],
+    backups: scheduled,
+    certificates: await watchCertificateProblems(context, clientTls, peerTls?.listening),
+  });
+  // A new member that waits for its cluster has problems before it has a renderer.
+  let poller: ReturnType<typeof registerRenderMetrics> | undefined;
+  registerProblemMetric(registry, ownProblems, () => poller);
 
   const link = flags.demo && !flags['no-render'] ? createPageLink(localClientUrl(flags), random) : undefined;
 
@@ -176,6 +188,7 @@ export async function startMemberServer(
     dataDirectory: directory,
     pageLink: link?.url,
     registry,
+    ownProblems,
     feed: memberFeed(member),
     keys: memberKeys(member),
     rendererFlags: context.flags,
@@ -184,7 +197,7 @@ export async function startMemberServer(
     conflicts: () => (config.isNew ? [] : settingsConflicts(context.config, member.storedCluster())),
     async serve(render) {
       scheduled?.start();
-      if (render !== undefined) registerRenderMetrics(registry, render, clock);
+      poller = render && registerRenderMetrics(registry, render, clock);
       clients = new ClientApi({
         ...clientApiOptions(flags),
         member,
@@ -194,9 +207,7 @@ export async function startMemberServer(
         tls: clientTls,
         versions,
         registry,
-        certificateExpiries: async () =>
-          (await certificateExpiries(clientTls, peerTls?.listening)).map(([seconds]) => seconds),
-        snapshotError: () => scheduled?.failure ?? '',
+        ownProblems,
         page: readPage,
         pageToken: link?.token,
         adminGroup,

@@ -7,12 +7,12 @@ import type { DaemonServer } from './server.js';
 
 /** Listens on --metrics-addr and --listen-metrics-urls. */
 export async function serveMetrics(
-  { member, registry, tls }: DaemonServer,
+  { member, registry, ownProblems, tls }: DaemonServer,
   renderer: RendererClient | undefined,
   { flags, clock, log, lifecycle }: DaemonContext,
 ): Promise<void> {
   const [address, urls] = [flags['metrics-addr'], metricsUrls(flags)];
   const access = { hasStoreCredentials: logsIn(flags), hasAdminGroup: flags['admin-group'] !== '' };
-  const options = { render: renderer, member, registry, clock, log, ...access };
+  const options = { render: renderer, member, registry, ownProblems, clock, log, ...access };
   for (const listener of await openMetricsListeners(address, urls, options, tls)) lifecycle.add(listener);
 }

@@ -24,6 +24,7 @@ import {
 } from '../../server/proxy/index.js';
 import { findSrvUrls, parseMembers, waitForRegisteredMembers } from '../../store/cluster/index.js';
 import { prepareDirectory } from '../../store/index.js';
+import { watchCertificateProblems } from './certificate-problems.js';
 import type { DaemonContext } from './context.js';
 import { createPageLink } from './demo.js';
 import { type DiscoveryNetwork, parseDiscoveryProxy, rejectConflictingBootstrapFlags } from './discovery.js';
@@ -156,6 +157,7 @@ async function createProxyServer(
 ): Promise<DaemonServer> {
   const random = new NodeRandom();
   const listenerTls = await loadClientTls(flags, directory, { clock, log, stopped: lifecycle.stopped });
+  const ownProblems = await watchCertificateProblems({ flags, clock }, listenerTls);
   const link = flags.demo && !flags['no-render'] ? createPageLink(localClientUrl(flags), random) : undefined;
   let ownClient: Promise<Client> | undefined;
   const listKeys: ListKeys = async ({ key, end }, limit) => {
@@ -190,6 +192,7 @@ async function createProxyServer(
       random,
       listenerTls,
       listKeys,
+      ownProblems,
       page: readPage,
     },
   );
@@ -198,6 +201,7 @@ async function createProxyServer(
   return {
     pageLink: link?.url,
     registry: proxy.registry,
+    ownProblems,
     rendererFlags,
     tls: listenerTls,
     exposure,

@@ -9,6 +9,7 @@ import {
 import { assert } from '../../lib/index.js';
 import { storeOf } from '../../render/backends/index.js';
 import { importRenderApi, type RenderApi } from '../../server/index.js';
+import { watchCertificateProblems } from './certificate-problems.js';
 import type { DaemonContext } from './context.js';
 import { type AccessPolicy, createExposure, listensWithTls } from './listeners.js';
 import type { DaemonServer } from './server.js';
@@ -30,9 +31,11 @@ export async function createRenderOnlyServer(
         stopped: lifecycle.stopped,
       })
     : undefined;
+  const ownProblems = await watchCertificateProblems({ flags, clock }, tls);
   const exposure = createExposure(flags);
   let api: RenderApi | undefined;
   return {
+    ownProblems,
     rendererFlags: flags,
     tls,
     exposure,
@@ -46,6 +49,7 @@ export async function createRenderOnlyServer(
       assert(render !== undefined, 'a daemon without a store renders');
       const options = {
         render,
+        ownProblems,
         stores: etcdUrls(flags),
         browsers: browsers.clients,
         hasStoreCredentials: logsIn(flags),

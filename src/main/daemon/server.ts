@@ -1,7 +1,14 @@
 import type { DaemonFlags } from '../../config/index.js';
 import type { LocalMember } from '../../fleet/index.js';
 import type { EmbeddedFeed } from '../../render/backends/index.js';
-import type { Exposure, ListenerTls, Registry, RenderControl, ServeStream } from '../../server/index.js';
+import type {
+  Exposure,
+  ListenerTls,
+  OwnProblems,
+  Registry,
+  RenderControl,
+  ServeStream,
+} from '../../server/index.js';
 import type { Member } from '../../store/index.js';
 
 export type LoadGrpcHandler = () => Promise<ServeStream>;
@@ -19,6 +26,7 @@ export interface DaemonServer {
   readonly pageLink?: string | undefined;
   /** The Prometheus metrics of a member or a proxy. */
   readonly registry?: Registry;
+  readonly ownProblems: OwnProblems;
   /** The flags from which the renderer gets its backend. */
   readonly rendererFlags: DaemonFlags;
   /** The certificates for https:// client and metrics URLs; undefined if there is no such URL. */

@@ -6,8 +6,8 @@ import type { DailyCheckDeps } from '../../lib/net/index.js';
 import { nodeTlsOptions, openTls } from '../../render/backends/index.js';
 import {
   checkPeerIdentity,
-  type ListenerTls,
   parseListenUrl,
+  type RenewableTls,
   renewableTls,
   selfSignedCertificate,
   type TlsDeps,
@@ -24,7 +24,7 @@ export async function loadClientTls(
   flags: DaemonFlags,
   directory: string,
   deps: DailyCheckDeps,
-): Promise<(() => Promise<ListenerTls>) | undefined> {
+): Promise<RenewableTls | undefined> {
   if (!listensWithTls(flags)) return undefined;
   const trustedCaFile = flags['trusted-ca-file'];
   const keyPair =
@@ -94,7 +94,7 @@ export function clientCertificate(
 
 /** Each function returns the current certificates, which may have been renewed on disk. */
 export interface PeerTlsProviders {
-  readonly listening: () => Promise<ListenerTls>;
+  readonly listening: RenewableTls;
   readonly connecting: () => Promise<PeerTls>;
 }
 

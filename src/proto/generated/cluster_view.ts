@@ -22,20 +22,7 @@ export interface ClusterViewResponse {
   /** The member that responds. */
   name: string;
   members: MemberState[];
-  /** When the first of the responding member's certificates expires, in Unix seconds; 0 if it has none. */
-  certificateExpiry: number;
-  /** Why the responding member's scheduled snapshots fail; empty if they don't, and while there is no leader. */
-  snapshotError: string;
-  /**
-   * The address of a member of another cluster that takes the responding sole member for one of its own; empty if there is
-   * none, and while there is no leader.
-   */
-  claimedBy: string;
-  /** Names the responding member's disk if it is full or hangs; otherwise empty, and while there is no leader. */
-  diskError: string;
-  /** Whether the responding member can't apply changes because of `disk_error`. */
-  isStalled: boolean;
-  /** The responding member's part of its daemon's list. */
+  /** The responding member's part of its daemon's list. A caller who can't log in gets only what has no path or address. */
   problems: Problem[];
 }
 
@@ -90,16 +77,7 @@ export const ClusterViewRequest: MessageFns<ClusterViewRequest> = {
 };
 
 function createBaseClusterViewResponse(): ClusterViewResponse {
-  return {
-    name: "",
-    members: [],
-    certificateExpiry: 0,
-    snapshotError: "",
-    claimedBy: "",
-    diskError: "",
-    isStalled: false,
-    problems: [],
-  };
+  return { name: "", members: [], problems: [] };
 }
 
 export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
@@ -109,21 +87,6 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     }
     for (const v of message.members) {
       MemberState.encode(v!, writer.uint32(18).fork()).join();
-    }
-    if (message.certificateExpiry !== 0) {
-      writer.uint32(24).int64(message.certificateExpiry);
-    }
-    if (message.snapshotError !== "") {
-      writer.uint32(34).string(message.snapshotError);
-    }
-    if (message.claimedBy !== "") {
-      writer.uint32(42).string(message.claimedBy);
-    }
-    if (message.diskError !== "") {
-      writer.uint32(66).string(message.diskError);
-    }
-    if (message.isStalled !== false) {
-      writer.uint32(72).bool(message.isStalled);
     }
     for (const v of message.problems) {
       Problem.encode(v!, writer.uint32(82).fork()).join();
@@ -156,36 +119,6 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
             message.members.push(MemberState.decode(reader, reader.uint32()));
             continue;
           }
-          case 3: {
-            if (tag !== 24) throw wrongWireType(tag);
-
-            message.certificateExpiry = reader.int64Number();
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) throw wrongWireType(tag);
-
-            message.snapshotError = reader.string();
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) throw wrongWireType(tag);
-
-            message.claimedBy = reader.string();
-            continue;
-          }
-          case 8: {
-            if (tag !== 66) throw wrongWireType(tag);
-
-            message.diskError = reader.string();
-            continue;
-          }
-          case 9: {
-            if (tag !== 72) throw wrongWireType(tag);
-
-            message.isStalled = reader.bool();
-            continue;
-          }
           case 10: {
             if (tag !== 82) throw wrongWireType(tag);
 
@@ -209,11 +142,6 @@ export const ClusterViewResponse: MessageFns<ClusterViewResponse> = {
     const message = createBaseClusterViewResponse();
     message.name = object.name ?? "";
     message.members = object.members?.map((e) => MemberState.fromPartial(e)) || [];
-    message.certificateExpiry = object.certificateExpiry ?? 0;
-    message.snapshotError = object.snapshotError ?? "";
-    message.claimedBy = object.claimedBy ?? "";
-    message.diskError = object.diskError ?? "";
-    message.isStalled = object.isStalled ?? false;
     message.problems = object.problems?.map((e) => Problem.fromPartial(e)) || [];
     return message;
   },

@@ -55,6 +55,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"subject","number":1,"type":"string"},
     {"name":"reason","number":2,"type":"message","typeName":"confetdpb.Reason"},
     {"name":"more","number":3,"type":"uint32"},
+    {"name":"scope","number":10,"type":"string","oneof":"_scope"},
   ],
   "confetdpb.NextStep": [
     {"name":"text","number":1,"type":"string"},
@@ -457,11 +458,6 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   "confetdpb.ClusterViewResponse": [
     {"name":"name","number":1,"type":"string"},
     {"name":"members","number":2,"type":"message","typeName":"confetdpb.MemberState","repeated":true},
-    {"name":"certificate_expiry","jsonName":"certificateExpiry","number":3,"type":"int64"},
-    {"name":"snapshot_error","jsonName":"snapshotError","number":4,"type":"string"},
-    {"name":"claimed_by","jsonName":"claimedBy","number":5,"type":"string"},
-    {"name":"disk_error","jsonName":"diskError","number":8,"type":"string"},
-    {"name":"is_stalled","jsonName":"isStalled","number":9,"type":"bool"},
     {"name":"problems","number":10,"type":"message","typeName":"confetdpb.Problem","repeated":true},
   ],
   "confetdpb.MemberState": [

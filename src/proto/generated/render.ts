@@ -116,7 +116,7 @@ export enum Reason_Quotes {
 /** An entry in a daemon's list of what is wrong now. The status, the web page and the metrics all show that list. */
 export interface Problem {
   /**
-   * What it is about: the path of a file, the name of a hook or a rollout, the prefix of a list, or the flag that names a
+   * What it is about: the path of a file, the name of a hook or a rollout, the prefix of a list, another member, or the flag that names a
    * certificate. Empty for the daemon or its member as a whole. Never the value of a key.
    */
   subject: string;
@@ -126,6 +126,11 @@ export interface Problem {
     | undefined;
   /** The number of further subjects with this code and severity, which the list leaves out. Only the last entry has it. */
   more: number;
+  /**
+   * Set for the entries of a member, which its `ClusterViewResponse` has too: `member` if the entry is about that member
+   * alone, and `cluster` if the other members may report the same.
+   */
+  scope?: string | undefined;
 }
 
 /** Something that an operator can do about a problem. */
@@ -1393,7 +1398,7 @@ export const Reason: MessageFns<Reason> = {
 };
 
 function createBaseProblem(): Problem {
-  return { subject: "", reason: undefined, more: 0 };
+  return { subject: "", reason: undefined, more: 0, scope: undefined };
 }
 
 export const Problem: MessageFns<Problem> = {
@@ -1406,6 +1411,9 @@ export const Problem: MessageFns<Problem> = {
     }
     if (message.more !== 0) {
       writer.uint32(24).uint32(message.more);
+    }
+    if (message.scope !== undefined) {
+      writer.uint32(82).string(message.scope);
     }
     return writer;
   },
@@ -1441,6 +1449,12 @@ export const Problem: MessageFns<Problem> = {
             message.more = reader.uint32();
             continue;
           }
+          case 10: {
+            if (tag !== 82) throw wrongWireType(tag);
+
+            message.scope = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1461,6 +1475,7 @@ export const Problem: MessageFns<Problem> = {
       ? Reason.fromPartial(object.reason)
       : undefined;
     message.more = object.more ?? 0;
+    message.scope = object.scope ?? undefined;
     return message;
   },
 };

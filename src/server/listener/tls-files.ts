@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
@@ -49,6 +50,13 @@ export interface ListenerTls {
   readonly revoked?: RevokedSerials;
   readonly allowed?: AllowedNames;
   readonly protocol?: TlsProtocol;
+}
+
+/** Returns the latest contents that could be used. */
+export interface RenewableTls {
+  (): Promise<ListenerTls>;
+  /** Why the files that the last call has found can't be used; undefined if they can. */
+  failure(): string | undefined;
 }
 
 export interface TlsDeps {
@@ -177,7 +185,7 @@ export async function renewableTls(
   files: TlsFiles,
   prefix: '' | 'peer-',
   deps: DailyCheckDeps,
-): Promise<(() => Promise<ListenerTls>) | undefined> {
+): Promise<RenewableTls | undefined> {
   const { certFile, keyFile, trustedCaFile = '', crlFile = '' } = files;
   const paths = [certFile, keyFile, trustedCaFile, crlFile].filter((path) => path !== '');
   // Even without files, this reports the flags that would need one.
@@ -185,9 +193,31 @@ export async function renewableTls(
     await loadTls(files, prefix, deps);
     return undefined;
   }
-  // Undefined only if no file is configured.
-  const read = async () => (await loadTls(files, prefix, deps)) as ListenerTls;
+  let failure: string | undefined;
+  const read = async (): Promise<ListenerTls> => {
+    try {
+      // Undefined only if no file is configured.
+      const tls = (await loadTls(files, prefix, deps)) as ListenerTls;
+      failure = undefined;
+      return tls;
+    } catch (error) {
+      failure = messageOf(error);
+      throw error;
+    }
+  };
   const latest = await loadReloadableTls(paths, { ...deps, read });
   void repeatDaily(async () => warnAboutCertificates(await latest(), files, prefix, deps), deps);
-  return latest;
+  return Object.assign(latest, { failure: () => failure });
+}
+
+/** The certificates that the listeners use, each with the flag that names it. `expiresMs` is a Unix time. */
+export async function lookAtListeners(clients: RenewableTls | undefined, peers: RenewableTls | undefined) {
+  const expiry = (pem: Buffer): number => Date.parse(new X509Certificate(pem).validTo);
+  const look = async (prefix: string, latest: RenewableTls | undefined) => {
+    if (latest === undefined) return [];
+    const { cert, ca } = await latest();
+    const own = { flag: `${prefix}cert-file`, expiresMs: expiry(cert), failure: latest.failure() };
+    return ca === undefined ? [own] : [own, { flag: `${prefix}trusted-ca-file`, expiresMs: expiry(ca) }];
+  };
+  return (await Promise.all([look('--', clients), look('--peer-', peers)])).flat();
 }

@@ -2,10 +2,13 @@ import { messageOf } from '../../lib/index.js';
 import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { BriefStatus, FileSelection } from '../../proto/index.js';
+import type { RendererProblems } from '../problems/list.js';
 import type { RenderControl } from './render-control.js';
 
 /** A renderer that is busy with a template responds late, so callers wait at most this long. */
 const STATUS_TIMEOUT_MS = 1_000;
+/** A renderer that has left a request unanswered for this long is more than busy. */
+const OUTAGE_MS = 30_000;
 const NO_RESPONSE = 'the renderer does not respond';
 
 /**
@@ -16,7 +19,11 @@ export class StatusPoller {
   readonly #render: Pick<RenderControl, 'briefStatus'>;
   readonly #clock: Clock;
   #last: BriefStatus = { ...RenderStatusResponse.fromPartial({}), notableFiles: [], fileCount: 0 };
-  #pending: { readonly key: string; readonly answer: Promise<BriefStatus | string> } | undefined;
+  #pending:
+    | { readonly key: string; readonly sinceMs: number; readonly answer: Promise<BriefStatus | string> }
+    | undefined;
+  /** Why the last request has failed. */
+  #failure: string | undefined;
 
   constructor(render: Pick<RenderControl, 'briefStatus'>, clock: Clock) {
     this.#render = render;
@@ -32,12 +39,20 @@ export class StatusPoller {
     return this.#last;
   }
 
+  /** The last known problems stay during an outage, because nothing says that they have ended. */
+  async problems(): Promise<RendererProblems> {
+    const { problems } = await this.get();
+    const isSilent =
+      this.#pending !== undefined && this.#clock.monotonicMs() - this.#pending.sinceMs >= OUTAGE_MS;
+    return { problems, outage: isSilent ? NO_RESPONSE : this.#failure };
+  }
+
   /** Returns the current status, or the reason why there is none; never a stale one. */
   fresh(files: FileSelection): Promise<BriefStatus | string> {
     const key = JSON.stringify(files);
     return withDeadline(this.#clock, STATUS_TIMEOUT_MS, undefined, async (signal) => {
       while (!signal.aborted) {
-        this.#pending ??= { key, answer: this.#request(files) };
+        this.#pending ??= { key, sinceMs: this.#clock.monotonicMs(), answer: this.#request(files) };
         const pending = this.#pending;
         const answer = await unlessAborted(pending.answer, signal);
         if (answer !== undefined && pending.key === key) return answer;
@@ -49,10 +64,12 @@ export class StatusPoller {
   async #request(files: FileSelection): Promise<BriefStatus | string> {
     try {
       this.#last = await this.#render.briefStatus(files);
+      this.#failure = undefined;
       return this.#last;
     } catch (error) {
       this.#last = { ...this.#last, sourceState: '' };
-      return messageOf(error) || NO_RESPONSE;
+      this.#failure = messageOf(error) || NO_RESPONSE;
+      return this.#failure;
     } finally {
       this.#pending = undefined;
     }

@@ -10,6 +10,8 @@ import {
 import { type BriefStatus, MAX_WAIT_KEYS } from '../../proto/index.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
 import { maySee, type Viewer, viewerOf, WHOLE_HOST } from '../authorization/visibility.js';
+import { joinProblems, type OwnProblems } from '../problems/list.js';
+import { publicProblems } from '../problems/reasons.js';
 import type { ServiceMethods } from './method.js';
 import type { RenderAuthorizer } from './render-authorizer.js';
 import type { RenderControl } from './render-control.js';
@@ -36,6 +38,7 @@ export function renderMethods(
   render: RenderControl,
   authorizer: RenderAuthorizer,
   pageToken?: string,
+  ownProblems?: OwnProblems,
 ): RenderMethods {
   const identify = (principal: Principal, caller: Caller) =>
     viewerOf({ authorizer, pageToken }, principal, caller);
@@ -61,7 +64,10 @@ export function renderMethods(
           return RenderStatusResponse.fromPartial({ sensitiveSubtrees });
         }
         const status = brief ? briefResponse(await render.briefStatus()) : await render.status();
-        return seesAllQuotes(viewer) ? status : (await redactorFor(viewer)).status(status);
+        const visible = seesAllQuotes(viewer) ? status : (await redactorFor(viewer)).status(status);
+        const own = (await ownProblems?.()) ?? [];
+        const seesOwn = viewer.isUser || maySee(viewer, 'status', WHOLE_HOST);
+        return { ...visible, problems: joinProblems(seesOwn ? own : publicProblems(own), visible) };
       },
     }),
     host: authorizer.method({

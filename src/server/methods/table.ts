@@ -15,6 +15,7 @@ import { Accesses, recheckPermission } from '../../store/auth/index.js';
 import { type MemberService, parsePeerUrls } from '../../store/index.js';
 import type { Snapshots } from '../../store/snapshot/index.js';
 import type { Registry } from '../metrics-registry/registry.js';
+import type { OwnProblems } from '../problems/list.js';
 import { type AuthMethods, authMethods } from './auth.js';
 import { clusterViewMethods } from './cluster-view.js';
 import { electionMethods } from './concurrency/election.js';
@@ -79,10 +80,7 @@ export interface MethodTableDeps {
   readonly render?: RenderControl;
   /** Without it, Maintenance.Snapshot responds with UNIMPLEMENTED. */
   readonly snapshots?: Pick<Snapshots, 'open'>;
-  /** When the member's certificates expire, in Unix seconds. */
-  readonly certificateExpiries?: () => Promise<readonly number[]>;
-  /** Why the member's scheduled snapshots fail; '' if they don't. */
-  readonly snapshotError?: () => string;
+  readonly ownProblems?: OwnProblems | undefined;
   /** Served at /metrics; without it, that path doesn't exist. */
   readonly registry?: Registry;
   /** The token with which the web page may change keys and preview changes although there are no users. */
@@ -173,7 +171,7 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
         },
       }),
     },
-    ClusterView: clusterViewMethods(member, gate, deps.certificateExpiries, deps.snapshotError),
+    ClusterView: clusterViewMethods(member, gate, deps.ownProblems),
     Maintenance: maintenanceMethods({ member, gate, headers, versions: deps.versions, snapshots }),
     Auth: authMethods(member, gate),
     History: {
@@ -189,7 +187,7 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
     Render:
       render === undefined
         ? undefined
-        : renderMethods(render, memberRenderAuthorizer(gate, member), deps.pageToken),
+        : renderMethods(render, memberRenderAuthorizer(gate, member), deps.pageToken, deps.ownProblems),
     paths: memberPaths(deps),
     limits,
     headers,

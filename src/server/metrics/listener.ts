@@ -20,7 +20,9 @@ import {
 import { method } from '../methods/method.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { Registry } from '../metrics-registry/registry.js';
+import type { OwnProblems } from '../problems/list.js';
 import { parseMetricsAddress, parseMetricsUrl } from './addresses.js';
+import { registerProblemMetric } from './problems.js';
 import { registerRenderMetrics } from './render.js';
 
 /** The components whose health and metrics the listener serves. */
@@ -29,6 +31,8 @@ export interface MetricsListenerOptions {
   readonly render: RenderControl | undefined;
   /** The member's metrics; undefined if there is no member. */
   readonly registry: Registry | undefined;
+  /** For a daemon without a `registry`. */
+  readonly ownProblems?: OwnProblems | undefined;
   readonly member?: MemberService | undefined;
   /** Whether a daemon without a member logs in to its store; if so, errors are redacted. */
   readonly hasStoreCredentials: boolean;
@@ -159,12 +163,16 @@ function etcdRoutes(options: MetricsListenerOptions): Route[] {
 function createMethods({
   render,
   registry,
+  ownProblems,
   clock,
   member,
   hasStoreCredentials,
   hasAdminGroup,
 }: MetricsListenerOptions): PathMethods<MetricsPathResults> {
-  const always = { '/metrics': metrics(registry ?? createRegistry(render, clock)), '/health': livez };
+  const always = {
+    '/metrics': metrics(registry ?? createRegistry(render, ownProblems, clock)),
+    '/health': livez,
+  };
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
   const redactsErrors = () => hasAdminGroup === true || (member?.authRules.isEnabled ?? hasStoreCredentials);
@@ -180,9 +188,14 @@ function createMethods({
   };
 }
 
-function createRegistry(render: RenderControl | undefined, clock: Clock): Registry {
+function createRegistry(
+  render: RenderControl | undefined,
+  ownProblems: OwnProblems | undefined,
+  clock: Clock,
+): Registry {
   const registry = new Registry();
-  if (render !== undefined) registerRenderMetrics(registry, render, clock);
+  const poller = render && registerRenderMetrics(registry, render, clock);
+  registerProblemMetric(registry, ownProblems, () => poller);
   return registry;
 }
 

@@ -15,9 +15,9 @@ import { registerHookMetrics } from './hooks.js';
 
 /**
  * Registers metrics of the renderer and its source (the backend that the keys come from). They are requested from the
- * renderer at each scrape.
+ * renderer at each scrape, through the poller that is returned.
  */
-export function registerRenderMetrics(registry: Registry, render: RenderControl, clock: Clock): void {
+export function registerRenderMetrics(registry: Registry, render: RenderControl, clock: Clock): StatusPoller {
   const poller = new StatusPoller(render, clock);
   const gauge = (name: string, help: string, read: (status: BriefStatus) => number): void =>
     registry.gauge({ name, help }, async () => [[read(await poller.get())]]);
@@ -69,6 +69,7 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
     const status = await poller.get();
     return STATES.map((state) => [countFiles(status, state), { state }]);
   });
+  return poller;
 }
 
 /** Registers the metrics of the files that the renderer selects. Counters restart with the renderer. */

@@ -26,6 +26,7 @@ import type { RenderAuthorizer } from '../methods/render-authorizer.js';
 import type { RenderControl } from '../methods/render-control.js';
 import type { ApiVersions } from '../methods/versions.js';
 import type { Registry } from '../metrics-registry/registry.js';
+import type { OwnProblems } from '../problems/list.js';
 import type { GrpcForwarder } from './grpc-forwarder.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
@@ -36,6 +37,7 @@ const RENDER_SERVICE = RenderService.status.path.replace(/[^/]+$/, '');
 export interface ProxyApiOptions {
   /** Undefined if this daemon renders nothing. */
   readonly render: RenderControl | undefined;
+  readonly ownProblems?: OwnProblems | undefined;
   readonly registry: Registry;
   readonly grpc: GrpcForwarder;
   readonly http: HttpHandler;
@@ -74,7 +76,7 @@ export class ProxyApi extends Listener {
     let services = options.forwarding;
     let serve: ServeStream = (stream) => grpc.serve(stream);
     if (render !== undefined) {
-      const handlers = { ...renderMethods(render, options.authorizer, pageToken) };
+      const handlers = { ...renderMethods(render, options.authorizer, pageToken, options.ownProblems) };
       const service = { definition: RenderService, handlers };
       const local = grpcServer([service], { clock, log, maxReceiveBytes: maxReceiveBytes(limits) });
       services = { ...services, Render: service };

@@ -9,9 +9,11 @@ import { type ApiLimits, DEFAULT_API_LIMITS } from '../methods/limits.js';
 import { localRenderAuthorizer } from '../methods/render-authorizer.js';
 import type { RenderControl } from '../methods/render-control.js';
 import type { ApiVersions } from '../methods/versions.js';
+import { registerProblemMetric } from '../metrics/problems.js';
 import { registerProxyMetrics } from '../metrics/proxy.js';
 import { registerRenderMetrics } from '../metrics/render.js';
 import { Registry } from '../metrics-registry/registry.js';
+import type { OwnProblems } from '../problems/list.js';
 import { ClusterAuthentication } from './cluster-authentication.js';
 import { Endpoints } from './endpoints.js';
 import { forwardingServices } from './gateway-services.js';
@@ -58,6 +60,7 @@ export interface ProxyDeps extends HttpSenders {
   readonly log: Log;
   readonly saved?: Pick<SavedPeers, 'write'>;
   readonly listKeys: ListKeys;
+  readonly ownProblems?: OwnProblems | undefined;
   readonly page: () => Promise<PageFiles>;
   /** For https:// client URLs of members. */
   readonly tls: (() => Promise<PeerTls>) | undefined;
@@ -125,13 +128,15 @@ export class ClusterProxy {
     suggestion: string,
     render: RenderControl | undefined,
   ): Promise<BoundAddress[]> {
-    const { clock, log, listenerTls: tls, listKeys, page } = this.#deps;
+    const { clock, log, listenerTls: tls, listKeys, page, ownProblems } = this.#deps;
     const { readOnly, hasStoreCredentials, restrictsRender, browsers, adminGroup, versions, pageToken } =
       this.#options;
     const calls = this.#calls;
-    if (render !== undefined) registerRenderMetrics(this.registry, render, clock);
+    const poller = render && registerRenderMetrics(this.registry, render, clock);
+    registerProblemMetric(this.registry, ownProblems, () => poller);
     const api = new ProxyApi({
       render,
+      ownProblems,
       registry: this.registry,
       grpc: this.#grpc,
       http: this.#http.serve,

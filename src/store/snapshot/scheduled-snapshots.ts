@@ -42,6 +42,8 @@ export class ScheduledSnapshots {
   #running: Promise<void> = Promise.resolve();
   #lastSuccessMs = 0;
   #failure = '';
+  /** When the next or the running attempt was due, by the monotonic clock. */
+  #dueMs = Number.POSITIVE_INFINITY;
 
   constructor(schedule: SnapshotSchedule, deps: ScheduledSnapshotsDeps) {
     this.#schedule = schedule;
@@ -50,6 +52,7 @@ export class ScheduledSnapshots {
 
   /** Call it once the member has caught up with its cluster. Until then, a snapshot would lack keys. */
   start(): void {
+    this.#dueMs = this.#deps.clock.monotonicMs();
     this.#running = this.#start();
   }
 
@@ -61,6 +64,11 @@ export class ScheduledSnapshots {
   /** Why the last attempt has failed; '' if it hasn't. */
   get failure(): string {
     return this.#failure;
+  }
+
+  /** Whether an attempt hangs: it has lasted for a whole interval, and for `RETRY_MS`. */
+  get isOverdue(): boolean {
+    return this.#deps.clock.monotonicMs() - this.#dueMs > Math.max(this.#schedule.everyMs, RETRY_MS);
   }
 
   /** Cancels a snapshot in progress. */
@@ -98,6 +106,7 @@ export class ScheduledSnapshots {
 
   #scheduleNext(delayMs: number): void {
     if (this.#closing.signal.aborted) return;
+    this.#dueMs = this.#deps.clock.monotonicMs() + delayMs;
     this.#timer = this.#deps.clock.schedule(delayMs, () => {
       this.#running = this.#run();
     });

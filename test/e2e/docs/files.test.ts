@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { STATES, stateText } from '../../../src/proto/render-status.js';
 import { REASONS, type Reason, stateOf } from '../../../src/render/model/index.js';
 import { critical } from '../../../src/render/model/reasons/entry.js';
+import { DAEMON_REASONS } from '../../../src/server/problems/reasons.js';
 
 const page = readFileSync('docs/reference/states.md', 'utf8');
 
@@ -32,4 +33,14 @@ test('docs/reference/states.md names each reason that is always critical', () =>
   const [, named = ''] = /These entries are \*\*critical\*\*:(.*)/.exec(page) ?? [];
   const codes = Object.entries(REASONS).filter(([, row]) => row.severity === critical);
   for (const [code] of codes) expect(named).toContain(`\`${code}\``);
+});
+
+test("docs/reference/states.md lists the daemon's own reasons with their severity", () => {
+  const [, section = ''] = /^## Problems of a member or a daemon\n(.*?)(?=^## )/ms.exec(page) ?? [];
+  const listed = [...section.matchAll(/^\| `(\w+)` \| (\w+) \|/gm)].map(([, code, severity]) => [
+    code,
+    severity,
+  ]);
+  expect(listed).toEqual(Object.entries(DAEMON_REASONS).map(([code, { severity }]) => [code, severity]));
+  expect(Object.keys(DAEMON_REASONS).filter((code) => code in REASONS)).toEqual([]);
 });

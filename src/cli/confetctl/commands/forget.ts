@@ -1,7 +1,6 @@
 import type { Client } from '../../../client/index.js';
 import {
   ALIVE_PREFIX,
-  downMembers,
   forgetFollowed,
   type Host,
   hostKeys,
@@ -13,7 +12,7 @@ import {
 import { printableLine, truncatedList } from '../../../lib/text/index.js';
 import type { MemberState } from '../../../proto/generated/cluster_view.js';
 import { Compare, Compare_CompareTarget } from '../../../proto/generated/etcd_rpc.js';
-import { deleteOp } from '../../../proto/index.js';
+import { deleteOp, downMembers } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { readHosts } from '../hosts/reports.js';
 import { utf8 } from '../invocation/arguments.js';

@@ -1,9 +1,9 @@
 // Without a majority, etcd's API only lets requests time out. So confetctl asks the member whom it can reach.
 
-import { describeLostMajority } from '../../../fleet/index.js';
 import { codeOf, messageOf, parseUnixUrl } from '../../../lib/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import type { ClusterViewResponse } from '../../../proto/generated/cluster_view.js';
+import { describeLostMajority } from '../../../proto/index.js';
 import { EXIT, exitCodeOf, failure } from '../../exit-error.js';
 import { Invocation } from './command.js';
 

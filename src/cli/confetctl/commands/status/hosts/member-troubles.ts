@@ -1,28 +1,22 @@
-// The troubles of the store's members: a second cluster, a lost majority, members that are down, expiring certificates,
-// and failing disks and backups.
+// The problems that the store's members report, with the commands that depend on this user's flags and on the hosts.
 
 import type { Client } from '../../../../../client/index.js';
-import {
-  describeDownMembers,
-  describeLostMajority,
-  downMembers,
-  type Host,
-  isHostOf,
-} from '../../../../../fleet/index.js';
-import { codeOf } from '../../../../../lib/index.js';
-import { DAY_MS, EXPIRES_SOON_MS } from '../../../../../lib/net/index.js';
-import { plural } from '../../../../../lib/text/index.js';
+import { type Host, isHostOf } from '../../../../../fleet/index.js';
+import { codeOf, groupsOf } from '../../../../../lib/index.js';
 import { type ClusterViewResponse, ClusterViewService } from '../../../../../proto/generated/cluster_view.js';
 import type { Member } from '../../../../../proto/generated/etcd_rpc.js';
+import { describeLostMajority, downMembers } from '../../../../../proto/index.js';
 import type { Invocation } from '../../../invocation/command.js';
 import { readClusterView } from '../../../invocation/majority.js';
 import { type ConnectionContext, forgetCommand, suggest } from '../../../invocation/suggestions.js';
 import type { Trouble } from './troubles.js';
 
 const TIMEOUT_MS = 1_000;
-const START = 'systemctl start confetd';
-/** The status can't know how another host was set up. */
-const OTHER_UNIT = { text: 'After `confetd-setup --unprivileged`, the unit is confetd-store' };
+const START = [
+  { text: 'To start confetd on a member', command: 'systemctl start confetd' },
+  // The status can't know how another host was set up.
+  { text: 'After `confetd-setup --unprivileged`, the unit is confetd-store' },
+];
 
 export interface Members {
   readonly view: ClusterViewResponse;
@@ -75,171 +69,114 @@ interface Context {
   readonly store: ConnectionContext;
   /** Undefined if the endpoint renders no files. */
   readonly daemon: ConnectionContext | undefined;
-  readonly nowMs: number;
 }
 
 /** The most severe first. */
-export function memberTroubles({ view, others, listed }: Members, context: Context): readonly Trouble[] {
-  const unstarted = listed.filter(({ name }) => name === '');
-  const lost = describeLostMajority(view);
-  // Without a majority, no member can be removed.
-  const absent =
-    lost === undefined
-      ? [...membersDown(view, listed, context), ...unstarted.map((member) => notStarted(member, context))]
-      : [noMajority(lost, context)];
-  const views = [view, ...others];
-  return [
-    ...secondCluster(view),
-    ...absent,
-    ...failingDisks(views, 'error'),
-    ...failingBackups(views, 'error'),
-    ...expiringCertificates(views, context.nowMs),
-  ];
+export function memberTroubles(members: Members, context: Context): readonly Trouble[] {
+  const { view, others } = members;
+  return reportedTroubles([view, ...others]).map((trouble) => ({
+    ...trouble,
+    steps: [...(trouble.steps ?? []), ...commandsFor(trouble, members, context)],
+  }));
 }
 
-/** The troubles of the one member that a daemon is, or forwards to. A backup fails no health check. Never rejects. */
+/**
+ * The troubles of the one member that a daemon is, or forwards to. They fail no health check of the host, unless its keys
+ * are those of the wrong cluster. Never rejects.
+ */
 export async function readOwnTroubles(client: Client): Promise<readonly Trouble[]> {
   const view = client.withTimeout(TIMEOUT_MS).call(ClusterViewService.get, {}, 'read');
   return await view.then(
-    (one) => [...secondCluster(one), ...failingDisks([one], 'warning'), ...failingBackups([one], 'warning')],
+    (one) =>
+      troublesOfMember(one).map((trouble) =>
+        trouble.code === 'SecondCluster' ? trouble : { ...trouble, level: 'warning' },
+      ),
     () => [],
   );
 }
 
-function secondCluster({ name, claimedBy }: ClusterViewResponse): readonly Trouble[] {
-  if (claimedBy === '') return [];
-  return [
-    {
-      level: 'error',
-      code: 'SecondCluster',
-      message: `${name} is a cluster of its own, but another cluster, with a member at ${claimedBy}, takes it for one of its members. Was ${name} reinstalled? Changes in one cluster don't reach the other`,
-      steps: [
-        {
-          text: 'First check which cluster has the right keys. Run this on a member of each',
-          command: "confetctl get --prefix ''",
-        },
-        {
-          text: `If the other cluster has them, let ${name} join it, which discards the keys of ${name}: run \`confetctl member remove\` and \`confetctl member add\` there, and follow "Replace one member" in docs/how-to/recover.md`,
-        },
-        {
-          text: `If ${name} has them, stop confetd on the other members, and add them as new ones: see docs/how-to/add-a-host.md`,
-        },
-      ],
-    },
-  ];
+type Report = Pick<ClusterViewResponse, 'name' | 'problems'>;
+
+/** Leaves out the renderer's entries, if the list is that of a whole daemon. */
+export function troublesOfMember(report: Report): readonly Trouble[] {
+  return reportedTroubles([report]);
 }
 
-/** A member with a full disk applies changes in memory for a while, and gets only a warning until that ends. */
-function failingDisks(views: readonly ClusterViewResponse[], level: Trouble['level']): readonly Trouble[] {
-  return views
-    .filter(({ diskError }) => diskError !== '')
-    .sort((a, b) => a.name.localeCompare(b.name))
-    .map(({ name, diskError, isStalled }) => ({
-      level: isStalled ? level : 'warning',
-      code: isStalled ? 'MemberStalled' : 'MemberDiskFull',
-      message: `member ${name}: ${diskError}${isStalled ? '' : ', so this member will soon stop applying changes'}`,
-      steps: [{ text: 'Free space on that disk, or repair it. The member then continues by itself' }],
-    }));
+/**
+ * What several members report is one trouble. The first member speaks for the cluster: what only another one says about it
+ * is a warning, because members notice a change at different times.
+ */
+function reportedTroubles(reports: readonly Report[]): readonly Trouble[] {
+  const entries = reports.flatMap(({ name, problems }, index) =>
+    problems.flatMap(({ subject, scope, reason }) =>
+      scope && reason
+        ? { name, subject, reason, isOfCluster: scope === 'cluster', isFirst: index === 0 }
+        : [],
+    ),
+  );
+  const groups = groupsOf(entries, ({ subject, reason, isOfCluster }) =>
+    JSON.stringify([reason.code, subject, isOfCluster || reason.message]),
+  );
+  const troubles = groups.map((group) => {
+    const [{ subject, reason, isOfCluster, isFirst }] = group;
+    const names = group.map(({ name }) => name).sort();
+    const who = isOfCluster ? '' : `${names.length === 1 ? 'member' : 'members'} ${names.join(', ')}: `;
+    const level: Trouble['level'] = reason.isError && (isFirst || !isOfCluster) ? 'error' : 'warning';
+    const steps = reason.steps.map(({ text }) => ({ text }));
+    return { level, code: reason.code, message: who + reason.message, steps, subject };
+  });
+  return troubles.toSorted((a, b) => Number(a.level === 'warning') - Number(b.level === 'warning'));
 }
 
-function failingBackups(views: readonly ClusterViewResponse[], level: Trouble['level']): readonly Trouble[] {
-  return views
-    .filter(({ snapshotError }) => snapshotError !== '')
-    .sort((a, b) => a.name.localeCompare(b.name))
-    .map(({ name, snapshotError }) => ({
-      level,
-      code: 'BackupFailed',
-      message: `member ${name}: ${snapshotError}`,
-      steps: [{ text: 'Remove the cause there. The member tries again within ten minutes' }],
-    }));
+function commandsFor(
+  { code, subject }: Trouble,
+  { view, listed }: Members,
+  context: Context,
+): NonNullable<Trouble['steps']> {
+  const { daemon, store } = context;
+  switch (code) {
+    case 'NoLeader':
+      return [
+        ...(describeLostMajority(view) === undefined ? [] : START),
+        ...(daemon
+          ? [{ text: 'To edit the files of this host by hand meanwhile', command: suggest(daemon, 'pause') }]
+          : []),
+      ];
+    case 'MemberDown':
+      return downMembers(view)
+        .filter(({ name }) => name === subject)
+        .flatMap((member) => [...START, ...retireOrReplace(member, listed, context)]);
+    case 'MemberNotStarted':
+      return listed
+        .filter(({ name }) => name === '')
+        .map((member) => ({
+          text: `If ${member.peerURLs.join(', ')} is wrong, remove the member, and add it again`,
+          command: removeCommand(member, store),
+        }));
+    default:
+      return [];
+  }
 }
 
-function noMajority(cause: string, { daemon }: Context): Trouble {
-  const pause = daemon && {
-    text: 'To edit the files of this host by hand meanwhile',
-    command: suggest(daemon, 'pause'),
-  };
-  return {
-    level: 'error',
-    code: 'NoMajority',
-    message: `${cause}, so no key can be changed`,
-    steps: [
-      { text: 'On each missing member, check the network, and start confetd', command: START },
-      OTHER_UNIT,
-      ...(pause ? [pause] : []),
-      { text: 'If they are lost for good, follow docs/how-to/recover.md' },
-    ],
-  };
-}
-
-function membersDown(
-  view: ClusterViewResponse,
+function retireOrReplace(
+  member: Pick<Member, 'ID' | 'name'>,
   listed: readonly Member[],
   { hosts, store }: Context,
-): readonly Trouble[] {
-  const message = describeDownMembers(view, hosts);
-  if (message === undefined) return [];
-  const steps = downMembers(view).flatMap((member) => {
-    const { ID, name } = member;
-    const remove = removeCommand(member, store);
-    const host = hosts.find((one) => isHostOf(member, one));
-    const forget = host && forgetCommand(store, [host.name]);
-    const retire = {
-      text: `If ${name} is gone for good${host ? ', and gets no more requests' : ''}`,
-      command: forget ? `${remove} && ${forget}` : remove,
-    };
-    const urls = listed.find((one) => one.ID === ID)?.peerURLs.join();
-    if (urls === undefined) return [retire];
-    const add = suggest(store, 'member', 'add', name, `--peer-urls=${urls}`, '--auto-promote');
-    return [retire, { text: `To replace ${name} instead`, command: `${remove} && ${add}` }];
-  });
-  const start = { text: 'Check the network and the log there, and start confetd', command: START };
-  return [{ level: 'error', code: 'MemberDown', message, steps: [start, OTHER_UNIT, ...steps] }];
-}
-
-function notStarted(member: Member, { store }: Context): Trouble {
-  return {
-    level: 'error',
-    code: 'MemberNotStarted',
-    message: `the ${member.isLearner ? 'learner' : 'member'} at ${member.peerURLs.join(', ')} was added, but has never started`,
-    steps: [
-      { text: 'Start confetd there, as `member add` has said, and check that the members reach each other' },
-      {
-        text: 'If the address is wrong, remove the member, and add it again',
-        command: removeCommand(member, store),
-      },
-    ],
+): NonNullable<Trouble['steps']> {
+  const { ID, name } = member;
+  const remove = removeCommand(member, store);
+  const host = hosts.find((one) => isHostOf(member, one));
+  const forget = host && forgetCommand(store, [host.name]);
+  const retire = {
+    text: `If ${name}${host && host.name !== name ? ` (${host.name})` : ''} is gone for good${host ? ', and gets no more requests' : ''}`,
+    command: forget ? `${remove} && ${forget}` : remove,
   };
+  const urls = listed.find((one) => one.ID === ID)?.peerURLs.join();
+  if (urls === undefined) return [retire];
+  const add = suggest(store, 'member', 'add', name, `--peer-urls=${urls}`, '--auto-promote');
+  return [retire, { text: `To replace ${name} instead`, command: `${remove} && ${add}` }];
 }
 
 function removeCommand({ ID }: Pick<Member, 'ID'>, store: ConnectionContext): string {
   return suggest(store, 'member', 'remove', ID.toString(16));
-}
-
-function expiringCertificates(views: readonly ClusterViewResponse[], nowMs: number): readonly Trouble[] {
-  const remainingMs = ({ certificateExpiry }: ClusterViewResponse) => certificateExpiry * 1_000 - nowMs;
-  const expiring = views.filter((view) => view.certificateExpiry > 0 && remainingMs(view) < EXPIRES_SOON_MS);
-  if (expiring.length === 0) return [];
-  const firstMs = Math.min(...expiring.map(remainingMs));
-  const names = [...new Set(expiring.map(({ name }) => name))].sort().join(', ');
-  const when =
-    firstMs < 0
-      ? 'has expired, so new connections fail'
-      : `expires in ${plural(Math.ceil(firstMs / DAY_MS), 'day')}`;
-  return [
-    {
-      level: firstMs < 0 ? 'error' : 'warning',
-      code: 'MemberCertificateExpires',
-      message: `certificates of ${names} need renewal: the first ${when}`,
-      steps: [
-        {
-          text: 'Where you ran `certs init`, renew them, and copy them to the hosts',
-          command: 'confetctl certs renew',
-        },
-        {
-          text: 'Each member’s log names the file. For the CA, or for your own certificates, see docs/how-to/tls.md',
-        },
-      ],
-    },
-  ];
 }

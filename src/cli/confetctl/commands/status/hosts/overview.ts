@@ -5,7 +5,6 @@ import type { Client } from '../../../../../client/index.js';
 import {
   buildReport,
   bySeverity,
-  downMembers,
   type Fleet,
   fleetOfOne,
   type HostDetails,
@@ -20,6 +19,7 @@ import {
 } from '../../../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../../../lib/index.js';
 import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
+import { downMembers } from '../../../../../proto/index.js';
 import { failure } from '../../../../exit-error.js';
 import { askEndpoints, printSections, type Section, showEndpoints } from '../../../files/endpoints.js';
 import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from '../../../hosts/reports.js';
@@ -32,8 +32,9 @@ import {
   readMembers,
   readOwnTroubles,
   requireMembers,
+  troublesOfMember,
 } from './member-troubles.js';
-import { checkStoreSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
+import { checkEtcdSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
 import { type Trouble, troublesJson, troublesText } from './troubles.js';
 
 /** The daemon that has answered. */
@@ -100,12 +101,13 @@ export async function showOverview(
   const store = scope.store ?? invocation;
   const connection = storeConnection(store);
   const findTroubles = (daemon: AskedDaemon | undefined, { hosts, members }: Reports) => {
-    if (members === undefined) return [];
+    // The account may be allowed to use the daemon's socket, but not the store's port.
+    if (members === undefined)
+      return daemon ? troublesOfMember({ name: daemon.status.host, problems: daemon.status.problems }) : [];
     return memberTroubles(members, {
       hosts: hosts.map(({ host }) => host),
       store: connection,
       daemon: daemon?.connection,
-      nowMs: invocation.deps.clock.wallMs(),
     });
   };
   const section = async (
@@ -113,9 +115,10 @@ export async function showOverview(
     reports: Reports,
     ofMembers = findTroubles(daemon, reports),
   ): Promise<Section> => {
-    const { space, ignored, error } = reports;
+    const { ignored, error } = reports;
     const isComplete = error === undefined;
     const troubles = troublesOf(reports, ofMembers, daemon !== undefined);
+    const space = { ...reports.space, isFull: troubles.some(({ code }) => code === 'StoreFull') };
     const hosts = daemon === undefined ? reports.hosts : withOwnStatus(reports.hosts, daemon.status);
     const { output, paint, check } = await show({ daemon, hosts, isComplete, space, troubles, connection });
     return {
@@ -139,7 +142,9 @@ export async function showOverview(
         readOnlyHost(daemon, asked, options),
         readMembers(store),
       ]);
-      return section(asked, { ...reports, members });
+      const mayBeEtcd = status.servesKeys && members === undefined;
+      const space = mayBeEtcd ? await spaceOfOwnStore(daemon).catch(() => reports.space) : reports.space;
+      return section(asked, { ...reports, members, space });
     });
   }
   const results = scope.daemon === undefined ? [] : await askDaemons(scope.daemon);
@@ -169,7 +174,7 @@ function troublesOf(
   hasDaemon: boolean,
 ): readonly Trouble[] {
   const troubles = [...ofMembers];
-  const lacksMajority = ofMembers.some(({ code }) => code === 'NoMajority');
+  const lacksMajority = ofMembers.some(({ code }) => code === 'NoLeader');
   const effect = hasDaemon ? ', so only this host is shown, as with --local' : '';
   if (error !== undefined)
     troubles.push({
@@ -177,7 +182,8 @@ function troublesOf(
       code: 'HostsUnknown',
       message: `the hosts' reports can't be read${effect}${lacksMajority ? '' : `: ${messageOf(error)}`}`,
     });
-  if (space.isFull) troubles.push({ level: 'error', code: 'StoreFull', message: STORE_FULL_TEXT });
+  if (space.isFull && !ofMembers.some(({ code }) => code === 'StoreFull'))
+    troubles.push({ level: 'error', code: 'StoreFull', message: STORE_FULL_TEXT });
   return troubles;
 }
 
@@ -198,8 +204,9 @@ async function readStore(
   const firstAttempt = readMembers(store, endpoints);
   try {
     const client = await store.createClient(endpoints, timeoutMs);
-    const [fleet, space] = await Promise.all([readHosts(client), checkStoreSpace(client, endpoints)]);
+    const fleet = await readHosts(client);
     const members = (await firstAttempt) ?? (await requireMembers(store, client));
+    const space = members === undefined ? await checkEtcdSpace(client, endpoints) : NO_REPORTS.space;
     const down = downMembers(members?.view);
     const hosts = fleet.hosts.map((host) => withPresence(host, down));
     return { ...(await readRecords(store, client, { ...fleet, hosts }, options)), space, members };
@@ -214,18 +221,15 @@ async function readOnlyHost(
   { client, status }: AskedDaemon,
   options: Options,
 ): Promise<Reports> {
-  const space = status.servesKeys
-    ? await spaceOfOwnStore(daemon).catch(() => NO_REPORTS.space)
-    : NO_REPORTS.space;
   try {
     const { records } = await client.renderHost(true);
     return {
       ...(await readRecords(daemon, client, fleetOfOne(records, status.sourceRevision), options)),
-      space,
+      space: NO_REPORTS.space,
     };
   } catch (error) {
     if (codeOf(error) !== 'permission_denied') throw error;
-    return { ...NO_REPORTS, space, error: hidesSomething(status) ? reportsDenied() : undefined };
+    return { ...NO_REPORTS, error: hidesSomething(status) ? reportsDenied() : undefined };
   }
 }
 
@@ -233,7 +237,7 @@ async function readOnlyHost(
 async function spaceOfOwnStore(daemon: Invocation): Promise<StoreSpace> {
   const store = await findStore(daemon);
   const { endpoints } = store.globals;
-  return await checkStoreSpace(await store.createClient(endpoints, STORE_TIMEOUT_MS), endpoints);
+  return await checkEtcdSpace(await store.createClient(endpoints, STORE_TIMEOUT_MS), endpoints);
 }
 
 async function readRecords(

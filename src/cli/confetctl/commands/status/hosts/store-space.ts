@@ -1,4 +1,4 @@
-// Whether the store has room for the hosts' records. Most of these calls need the role root, so their errors are ignored.
+// Whether an external etcd has room for the hosts' records; confetd's members report that themselves. Most of these calls need the role root, so their errors are ignored.
 
 import type { Client } from '../../../../../client/index.js';
 import { codeOf, RESERVED_DIRECTORY } from '../../../../../lib/index.js';
@@ -20,7 +20,7 @@ const REMEDY = 'compact and defragment it (docs/how-to/space.md)';
 
 export const STORE_FULL_TEXT = `the store is full, so it refuses writes, including the hosts' reports: ${REMEDY}, then run \`confetctl alarm disarm\``;
 
-export async function checkStoreSpace(client: Client, endpoints: readonly string[]): Promise<StoreSpace> {
+export async function checkEtcdSpace(client: Client, endpoints: readonly string[]): Promise<StoreSpace> {
   const ignore = (): undefined => undefined;
   const [alarms, isUncompacted, ...statuses] = await Promise.all([
     client.alarm({}).catch(ignore),

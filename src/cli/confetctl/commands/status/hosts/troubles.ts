@@ -10,8 +10,10 @@ export interface Trouble {
   /** With an error, `status` exits with 1. */
   readonly level: 'error' | 'warning';
   readonly code: string;
+  /** As in the member's entry, such as the name of a member that is down. */
+  readonly subject?: string;
   readonly message: string;
-  /** Unlike the steps in the hosts' reports, these come from confetctl itself, so they may name any command. */
+  /** Unlike in the hosts' reports, the commands come from confetctl itself, so they may be any. */
   readonly steps?: readonly { readonly text: string; readonly command?: string }[];
 }
 

@@ -1,32 +1,17 @@
 import { expect, test } from 'vitest';
 import { memberTroubles } from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-troubles.js';
-import { DAY_MS } from '../../../../../../../src/lib/net/index.js';
 import { ClusterViewResponse } from '../../../../../../../src/proto/generated/cluster_view.js';
 import { Member } from '../../../../../../../src/proto/generated/etcd_rpc.js';
+import { problemOf } from '../../../../../../../src/server/problems/reasons.js';
 
-const NOW_MS = 1_000 * DAY_MS;
-const CONTEXT = { hosts: [], store: { flags: [], servesKeys: true }, daemon: undefined, nowMs: NOW_MS };
+const CONTEXT = { hosts: [], store: { flags: [], servesKeys: true }, daemon: undefined };
 
-// Each letter is a member. Capitals are connected, and `l` is a learner.
-test.each([
-  ['ABC', []],
-  ['ABc', ['member c is down, or cut off from A: one more failure stops the store']],
-  ['ABCDe', ['member e is down, or cut off from A']],
-  ['Al', ['member l is down, or cut off from A']],
-  ['AbL', ["the cluster has no majority: A can't reach b, so no key can be changed"]],
-])('the members %s', (names, expected) => {
-  const members = names
-    .split('')
-    .map((name) => ({ name, isConnected: name < 'a', isLearner: /l/i.test(name) }));
-  const view = ClusterViewResponse.fromPartial({ name: 'A', members });
-  expect(memberTroubles({ view, others: [], listed: [] }, CONTEXT).map(({ message }) => message)).toEqual(
-    expected,
-  );
-});
+const down = (name: string, from: string) =>
+  problemOf('MemberDown', { detail: `${name} from ${from}` }, name);
 
 test('the command that replaces a member keeps its host counted', () => {
   const members = ['a', 'b', 'c'].map((name, i) => ({ ID: BigInt(i + 1), name, isConnected: name !== 'c' }));
-  const view = ClusterViewResponse.fromPartial({ name: 'a', members });
+  const view = ClusterViewResponse.fromPartial({ name: 'a', members, problems: [down('c', 'a')] });
   const listed = [Member.fromPartial({ ID: 3n, name: 'c', peerURLs: ['http://c:2380'] })];
   const hosts = [{ name: 'c', presence: 'offline', summary: undefined }] as const;
   const [trouble] = memberTroubles({ view, others: [], listed }, { ...CONTEXT, hosts });
@@ -36,13 +21,18 @@ test('the command that replaces a member keeps its host counted', () => {
   ]);
 });
 
-test.each([
-  [31, []],
-  [20, [{ level: 'warning', message: 'certificates of b need renewal: the first expires in 20 days' }]],
-  [-1, [{ level: 'error' }]],
-])("another member's certificate with %d days left", (days, expected) => {
-  const viewOf = (name: string, left: number) =>
-    ClusterViewResponse.fromPartial({ name, certificateExpiry: (NOW_MS + left * DAY_MS) / 1_000 });
-  const members = { view: viewOf('a', 700), others: [viewOf('b', days)], listed: [] };
-  expect(memberTroubles(members, CONTEXT)).toMatchObject(expected);
+test('what several members report is printed once, and the first speaks for the cluster', () => {
+  const backup = (detail: string) => ({ ...problemOf('BackupFailed', { detail }), scope: 'member' });
+  const view = { name: 'a', members: [], problems: [down('d', 'a'), backup('EIO')] };
+  const others = [
+    { name: 'b', members: [], problems: [down('c', 'b'), down('d', 'b'), backup('EIO')] },
+    { name: 'c', members: [], problems: [backup('ENOSPC')] },
+  ];
+  const troubles = memberTroubles({ view, others, listed: [] }, CONTEXT);
+  expect(troubles.map(({ level, message }) => `${level}: ${message}`)).toEqual([
+    'error: d from a',
+    'error: members a, b: EIO',
+    'error: member c: ENOSPC',
+    'warning: c from b',
+  ]);
 });

@@ -28,6 +28,7 @@ import {
   Status_State,
 } from '../../../../../../../src/proto/generated/render.js';
 import { putOp } from '../../../../../../../src/proto/index.js';
+import { problemOf } from '../../../../../../../src/server/problems/reasons.js';
 import { confetctl } from '../../../../../../support/confetctl.js';
 import { reportedFile } from '../../../../../../support/file-status.js';
 import { type FakeHost, fakeKeys } from '../../../../../../support/fleet-records.js';
@@ -273,17 +274,24 @@ DIFFERENT: the hosts have 2 configurations
 });
 
 describe('members that are down', () => {
-  const view = (...connected: readonly boolean[]) =>
+  const view = (problem: ReturnType<typeof problemOf>, ...connected: readonly boolean[]) =>
     ClusterViewResponse.fromPartial({
       name: 'm1',
+      problems: [problem],
       members: connected.map((isConnected, index) => ({ name: `m${index + 1}`, isConnected })),
     });
+  const down = problemOf('MemberDown', { detail: 'member m3 is down' }, 'm3');
+  const noLeader = problemOf('NoLeader', { name: 'm1', lostMajority: 'no majority' });
   const busy = (): never => {
     throw new Error('busy');
   };
 
   test.each([
-    ['MemberDown', vi.fn(() => view(true, true, false)).mockImplementationOnce(busy), /member m3 is down/],
+    [
+      'MemberDown',
+      vi.fn(() => view(down, true, true, false)).mockImplementationOnce(busy),
+      /member m3 is down/,
+    ],
     ['an error', busy, /busy/],
   ])('a failed request for the members ends in %s, not in success', async (_name, respond, text) => {
     const { ctl } = await fleet([{ name: 'm1' }], undefined, respond);
@@ -292,7 +300,7 @@ describe('members that are down', () => {
   });
 
   test('a member without files doesn’t claim to show its host', async () => {
-    const { ctl, store } = await fleet([], undefined, () => view(true, false, false));
+    const { ctl, store } = await fleet([], undefined, () => view(noLeader, true, false, false));
     store.hangs = true;
     const { stdout } = await ctl('status', '--command-timeout=500ms');
     expect(stdout).toMatch(/no majority.*reports can't be read\n/s);

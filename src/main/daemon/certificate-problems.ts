@@ -1,0 +1,47 @@
+import { X509Certificate } from 'node:crypto';
+import { readFile, stat } from 'node:fs/promises';
+import { messageOf } from '../../lib/index.js';
+import { silentLog } from '../../lib/io/index.js';
+import { loadReloadableTls } from '../../lib/net/index.js';
+import {
+  type CertificateLook,
+  certificateProblems,
+  lookAtListeners,
+  type OwnProblems,
+  type RenewableTls,
+} from '../../server/index.js';
+import { CLIENT_CERTIFICATE_FLAGS } from './client-certificates.js';
+import type { DaemonContext } from './context.js';
+
+/** Returns the look at the certificates of the daemon's listeners, and at those with which it connects to others. */
+export async function watchCertificateProblems(
+  { flags, clock }: Pick<DaemonContext, 'flags' | 'clock'>,
+  clients: RenewableTls | undefined,
+  peers?: RenewableTls,
+): Promise<OwnProblems> {
+  const given = CLIENT_CERTIFICATE_FLAGS.filter((flag) => flags[flag] !== '');
+  // The connections that use these files log their changes.
+  const outgoing = await Promise.all(
+    given.map((flag) =>
+      loadReloadableTls([flags[flag]], {
+        clock,
+        log: silentLog,
+        read: () => lookAt(`--${flag}`, flags[flag]),
+      }),
+    ),
+  );
+  return async () => {
+    const looks = await Promise.all([lookAtListeners(clients, peers), ...outgoing.map((latest) => latest())]);
+    return certificateProblems(looks.flat(), clock.wallMs());
+  };
+}
+
+async function lookAt(flag: string, file: string): Promise<CertificateLook & { readonly cert?: Buffer }> {
+  try {
+    // A pipe can be read only once.
+    if (!(await stat(file)).isFile()) return { flag };
+    return { flag, expiresMs: Date.parse(new X509Certificate(await readFile(file)).validTo) };
+  } catch (error) {
+    return { flag, failure: `${flag} ${file}: ${messageOf(error)}` };
+  }
+}
