@@ -53,6 +53,7 @@ export {
   removedMembers,
   withPresence,
 } from './hosts/members.js';
+export { type ReportedProblem, reportedProblem } from './hosts/problem.js';
 export {
   type Fleet,
   fleetOfOne,
@@ -72,7 +73,7 @@ export {
   sensitiveSubtrees,
 } from './hosts/resources.js';
 export { type ReadKeys, SharedRecords } from './hosts/shared-records.js';
-export type { ReasonFields, ReportedStatus } from './hosts/status.js';
+export type { ProblemFields, ReasonFields, ReportedStatus } from './hosts/status.js';
 export {
   bySeverity,
   describeTotals,

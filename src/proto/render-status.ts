@@ -33,7 +33,7 @@ export function isProblem(state: State): state is ProblemState {
 }
 
 /** A state as people read it, such as `up to date`. */
-export function stateText(state: State | 'offline' | 'stopped' | 'unknown'): string {
+export function stateText(state: State | 'offline' | 'stopped' | 'unknown' | 'critical'): string {
   return state.replaceAll('_', ' ');
 }
 

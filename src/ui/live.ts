@@ -1,17 +1,29 @@
-import { effect } from '@preact/signals';
+import { batch, effect } from '@preact/signals';
 import { type Backoff, backoffMs, isInRange, RESERVED, withoutReserved } from '../lib/index.js';
 import type { ClusterViewResponse } from '../proto/generated/cluster_view.js';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
 import { stateName } from '../proto/index.js';
 import type { Access } from './api/access.js';
 import { call, type GatewayJson, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
-import { fetchRenderStatus } from './api/render.js';
+import { fetchRenderStatus, type LocalStatus, toProblem } from './api/render.js';
 import { fetchSession } from './api/session.js';
 import { type KeyEvent, watch } from './api/watch.js';
 import { FleetRecords, NO_FLEET, WATCHED_RANGES } from './fleet-records.js';
 import { RecentChanges } from './recent-changes.js';
 import { route } from './route.js';
-import { changes, cluster, clusterView, connection, fleet, localStatus, now, session } from './state.js';
+import {
+  changes,
+  cluster,
+  clusterView,
+  connection,
+  fleet,
+  hasMajority,
+  isSignInDown,
+  localStatus,
+  memberProblems,
+  now,
+  session,
+} from './state.js';
 
 /** Minimum time between two fetches of data that the watch doesn't deliver, such as the authors of changes. */
 const MIN_REFRESH_INTERVAL_MS = 1_000;
@@ -129,7 +141,7 @@ class LiveConnection {
       fleet.value = NO_FLEET;
       changes.value = localStatus.value = cluster.value = undefined;
       connection.value = { state: 'live', since: 0, retryAt: 0 };
-      await aborted(this.#signal);
+      await this.#pollSignIn();
       return;
     }
     const { access } = currentSession;
@@ -153,6 +165,15 @@ class LiveConnection {
     } finally {
       this.#closed.abort();
       dispose();
+    }
+  }
+
+  /** While authentication is on, a member shows its view to anybody only if it has no leader. */
+  async #pollSignIn(): Promise<void> {
+    while (!this.#signal.aborted) {
+      const view = await fetchView();
+      if (!this.#signal.aborted) isSignInDown.value = view !== undefined;
+      await sleep(document.hidden ? HIDDEN_POLL_INTERVAL_MS : POLL_INTERVAL_MS, this.#signal);
     }
   }
 
@@ -231,6 +252,8 @@ class LiveConnection {
       await sleep(delayMs, AbortSignal.any([this.#signal, this.#wakeUp.signal]));
       if (this.#signal.aborted) return;
       await this.#refresh(recent);
+      // The user's permissions can be read again.
+      if (session.value?.readOnlyReason === 'no quorum' && hasMajority.value) reconnect();
     }
   }
 
@@ -255,30 +278,47 @@ class LiveConnection {
       loaded,
     ]);
     const list = members.members ?? [];
-    const view =
-      list.length > 1 ? await call<ClusterViewResponse>('/cluster/view').catch(() => undefined) : undefined;
-    publishView(view);
+    const view = list.length > 1 || rendererStatus === undefined ? await fetchView() : undefined;
     const memberName = (id: string | undefined) => list.find(({ ID }) => ID === id)?.name ?? '';
-    cluster.value = {
-      name: memberName(status.member),
-      leader: memberName(status.leader),
-      members: list.map(({ ID = '0', name = '', isLearner, clientURLs = [], peerURLs = [] }) => ({
-        id: BigInt(ID).toString(16),
-        name,
-        role: isLearner ? 'learner' : ID === status.leader ? 'leader' : 'follower',
-        clientUrls: clientURLs,
-        peerUrls: peerURLs,
-      })),
-      revision: status.revision,
-    };
-    localStatus.value = rendererStatus;
-    changes.value = recent.list;
-    now.value = serverTime();
+    batch(() => {
+      publishView(view);
+      memberProblems.value = unlistedProblems(view, rendererStatus);
+      cluster.value = {
+        name: memberName(status.member),
+        leader: memberName(status.leader),
+        members: list.map(({ ID = '0', name = '', isLearner, clientURLs = [], peerURLs = [] }) => ({
+          id: BigInt(ID).toString(16),
+          name,
+          role: isLearner ? 'learner' : ID === status.leader ? 'leader' : 'follower',
+          clientUrls: clientURLs,
+          peerUrls: peerURLs,
+        })),
+        revision: status.revision,
+      };
+      localStatus.value = rendererStatus;
+      changes.value = recent.list;
+      now.value = serverTime();
+    });
   }
 }
 
 function seesFleet({ readable }: Access): boolean {
   return readable.some((range) => isInRange(RESERVED, range));
+}
+
+/** A member's status includes its own entries. For a proxy, a member's report has all but those about the cluster. */
+function unlistedProblems(
+  view: GatewayJson<ClusterViewResponse> | undefined,
+  status: LocalStatus | undefined,
+) {
+  const all = (view?.problems ?? []).map(toProblem);
+  if (status === undefined) return all;
+  return status.problems.some(({ scope }) => scope) ? [] : all.filter(({ scope }) => scope === 'cluster');
+}
+
+/** Undefined for etcd, and if the member refuses. */
+function fetchView(): Promise<GatewayJson<ClusterViewResponse> | undefined> {
+  return call<ClusterViewResponse>('/cluster/view').catch(() => undefined);
 }
 
 /** An unchanged view isn't published, because that would redraw all hosts. */

@@ -1,5 +1,5 @@
 import { computed, signal } from '@preact/signals';
-import { describeDownMembers, withPresence } from '../fleet/index.js';
+import { describeDownMembers, type ProblemFields, withPresence } from '../fleet/index.js';
 import { type ClusterView, describeLostMajority, downMembers } from '../proto/index.js';
 import { serverTime } from './api/gateway.js';
 import type { HistoryChange } from './api/history.js';
@@ -7,8 +7,9 @@ import type { LocalStatus } from './api/render.js';
 import type { Session } from './api/session.js';
 import { type Fleet, NO_FLEET } from './fleet-records.js';
 import { headline } from './model/headline.js';
-import { type HostView, localHostView, toHostView } from './model/host.js';
-import { findProblems } from './model/problems.js';
+import { presentHosts, toHostView } from './model/host.js';
+import { listedOccurrences } from './model/occurrences.js';
+import { findingsOf } from './model/problems.js';
 import { capitalize } from './model/text.js';
 
 export interface MemberSummary {
@@ -43,6 +44,10 @@ export const clusterView = signal<ClusterView | undefined>(undefined);
 export const cluster = signal<Cluster | undefined>(undefined);
 /** The status of the serving host's renderer; undefined if it has none, or if the user isn't signed in. */
 export const localStatus = signal<LocalStatus | undefined>(undefined);
+/** The entries of the member's list that the serving host's status lacks, as it does on a proxy or without a renderer. */
+export const memberProblems = signal<readonly ProblemFields[]>([]);
+/** Set while nobody is signed in, and nobody can, because the cluster has no leader. */
+export const isSignInDown = signal(false);
 /** The name of the host that serves the page. Without a renderer's status, only the name of its member is known. */
 export const servingHost = computed(() => localStatus.value?.host ?? cluster.value?.name ?? '');
 /** The records of the hosts and the rollouts. */
@@ -54,29 +59,39 @@ export const saves = signal(0);
 /** The serving host's time. It is updated with each refresh, and relative times follow it. */
 export const now = signal(serverTime());
 
+/** Without a majority, no host can write its report, so the stored ones may be out of date. */
+export const hasMajority = computed(
+  () => cluster.value?.leader !== '' && !(clusterView.value && describeLostMajority(clusterView.value)),
+);
+
 const reportingHosts = computed(() =>
   fleet.value.hosts.map((one) =>
     toHostView({ ...one, host: withPresence(one.host, downMembers(clusterView.value)) }),
   ),
 );
-export const hosts = computed((): readonly HostView[] => {
-  if (reportingHosts.value.length > 0) return reportingHosts.value;
-  const { value: status } = localStatus;
-  return status === undefined ? [] : [localHostView(status.host, status)];
-});
+/** The name of the serving host among the reports. A host that is cut off may no longer hold that name. */
+const ownName = computed(
+  () => localStatus.value?.reportedAs || (hasMajority.value ? '' : (localStatus.value?.host ?? '')),
+);
+export const hosts = computed(() =>
+  presentHosts(reportingHosts.value, localStatus.value, ownName.value, hasMajority.value),
+);
 /**
  * Whether a host is the one that serves the page. The page can call only that host; of the others it has only the
  * reports.
  */
 export function isServingHost(name: string): boolean {
-  return reportingHosts.value.length === 0 || (name !== '' && name === localStatus.value?.reportedAs);
+  return reportingHosts.value.length === 0 || (name !== '' && name === ownName.value);
 }
-export const rolloutList = computed(() => fleet.value.rollouts);
-export const problems = computed(() => findProblems(hosts.value));
+export const rolloutList = computed(() => (hasMajority.value ? fleet.value : NO_FLEET).rollouts);
+/** The cards of all hosts. */
+export const findings = computed(() =>
+  findingsOf(hosts.value, listedOccurrences(servingHost.value, { problems: memberProblems.value })),
+);
 const isRollingOut = computed(() =>
   rolloutList.value.rollouts.some(({ changing, waiting }) => changing.length + waiting.length > 0),
 );
-/** Names the members that are down; undefined if there is none. */
+/** Says that the store has no majority, or which members are down; otherwise undefined. */
 export const memberTrouble = computed(() => {
   const { value: view } = clusterView;
   const text =
@@ -86,8 +101,9 @@ export const memberTrouble = computed(() => {
         view,
         fleet.value.hosts.map(({ host }) => host),
       ));
-  return text && capitalize(text);
+  if (text === undefined) return hasMajority.value ? undefined : 'The cluster has no leader';
+  return capitalize(text);
 });
 export const heading = computed(
-  () => memberTrouble.value ?? headline(hosts.value, problems.value, isRollingOut.value),
+  () => memberTrouble.value ?? headline(hosts.value, findings.value, isRollingOut.value),
 );

@@ -2,12 +2,14 @@ import { type Log, unlessAborted } from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { BriefStatus } from '../../proto/index.js';
 import { withPrefix } from '../api.js';
-import { HostReporter, type HostReporterOptions } from '../hosts/reporter.js';
+import { HostReporter, type HostReporterDeps, type HostReporterOptions } from '../hosts/reporter.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
 import { type FollowDeps, follow } from '../records/follow.js';
 import type { FleetStore, LocalMember } from './store.js';
 
-export interface FleetReportsOptions extends Omit<HostReporterOptions, 'memberId'> {
+export interface FleetReportsOptions
+  extends Omit<HostReporterOptions, 'memberId'>,
+    Pick<HostReporterDeps, 'ownProblems'> {
   readonly store: FleetStore;
   readonly member: LocalMember | undefined;
   readonly render: { briefStatus(files: 'reported'): Promise<BriefStatus> };
@@ -77,7 +79,7 @@ export class FleetReports {
 
   async #open(): Promise<void> {
     this.#hasOpened = true;
-    const { store, member, render, log } = this.#options;
+    const { store, member, render, ownProblems, log } = this.#options;
     const { signal } = this.#closed;
     const deps = await store.open();
     if (deps === undefined) return;
@@ -86,7 +88,7 @@ export class FleetReports {
     if (signal.aborted) return;
     this.#reporter = new HostReporter(
       { ...this.#options, memberId },
-      { ...deps, status: () => render.briefStatus('reported'), log },
+      { ...deps, status: () => render.briefStatus('reported'), ownProblems, log },
     );
   }
 }

@@ -4,6 +4,7 @@ import { isInvalidList, MAX_LISTED_PENDING, STATES, type State, stateName } from
 import { caveatOf } from '../../success/index.js';
 import { RevisionSchema, TimeSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
+import { type ReportedProblem, ReportedProblemSchema, reportedProblem } from './problem.js';
 import { type ReportedReason, ReportedReasonSchema, reportedReason } from './reason.js';
 import type { FileStatus, ReportedStatus } from './status.js';
 import { CountSchema } from './summary.js';
@@ -59,6 +60,8 @@ export const HostDetailsSchema = v.object({
   staleLists: v.optional(listOf(ReportedReasonSchema)),
   /** The first warnings of files. Invalid lists come first, and then doubts that a service has loaded its file. */
   warnings: listOf(v.object({ dest: v.string(), reason: ReportedReasonSchema })),
+  /** The first entries of the daemon's list that are about no file, hook or list, such as its member's; absent if none. */
+  problems: v.optional(listOf(ReportedProblemSchema)),
   /** The most recently written keys that are skipped. A directory ends with a slash. */
   skipped: StringsSchema,
 });
@@ -80,6 +83,7 @@ export const NO_DETAILS: HostDetails = {
 const MAX_FILES = MAX_LISTED_PENDING;
 const MAX_HOOKS = 10;
 const MAX_ERRORS = 5;
+const MAX_PROBLEMS = 10;
 const MAX_WARNINGS = 5;
 /** In characters of JSON. */
 const MAX_SUBTREES_LENGTH = 300;
@@ -97,6 +101,7 @@ export function buildDetails(status: ReportedStatus): HostDetails {
   const weight = (warning: ReportedReason): number =>
     isInvalidList(warning) ? 2 : Number(isUnconfirmed(warning));
   const staleLists = status.staleLists.slice(0, MAX_ERRORS).map(({ reason }) => reportedReason(reason));
+  const problems = daemonProblems(status);
   return {
     files: files.slice(0, MAX_FILES).map((file) => reportedFile(file, status.changedRevision)),
     counts: {
@@ -112,8 +117,33 @@ export function buildDetails(status: ReportedStatus): HostDetails {
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
     ...(staleLists.length > 0 && { staleLists }),
     warnings: warnings.sort((a, b) => weight(b.reason) - weight(a.reason)).slice(0, MAX_WARNINGS),
+    ...(problems.length > 0 && { problems }),
     skipped: limitJsonLength(MAX_SKIPPED_LENGTH, status.skippedKeys),
   };
+}
+
+/**
+ * Leaves out what the rest of the details describes, and what each member says about the whole cluster. A warning about
+ * the daemon's setup is only for those who may read all keys.
+ */
+function daemonProblems({
+  problems,
+  resources,
+  hooks,
+  staleLists,
+}: ReportedStatus): readonly ReportedProblem[] {
+  const described = new Set([
+    ...resources.map(({ dest }) => dest),
+    ...hooks.map(({ name }) => name),
+    ...staleLists.map(({ reason }) => reason?.item),
+  ]);
+  return problems
+    .filter(
+      ({ subject, scope, reason }) =>
+        !described.has(subject) && scope !== 'cluster' && reason?.code !== 'HostWarning',
+    )
+    .slice(0, MAX_PROBLEMS)
+    .map(reportedProblem);
 }
 
 /** Returns a text that is equal for equivalent details. It omits what varies when a failure repeats, such as times. */
@@ -125,7 +155,7 @@ export function detailsFingerprint(details: HostDetails): string {
 }
 
 /** Whether a warning says that a service is stopped, or may not have loaded its file. */
-export function isUnconfirmed(warning: ReportedReason): boolean {
+export function isUnconfirmed(warning: Omit<ReportedReason, 'steps'>): boolean {
   return caveatOf(warning) === 'unconfirmed';
 }
 

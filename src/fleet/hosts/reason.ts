@@ -22,6 +22,8 @@ export const ReportedReasonSchema = v.object({
   summary: v.optional(v.string()),
   steps: v.optional(listOf(StepSchema)),
   caveat: v.optional(v.string()),
+  severity: v.optional(v.string()),
+  isError: v.optional(v.boolean()),
   rolledBack: v.optional(v.boolean()),
   item: v.optional(v.string()),
   isExpected: v.optional(v.boolean()),
@@ -37,12 +39,25 @@ const MAX_STEPS_LENGTH = 1_200;
 
 export function reportedReason(reason: ReasonFields | undefined): ReportedReason {
   if (reason === undefined) return { code: '', message: '' };
-  const { code, message, summary, caveat, rolledBack, item, isExpected, by, rollout, host } = reason;
+  const {
+    code,
+    message,
+    summary,
+    caveat,
+    severity,
+    isError,
+    rolledBack,
+    item,
+    isExpected,
+    by,
+    rollout,
+    host,
+  } = reason;
   const steps = reason.steps.map(({ text, command, operands, revision, hosts, isDetail }) => ({
     text,
     ...withoutEmpty({ command, operands, revision, hosts, isDetail }),
   }));
-  const fields = { summary, caveat, rolledBack, item, isExpected, by, rollout, host };
+  const fields = { summary, caveat, severity, isError, rolledBack, item, isExpected, by, rollout, host };
   return {
     code,
     message: truncateMiddle(message),

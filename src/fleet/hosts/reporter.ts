@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import {
   type Backoff,
   backoffMs,
@@ -8,8 +9,8 @@ import {
   messageOf,
 } from '../../lib/index.js';
 import { sleep, unlessAborted, withTimeout } from '../../lib/io/index.js';
-import { RenderStatusResponse } from '../../proto/generated/render.js';
-import type { BriefStatus } from '../../proto/index.js';
+import { type Problem, RenderStatusResponse } from '../../proto/generated/render.js';
+import { abridgeProblems, type BriefStatus } from '../../proto/index.js';
 import { isUnreachable } from '../api.js';
 import { PERMISSION_HINT } from '../keys.js';
 import { awaitFirstWrite, RESTORE_DELAY_MS } from './first-write.js';
@@ -31,6 +32,8 @@ export interface HostReporterOptions {
 export interface HostReporterDeps extends NameClaimDeps {
   /** Returns the status of the host's renderer. Rejects while that isn't running. */
   readonly status: () => Promise<BriefStatus>;
+  /** The rest of the daemon's list, such as its member's problems. No event tells of these, so each refresh compares them. */
+  readonly ownProblems?: (() => Promise<readonly Problem[]>) | undefined;
 }
 
 /** Most changes are applied within this time, and then take a single read. */
@@ -66,6 +69,7 @@ export class HostReporter {
   #changed = new AbortController();
   /** The renderer's last status. */
   #status: BriefStatus = { ...RenderStatusResponse.fromPartial({}), notableFiles: [], fileCount: 0 };
+  #ownProblems: readonly Problem[] = [];
   /** When the status is read again even without an event, by the monotonic clock. */
   #pollAtMs = Number.POSITIVE_INFINITY;
   #flushedAtMs = Number.NEGATIVE_INFINITY;
@@ -194,6 +198,7 @@ export class HostReporter {
         if (clock.monotonicMs() >= refreshAtMs) {
           isIntact = await this.#mutex.run(() => this.#writer.refresh());
           refreshAtMs = clock.monotonicMs() + refreshMs;
+          if (await this.#readOwnProblems()) this.changed();
         }
         if (isIntact && this.#changed.signal.aborted) {
           this.#changed = new AbortController();
@@ -262,12 +267,21 @@ export class HostReporter {
     return true;
   }
 
+  /** Returns whether they have changed. */
+  async #readOwnProblems(): Promise<boolean> {
+    const before = this.#ownProblems;
+    this.#ownProblems = (await this.#deps.ownProblems?.()) ?? [];
+    return !isDeepStrictEqual(this.#ownProblems, before);
+  }
+
   /** Writes the status that was last read. Returns false if the store has lost the previous records. */
   async #write(): Promise<boolean> {
     const { version, memberId } = this.#options;
     const source = { version, digest: this.#status.configDigest, member: memberId?.toString(16) };
+    const problems = abridgeProblems([...this.#ownProblems, ...this.#status.problems]);
     this.#schedule.onWriting();
-    if (!(await this.#writer.write(buildReportFromBrief(this.#status), source))) return false;
+    if (!(await this.#writer.write(buildReportFromBrief({ ...this.#status, problems }), source)))
+      return false;
     this.#schedule.onWritten(this.#deps.clock.monotonicMs());
     if (this.#warning !== undefined) this.#deps.log.info({}, 'this host reports to the cluster again');
     this.#warning = undefined;

@@ -1,5 +1,6 @@
 import type {
   HookStatus,
+  Problem,
   Reason,
   RenderStatusResponse,
   ResourceStatus,
@@ -18,6 +19,7 @@ export interface ReportedStatus
     | 'skippedKeys'
     | 'sourceError'
   > {
+  readonly problems: readonly ProblemFields[];
   readonly staleLists: readonly { readonly reason: ReasonFields | undefined }[];
   readonly resources: readonly FileStatus[];
   readonly hooks: readonly (Pick<HookStatus, 'name' | 'subtrees'> & Pick<FileStatus, 'status'>)[];
@@ -32,6 +34,10 @@ export interface FileStatus extends Pick<ResourceStatus, 'name' | 'dest' | 'subt
     | undefined;
 }
 
+export interface ProblemFields extends Omit<Problem, 'reason'> {
+  readonly reason: ReasonFields | undefined;
+}
+
 /** The fields of a reason that are reported. The others, such as the output of a command, are quoted in its message. */
 export type ReasonFields = Pick<
   Reason,
@@ -40,6 +46,8 @@ export type ReasonFields = Pick<
   | 'summary'
   | 'steps'
   | 'caveat'
+  | 'severity'
+  | 'isError'
   | 'rolledBack'
   | 'item'
   | 'isExpected'

@@ -186,6 +186,7 @@ function createFleetComponents(
           store,
           member,
           render,
+          ownProblems: server.ownProblems,
           log,
         }),
       )

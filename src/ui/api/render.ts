@@ -1,9 +1,10 @@
-import type { ReasonFields, ReportedStatus } from '../../fleet/index.js';
+import type { ProblemFields, ReasonFields, ReportedStatus } from '../../fleet/index.js';
 import {
   type ChangedKey,
   FileCheck_Result,
   PreviewedFile_Effect,
   type PreviewedFile as PreviewedFileMessage,
+  type Problem,
   type Reason,
   type RenderPreviewResponse,
   type RenderReconcile,
@@ -24,6 +25,8 @@ export interface LocalStatus extends ReportedStatus {
   readonly host: string;
   /** The name under which the host writes its reports; '' if it writes none. */
   readonly reportedAs: string;
+  /** Whether files or hooks are left out, because the user may not read their keys. */
+  readonly isPartial: boolean;
   /** How often each file has been replaced since the host's start. */
   readonly swaps: ReadonlyMap<string, number>;
 }
@@ -44,6 +47,8 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
     ),
     host: status.host ?? '',
     reportedAs: status.reported_as ?? '',
+    isPartial: toNumber(status.hidden) + toNumber(status.hidden_hooks) > 0,
+    problems: (status.problems ?? []).map(toProblem),
     swaps: new Map(status.resources?.map(({ dest = '', swaps }) => [dest, toNumber(swaps)])),
     sourceError: status.source_error ?? '',
     configErrors: [...(status.config_errors ?? [])],
@@ -84,12 +89,18 @@ function toStatus(status: GatewayJson<Status> | undefined) {
   };
 }
 
+export function toProblem({ subject = '', reason, more, scope }: GatewayJson<Problem>): ProblemFields {
+  return { subject, reason: reason && toReason(reason), more: toNumber(more), scope };
+}
+
 export function toReason(reason: GatewayJson<Reason>): ReasonFields {
   const {
     code = '',
     message = '',
     summary = '',
     caveat = '',
+    severity = '',
+    is_error: isError = false,
     rolled_back: rolledBack = false,
     item = '',
     is_expected: isExpected = false,
@@ -115,6 +126,8 @@ export function toReason(reason: GatewayJson<Reason>): ReasonFields {
     summary,
     steps,
     caveat,
+    severity,
+    isError,
     rolledBack,
     item,
     isExpected,

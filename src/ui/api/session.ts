@@ -1,9 +1,11 @@
+import { ALL_KEYS } from '../../lib/index.js';
 import type { Permission as PermissionMessage } from '../../proto/generated/etcd_auth.js';
 import type {
   AuthenticateResponse,
   AuthRoleGetResponse,
   AuthStatusResponse,
   AuthUserGetResponse,
+  StatusResponse,
 } from '../../proto/generated/etcd_rpc.js';
 import {
   type Access,
@@ -14,6 +16,7 @@ import {
 } from './access.js';
 import { fromBase64 } from './bytes.js';
 import { call, type GatewayJson, GRPC_CODE, RpcError, setAnonymousHeaders, setUser } from './gateway.js';
+import { readRange } from './kv.js';
 import { pageTokenHeader, verifyPageToken } from './page-token.js';
 
 export interface Session {
@@ -70,8 +73,9 @@ export async function fetchSession(): Promise<Session> {
   const authStatus = call<AuthStatusResponse>('/auth/status');
   authStatus.catch(() => {});
   const pageToken = verifyPageToken();
+  let status: GatewayJson<StatusResponse>;
   try {
-    await call('/maintenance/status');
+    status = await call<StatusResponse>('/maintenance/status');
   } catch (error) {
     if (!(error instanceof RpcError) || error.code === GRPC_CODE.unavailable) throw error;
     signOut();
@@ -80,6 +84,7 @@ export async function fetchSession(): Promise<Session> {
     if (error.code === GRPC_CODE.permissionDenied) return { ...signedOut, deniedError: error };
     return { ...signedOut, isExpired: stored !== undefined };
   }
+  if (status.leader === undefined) return await sessionWithoutQuorum(user);
   try {
     const { enabled = false } = await authStatus;
     if (enabled) return { isAuthEnabled: true, user: user ?? '', access: await fetchAccess(user) };
@@ -91,8 +96,22 @@ export async function fetchSession(): Promise<Session> {
     if (!(error instanceof RpcError)) throw error;
     if (error.code === GRPC_CODE.permissionDenied)
       return { isAuthEnabled: true, user: user ?? '', access: await fetchAccess(user) };
-    // Without a quorum no key can be changed, but this member can still serve its own state.
-    return { isAuthEnabled: user !== undefined, user, access: READ_ONLY_ACCESS, readOnlyReason: 'no quorum' };
+    return await sessionWithoutQuorum(user);
+  }
+}
+
+/**
+ * Without a quorum, roles can't be read and no key can be changed, but the member still serves its own state. A user who
+ * may not read all keys gets only the status of the serving host.
+ */
+async function sessionWithoutQuorum(user: string | undefined): Promise<Session> {
+  const readOnlyReason = 'no quorum';
+  try {
+    await readRange(ALL_KEYS, 1, true);
+    return { isAuthEnabled: user !== undefined, user, access: READ_ONLY_ACCESS, readOnlyReason };
+  } catch (error) {
+    if (!(error instanceof RpcError) || error.code !== GRPC_CODE.permissionDenied) throw error;
+    return { isAuthEnabled: true, user: user ?? '', access: accessFromPermissions([]), readOnlyReason };
   }
 }
 

@@ -2,12 +2,13 @@ import type { HostState } from '../../fleet/index.js';
 
 /**
  * The state that the page displays for a file or a host. Each has its own icon, and a CSS class of the same name. That of
- * a file is `unknown` if the records of its host don't say.
+ * a file is `unknown` if the records of its host don't say. A host with a critical problem is `critical`.
  */
-export type Badge = HostState | 'unknown';
+export type Badge = HostState | 'unknown' | 'critical';
 
 /** The most severe badge comes first. */
 export const BADGES_BY_SEVERITY: readonly Badge[] = [
+  'critical',
   'failed',
   'offline',
   'blocked',

@@ -229,10 +229,10 @@ function hostCells(view: HostView, columns: readonly Column[]): Row['cells'] {
 /** Counts the files of all hosts that aren't stopped by their badge. */
 export function countBadges(views: readonly HostView[]): Readonly<Partial<Record<Badge, number>>> {
   const counts = { up_to_date: 0, pending: 0, failed: 0, blocked: 0, paused: 0, unknown: 0 };
-  for (const { host, details } of views) {
+  for (const { host, details, isRunning } of views) {
     const { files = 0, problems = 0 } = host.summary ?? {};
-    if (host.presence === 'offline') counts.unknown += files;
-    if (host.presence !== 'running') continue;
+    if (!isRunning && host.presence !== 'stopped') counts.unknown += files;
+    if (!isRunning) continue;
     // The details list a limited number of files, but count all of them.
     if (details === undefined) counts.unknown += problems;
     else

@@ -1,6 +1,7 @@
-import { type Cause, hostState, isStaleList, isUnconfirmed } from '../../fleet/index.js';
-import type { HostView } from './host.js';
-import { allOccurrences, countingTitle, hostsOf } from './problems.js';
+import { type Cause, hostState, isUnconfirmed } from '../../fleet/index.js';
+import { type HostView, isOffline } from './host.js';
+import { isOfHost } from './occurrences.js';
+import { allOccurrences, countingTitle, type Findings, hostsOf, titleText } from './problems.js';
 
 /**
  * Summarizes all hosts in a few words: a single problem is described, and several are counted. `isRollingOut` is true
@@ -8,31 +9,43 @@ import { allOccurrences, countingTitle, hostsOf } from './problems.js';
  */
 export function headline(
   views: readonly HostView[],
-  problems: readonly Cause[],
+  { problems, notices }: Findings,
   isRollingOut = false,
 ): string {
   const running = views.filter(({ isRunning }) => isRunning);
-  const offline = namesOf(views.filter(({ host }) => host.presence === 'offline'));
+  const offline = namesOf(views.filter(isOffline));
   const unlisted = namesOf(running.filter(hasUnlistedProblems));
-  const affected = [...problems.flatMap(allOccurrences).map(({ host }) => host), ...offline, ...unlisted];
+  const affected = [
+    ...problems
+      .flatMap(allOccurrences)
+      .filter(isOfHost)
+      .map(({ host }) => host),
+    ...offline,
+    ...unlisted,
+  ];
   if (unlisted.length > 0) return `Problems on ${describeHosts(affected)}`;
   const count = problemCount(views, problems);
-  if (count > 1) return `${count} problems on ${describeHosts(affected)}`;
+  if (count > 1) return `${count} problems${affected.length > 0 ? ` on ${describeHosts(affected)}` : ''}`;
   if (problems[0] !== undefined) {
-    const { subject, predicate } = countingTitle(problems[0]);
-    if (isStaleList(problems[0].occurrences[0].reason)) return `${subject} ${predicate}`;
-    return `${subject} ${predicate} on ${describeHosts(hostsOf(problems[0]))}`;
+    const title = titleText(countingTitle(problems[0]));
+    if (!isOfHost(problems[0].occurrences[0])) return title;
+    return `${title} on ${describeHosts(hostsOf(problems[0]))}`;
   }
   if (offline.length > 0)
     return offline.length === 1 ? `Host ${offline[0]} is offline` : `${offline.length} hosts are offline`;
   return running.length === 0 && views.length > 0
     ? 'All hosts are stopped'
-    : describeHealthy(running, isRollingOut);
+    : describeHealthy(running, notices, isRollingOut);
 }
 
 /** All offline hosts share one card, and so count as one problem. */
 export function problemCount(views: readonly HostView[], problems: readonly Cause[]): number {
-  return problems.length + (views.some(({ host }) => host.presence === 'offline') ? 1 : 0);
+  return problems.length + (views.some(isOffline) ? 1 : 0);
+}
+
+/** Notes, past events and pending changes have no severity, and don't count. */
+export function warningCount(notices: readonly Cause[]): number {
+  return notices.filter((cause) => allOccurrences(cause).some(({ reason }) => reason.severity)).length;
 }
 
 /** A host lists only its first problems, and the page reads only the details of the first hosts. */
@@ -45,7 +58,11 @@ function hasUnlistedProblems({ host, details }: HostView): boolean {
   );
 }
 
-function describeHealthy(running: readonly HostView[], isRollingOut: boolean): string {
+function describeHealthy(
+  running: readonly HostView[],
+  notices: readonly Cause[],
+  isRollingOut: boolean,
+): string {
   const files = running.reduce((sum, { host }) => sum + (host.summary?.files ?? 0), 0);
   const hasHooks = running.some(({ host }) => (host.summary?.hooks ?? 0) > 0);
   if (files === 0) return hasHooks ? 'No hook has failed' : 'No files yet';
@@ -53,14 +70,16 @@ function describeHealthy(running: readonly HostView[], isRollingOut: boolean): s
   if (isRollingOut || running.some(({ isBehind }) => isBehind))
     return `A change is being applied on ${hosts}`;
   const subject = files === 1 ? 'The file is' : `All ${files.toLocaleString('en')} files are`;
-  return `${subject} up to date on ${hosts}${describeWarnings(running)}`;
+  return `${subject} up to date on ${hosts}${describeWarnings(running, notices)}`;
 }
 
 /** Qualifies "up to date"; '' if there is no warning. */
-function describeWarnings(views: readonly HostView[]): string {
-  if (views.some(({ details }) => details?.warnings.some(({ reason }) => isUnconfirmed(reason))))
+function describeWarnings(views: readonly HostView[], notices: readonly Cause[]): string {
+  if (notices.flatMap(allOccurrences).some(({ reason }) => isUnconfirmed(reason)))
     return ', but a service is stopped or unverified';
-  return views.some(({ host }) => (host.summary?.warnings ?? 0) > 0) ? ', with warnings' : '';
+  const hasWarnings =
+    warningCount(notices) > 0 || views.some(({ host }) => (host.summary?.warnings ?? 0) > 0);
+  return hasWarnings ? ', with warnings' : '';
 }
 
 function namesOf(views: readonly HostView[]): readonly string[] {

@@ -3,13 +3,21 @@ import {
   type Host,
   type HostDetails,
   type HostResources,
+  type HostState,
   hostState,
   isSkipped,
 } from '../../fleet/index.js';
-import { isInvalidList, stateName } from '../../proto/index.js';
+import { stateName } from '../../proto/index.js';
 import { cleanKey, inKeyRanges } from '../../render/backends/index.js';
 import type { LocalStatus } from '../api/render.js';
 import type { Badge } from './badges.js';
+import {
+  hostOccurrences,
+  isCritical,
+  isOfHost,
+  listedOccurrences,
+  type ShownOccurrence,
+} from './occurrences.js';
 import { declaredPath } from './paths.js';
 
 /** A host's records. `details` and `resources` are undefined unless the page has read them. */
@@ -22,6 +30,10 @@ export interface HostRecords {
 /** A host's records, prepared for display. */
 export interface HostView extends HostRecords {
   readonly isRunning: boolean;
+  /** Set if its report may be out of date, because the store has no majority. It then doesn't count as running. */
+  readonly isUnknown?: boolean;
+  /** Its problems, warnings and pending changes. */
+  readonly occurrences: readonly ShownOccurrence[];
   /** The paths of its resources; see paths.ts. Hosts with the same resources share the array. */
   readonly files: readonly string[];
   /** Whether some of its files have a pending change. */
@@ -43,6 +55,7 @@ export function toHostView({ host, details, resources }: HostRecords): HostView 
     details,
     resources,
     isRunning,
+    occurrences: hostOccurrences(host.name, details),
     files: resources === undefined ? NO_FILES : pathsOf(resources),
     isBehind: isRunning && (hostState(host) === 'pending' || Boolean(details?.counts.pending)),
     badges: new Map(listed.map(({ dest, state }) => [dest, state])),
@@ -56,36 +69,83 @@ function pathsOf(resources: HostResources): readonly string[] {
   return paths;
 }
 
-/** A single member writes no records, so the page derives them from the status of its renderer, which lists all files. */
-export function localHostView(name: string, status: LocalStatus): HostView {
+/**
+ * The hosts as they are now. The serving host's status is newer than its report, which is named `ownName`, and so takes
+ * its place. Only the report may tell of files that the user can't see in the status.
+ */
+export function presentHosts(
+  reported: readonly HostView[],
+  status: LocalStatus | undefined,
+  ownName: string,
+  hasMajority: boolean,
+): readonly HostView[] {
+  const views = hasMajority ? reported : reported.map(unknownHostView);
+  if (status === undefined) return views;
+  const own = views.find(({ host }) => host.name === ownName);
+  if (own === undefined)
+    return views.length === 0 || !hasMajority ? [localHostView(status), ...views] : views;
+  if (status.isPartial && hasMajority) return views;
+  return views.map((view) => (view === own ? localHostView(status, own) : view));
+}
+
+function unknownHostView(view: HostView): HostView {
+  return {
+    ...toHostView({ ...view, details: undefined }),
+    isRunning: false,
+    isBehind: false,
+    isUnknown: true,
+  };
+}
+
+/** Derives the serving host's records from its status, which lists all files. A single member has no `stored` ones. */
+function localHostView(status: LocalStatus, stored?: HostView): HostView {
   const { summary, details, resources } = buildReport(status);
+  const name = stored?.host.name ?? status.host;
   const unnamed = { version: '', digest: '', details: '', resources: '', stopped: false };
   const states = status.resources.map(({ dest, status }) => [dest, stateName(status)] as const);
   return {
-    host: { name, presence: 'running', summary: { ...summary, ...unnamed } },
+    host: {
+      ...stored?.host,
+      name,
+      presence: 'running',
+      summary: { ...unnamed, ...stored?.host.summary, ...summary },
+    },
     details,
     resources,
     isRunning: true,
-    files: status.resources.map(({ dest }) => dest).sort(),
-    isBehind: details.counts.pending > 0,
+    occurrences: hostOccurrences(name, details, listedOccurrences(name, status)),
+    // Beside other hosts, the files of a for_each share one column.
+    files: stored ? pathsOf(resources) : status.resources.map(({ dest }) => dest).sort(),
+    isBehind: summary.state === 'pending' || details.counts.pending > 0,
     badges: new Map(states.filter(([, state]) => state !== 'up_to_date')),
     isComplete: true,
   };
 }
 
+/** The state of a host as a whole. */
+export function viewState({ host, isUnknown }: HostView): HostState | 'unknown' {
+  return isUnknown ? 'unknown' : hostState(host);
+}
+
+export function isOffline(view: HostView): boolean {
+  return viewState(view) === 'offline';
+}
+
 /** The state of one of a host's files. */
-export function fileBadge({ host, isRunning, files, badges, isComplete }: HostView, dest: string): Badge {
-  if (!isRunning) return hostState(host);
+export function fileBadge(view: HostView, dest: string): Badge {
+  const { isRunning, files, badges, isComplete } = view;
+  if (!isRunning) return viewState(view);
   return badges.get(dest) ?? badges.get(declaredPath(files, dest)) ?? (isComplete ? 'up_to_date' : 'unknown');
 }
 
 /** Returns what the badges of a host's files don't show about it; undefined if that is nothing. */
-export function hostBadge({ host, details, isRunning, isBehind }: HostView): Badge | undefined {
-  if (!isRunning) return hostState(host);
-  if (details === undefined && hostState(host) !== 'up_to_date') return hostState(host);
-  const { errors = [], hooks = [], warnings = [] } = details ?? {};
-  if (warnings.some(({ reason }) => isInvalidList(reason))) return 'failed';
-  if (errors.length > 0 || hooks.some(({ state }) => state === 'failed')) return 'failed';
+export function hostBadge(view: HostView): Badge | undefined {
+  const { details, isRunning, isBehind, badges, occurrences } = view;
+  if (!isRunning || (details === undefined && viewState(view) !== 'up_to_date')) return viewState(view);
+  const others = occurrences.filter((one) => !badges.has(one.dest) && isOfHost(one));
+  if (others.some(isCritical)) return 'critical';
+  if (others.some(({ state, reason }) => state === 'failed' || (state === 'warning' && reason.isError)))
+    return 'failed';
   return isBehind ? 'pending' : undefined;
 }
 

@@ -4,32 +4,49 @@ import {
   buildReport,
   type Cause,
   groupByCause,
-  isStaleList,
   type Occurrence,
   occurrencesOf,
   type ReportedStatus,
 } from '../../fleet/index.js';
 import { plural } from '../../lib/text/index.js';
-import { isInvalidList, warningLabel } from '../../proto/index.js';
+import { warningLabel } from '../../proto/index.js';
 import type { HostView } from './host.js';
-import { baseName, shortPath } from './text.js';
+import { isCritical, type ShownOccurrence } from './occurrences.js';
+import { baseName, capitalize, shortPath } from './text.js';
 
-/** The causes of all that has failed, is blocked, is paused or has an invalid list, the most severe first. */
-export function findProblems(views: readonly HostView[]): readonly Cause[] {
-  const all = occurrencesIn(views.filter(({ host }) => host.presence !== 'stopped'));
-  return groupByCause(
-    all.filter(({ state, reason }) => (state === 'warning' ? isInvalidList(reason) : state !== 'pending')),
+export type ShownCause = Cause<ShownOccurrence>;
+
+/** What gets a card. The most severe causes come first. */
+export interface Findings {
+  /** All that has failed, is blocked or is paused, and what the daemons call an error or critical. */
+  readonly problems: readonly ShownCause[];
+  /** The other warnings, and what is pending but can be released by an operator. */
+  readonly notices: readonly ShownCause[];
+}
+
+/** `others` belong to none of the hosts. */
+export function findingsOf(views: readonly HostView[], others: readonly ShownOccurrence[] = []): Findings {
+  const all = (test: (view: HostView) => boolean) => [
+    ...others,
+    ...views.filter(test).flatMap(({ occurrences }) => occurrences),
+  ];
+  const isNotice = (one: Occurrence) =>
+    !isProblem(one) && (one.state === 'warning' || one.reason.steps?.length);
+  const problems = groupByCause(all(({ host }) => host.presence !== 'stopped').filter(isProblem));
+  return {
+    problems: problems.toSorted((a, b) => Number(hasCritical(b)) - Number(hasCritical(a))),
+    notices: groupByCause(all(({ isRunning }) => isRunning).filter(isNotice)),
+  };
+}
+
+function isProblem(one: Occurrence): boolean {
+  return (
+    (one.state !== 'warning' && one.state !== 'pending') || one.reason.isError === true || isCritical(one)
   );
 }
 
-/** The warnings, and what is pending but can be released by an operator. */
-export function findNotices(views: readonly HostView[]): readonly Cause[] {
-  const all = occurrencesIn(views.filter(({ isRunning }) => isRunning));
-  return groupByCause(
-    all.filter(({ state, reason }) =>
-      state === 'warning' ? !isInvalidList(reason) : state === 'pending' && reason.steps?.length,
-    ),
-  );
+export function hasCritical(cause: Cause): boolean {
+  return allOccurrences(cause).some(isCritical);
 }
 
 /**
@@ -42,10 +59,6 @@ export function problemOfFile(view: HostView, dest: string, status?: ReportedSta
     : view;
   const all = occurrencesOf(view.host.name, details);
   return groupByCause(all.filter((one) => one.dest === dest && one.state !== 'warning'))[0];
-}
-
-function occurrencesIn(views: readonly HostView[]): readonly Occurrence[] {
-  return views.flatMap(({ host, details }) => occurrencesOf(host.name, details));
 }
 
 /** The occurrences of a cause, and those of its consequences. */
@@ -76,7 +89,7 @@ export function countDests(dests: readonly string[]): string {
 export interface Title {
   /** Such as "/etc/motd", "Hook purge#1" or "3 files". */
   readonly subject: string;
-  /** Such as "failed" or "are paused". */
+  /** Such as "failed" or "are paused"; '' if the subject is a whole clause. */
   readonly predicate: string;
 }
 
@@ -85,9 +98,9 @@ export function countingTitle(cause: Cause): Title {
   const [{ state, reason }] = cause.occurrences;
   const dests = destsOf(cause);
   if (dests.length > 0) return { subject: countDests(dests), predicate: predicateOf(cause, dests.length) };
-  if (isStaleList(reason)) return { subject: 'A list', predicate: 'is stale' };
+  if (reason.summary) return { subject: capitalize(reason.summary), predicate: '' };
   return state === 'warning'
-    ? { subject: 'confetd', predicate: 'has a warning' }
+    ? { subject: 'confetd', predicate: predicateOf(cause, 1) }
     : { subject: 'The configuration or the backend', predicate: 'has an error' };
 }
 
@@ -102,7 +115,13 @@ export function namingTitle(cause: Cause): Title {
   return isOneFile ? { subject: baseName(dest), predicate } : countingTitle(cause);
 }
 
-function predicateOf({ occurrences: [{ state, reason }] }: Cause, count: number): string {
-  if (state === 'warning') return `${count === 1 ? 'has' : 'have'} a ${warningLabel(reason)}`;
+export function titleText({ subject, predicate }: Title): string {
+  return `${subject} ${predicate}`.trimEnd();
+}
+
+function predicateOf({ occurrences: [first] }: Cause, count: number): string {
+  const { state, reason } = first;
+  if (state === 'warning')
+    return `${count === 1 ? 'has' : 'have'} a ${isProblem(first) ? 'problem' : warningLabel(reason)}`;
   return state === 'failed' ? state : `${count === 1 ? 'is' : 'are'} ${state}`;
 }

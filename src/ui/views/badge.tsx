@@ -25,6 +25,7 @@ const ICON_PATHS = {
   unknown: QUESTION_MARK,
   stopped: { ...STROKED, d: 'M4 4h8v8H4z' },
   warning: { ...FILLED, d: 'M8 1l7.5 13.5H.5zM7.2 6v4h1.6V6zM7.2 11.2v1.6h1.6v-1.6z' },
+  critical: { ...FILLED, d: 'M5 1h6l4 4v6l-4 4H5l-4-4V5zM7.1 4v5h1.8V4zM7.1 10.3V12h1.8v-1.7z' },
   paused: { ...FILLED, d: 'M4 3h2.8v10H4zM9.2 3H12v10H9.2z' },
 } as const;
 
@@ -48,7 +49,7 @@ export function StatusBadge({
   badge,
   children,
 }: {
-  readonly badge: Badge;
+  readonly badge: Badge | 'warning';
   readonly children: ComponentChildren;
 }) {
   return (

@@ -3,11 +3,12 @@ import { useEffect, useRef } from 'preact/hooks';
 import { stateText } from '../../proto/index.js';
 import { signOut } from '../api/session.js';
 import { reconnect } from '../live.js';
-import type { Badge } from '../model/badges.js';
-import { problemCount } from '../model/headline.js';
+import { type Badge, mostSevere } from '../model/badges.js';
+import { problemCount, warningCount } from '../model/headline.js';
+import { hasCritical } from '../model/problems.js';
 import { clockTime } from '../model/time.js';
 import { route } from '../route.js';
-import { cluster, clusterView, connection, hosts, problems, servingHost, session } from '../state.js';
+import { cluster, clusterView, connection, findings, hosts, servingHost, session } from '../state.js';
 import { StatusBadge } from './badge.js';
 import { hasModifier } from './controls.js';
 import { Rollouts } from './hosts/rollouts.js';
@@ -16,22 +17,13 @@ import { ReadOnlyButton } from './read-only.js';
 /** The navigation, the current user and the help button. */
 export function Header() {
   const { view } = route.value;
-  const count = problemCount(hosts.value, problems.value);
-  const states = problems.value
-    .map(({ occurrences }) => occurrences[0].state)
-    .filter((state) => state !== 'warning');
   return (
     <header>
       <b>confetd</b>
       <nav aria-label="Pages">
         <a href="#hosts" aria-current={view === 'keys' || view === 'cluster' ? undefined : 'page'}>
           Hosts
-          {count > 0 && (
-            <StatusBadge badge={states.includes('failed') ? 'failed' : (states[0] ?? 'offline')}>
-              {count}
-              <span class="sr-only">{count === 1 ? 'problem' : 'problems'}</span>
-            </StatusBadge>
-          )}
+          <Counts />
         </a>
         <a href="#keys" aria-current={view === 'keys' ? 'page' : undefined}>
           Keys
@@ -45,6 +37,29 @@ export function Header() {
         <Help />
       </span>
     </header>
+  );
+}
+
+/** The numbers of the cards of problems and of warnings. */
+function Counts() {
+  const { problems, notices } = findings.value;
+  const states = problems.map(({ occurrences: [{ state }] }) => (state === 'warning' ? 'failed' : state));
+  const badge = problems.some(hasCritical) ? 'critical' : states.length > 0 ? mostSevere(states) : 'offline';
+  const counts = [
+    { badge, noun: 'problem', count: problemCount(hosts.value, problems) },
+    { badge: 'warning', noun: 'warning', count: warningCount(notices) },
+  ] as const;
+  return (
+    <>
+      {counts
+        .filter(({ count }) => count > 0)
+        .map(({ badge, noun, count }) => (
+          <StatusBadge key={noun} badge={badge}>
+            {count}
+            <span class="sr-only">{count === 1 ? noun : `${noun}s`}</span>
+          </StatusBadge>
+        ))}
+    </>
   );
 }
 
@@ -140,6 +155,7 @@ const BADGE_DESCRIPTIONS: readonly (readonly [Badge, string])[] = [
   ['blocked', 'A safety check keeps the old file'],
   ['paused', 'An operator has stopped updates'],
   ['offline', 'The host has stopped reporting, so the state of its files is unknown'],
+  ['critical', 'A problem needs attention at once, even if the files are up to date'],
 ];
 
 function Help() {

@@ -24,7 +24,7 @@ export function ReadOnlyHelp() {
         </>
       );
     case 'no quorum':
-      return <p>No key can be changed without a quorum. Reload this page when the cluster has a leader.</p>;
+      return <p>No key can be changed until the cluster has a leader again.</p>;
     case undefined:
       return (
         <p>

@@ -1,6 +1,6 @@
 import { signIn } from '../api/session.js';
 import { reconnect } from '../live.js';
-import { session } from '../state.js';
+import { isSignInDown, session } from '../state.js';
 import { ErrorAlert } from './controls.js';
 import { errorMessage, useAction } from './hooks.js';
 
@@ -11,6 +11,16 @@ export function SignIn() {
     await signIn(user, password);
     reconnect();
   });
+  if (isSignInDown.value)
+    return (
+      <section>
+        <h1>The state of the files can’t be shown</h1>
+        <p>The cluster has no leader, and nobody can sign in without one. Hosts keep their current files.</p>
+        <p class="muted">
+          To see a host’s present state, run <code>sudo confetctl status</code> there.
+        </p>
+      </section>
+    );
   return (
     <section>
       <h1>Sign in to see this cluster</h1>

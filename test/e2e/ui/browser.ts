@@ -64,7 +64,7 @@ export const LONG_TIMEOUT_FLAGS = ['--command-timeout', '60s'];
 
 /** Opens the page and signs in. `fragment` selects a view, such as `#keys`. */
 export async function openSignedIn(
-  daemon: Daemon,
+  daemon: Pick<Daemon, 'url'>,
   user: string,
   password: string,
   fragment = '',

@@ -49,7 +49,10 @@ export function FilePage({ name, dest }: FileProps) {
         <OtherHosts name={name} dest={dest} />
       </section>
       {!view.isRunning ? (
-        <p>{name} has stopped reporting, so the state of this file is unknown.</p>
+        <p>
+          {name} {view.isUnknown ? 'can’t report without a majority' : 'has stopped reporting'}, so the state
+          of this file is unknown.
+        </p>
       ) : isServingHost(name) ? (
         <LocalFile view={view} dest={dest} />
       ) : (

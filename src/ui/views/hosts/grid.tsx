@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals';
 import { stateText } from '../../../proto/index.js';
 import { BADGES_BY_SEVERITY } from '../../model/badges.js';
 import { type Cell, type Column, countBadges, gridColumns, gridRows, type Row } from '../../model/grid.js';
-import type { HostView } from '../../model/host.js';
+import { type HostView, viewState } from '../../model/host.js';
 import { isPattern } from '../../model/paths.js';
 import { linkTo } from '../../route.js';
 import { cluster } from '../../state.js';
@@ -111,7 +111,7 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
   const isOpen = useSignal(false);
   const [first] = row.hosts;
   if (first === undefined) return null;
-  const { name, presence } = first.host;
+  const { name } = first.host;
   const upToDateCount = countBadges([first]).up_to_date ?? 0;
   const isMember = cluster.value?.members.some((member) => member.name === name);
   return (
@@ -122,16 +122,18 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
         ) : (
           <a {...linkTo({ view: 'host', host: name })}>{name}</a>
         )}{' '}
-        <small>{hostNote(row, isMember ? name : undefined)}</small>
+        <small class={row.badge === 'critical' ? row.badge : undefined}>
+          {hostNote(row, isMember ? name : undefined)}
+        </small>
         {upToDateCount > 0 && (
           <Toggle isOpen={isOpen} class="more">
             {upToDateCount} up to date
           </Toggle>
         )}
       </th>
-      {presence !== 'running' ? (
+      {!first.isRunning ? (
         <td colSpan={columns.length}>
-          <StatusBadge badge={presence}>{presence}</StatusBadge>
+          <StatusBadge badge={viewState(first)}>{viewState(first)}</StatusBadge>
         </td>
       ) : (
         row.cells.map((cell, index) => (
@@ -146,7 +148,7 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
 
 /** Returns the note beside a host's name. `member` is the host's name if it is a member of the cluster. */
 function hostNote({ hosts, badge }: Row, member: string | undefined): string {
-  if (badge !== undefined && badge !== 'offline' && badge !== 'stopped') return stateText(badge);
+  if (badge !== undefined && hosts[0]?.isRunning) return stateText(badge);
   if (hosts.length > 1) return badge === undefined ? 'identical' : '';
   if (member === undefined) return '';
   return member === cluster.value?.leader ? 'leader' : 'member';

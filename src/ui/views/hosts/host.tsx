@@ -1,10 +1,10 @@
 import { stateText } from '../../../proto/index.js';
 import { displayOutput } from '../../api/bytes.js';
-import { fileBadge } from '../../model/host.js';
+import { fileBadge, isOffline } from '../../model/host.js';
 import { isPattern } from '../../model/paths.js';
-import { allOccurrences, findNotices } from '../../model/problems.js';
+import { allOccurrences, findingsOf } from '../../model/problems.js';
 import { linkTo } from '../../route.js';
-import { hosts, isServingHost, localStatus, problems } from '../../state.js';
+import { findings, hosts, isServingHost, localStatus } from '../../state.js';
 import { StatusBadge } from '../badge.js';
 import { Hooks } from './hook-list.js';
 import { Problems } from './problems.js';
@@ -17,7 +17,7 @@ export function HostPage({ name }: { readonly name: string }) {
   const view = hosts.value.find(({ host }) => host.name === name);
   if (view === undefined) return <h1>There is no host named {name}</h1>;
   const { host, badges, details, resources } = view;
-  const hostProblems = problems.value.filter((problem) =>
+  const hostProblems = findings.value.problems.filter((problem) =>
     allOccurrences(problem).some((one) => one.host === name),
   );
   const { summary, presence } = host;
@@ -32,7 +32,7 @@ export function HostPage({ name }: { readonly name: string }) {
     `${summary.files} ${summary.files === 1 ? 'file' : 'files'}`,
     summary.version && `confetd ${summary.version}`,
     summary.digest && `configuration ${summary.digest}`,
-    presence === 'stopped' && 'stopped',
+    view.isUnknown ? 'state unknown' : presence === 'stopped' && 'stopped',
   ];
   return (
     <>
@@ -49,8 +49,8 @@ export function HostPage({ name }: { readonly name: string }) {
       </section>
       <Problems
         problems={hostProblems}
-        offline={presence === 'offline' ? [view] : []}
-        notices={findNotices([view])}
+        offline={isOffline(view) ? [view] : []}
+        notices={findingsOf([view]).notices}
       />
       <section>
         <h2>Files</h2>

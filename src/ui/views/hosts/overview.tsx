@@ -1,16 +1,17 @@
-import { describeTotals, hostState } from '../../../fleet/index.js';
+import { describeTotals, type HostState, hostState } from '../../../fleet/index.js';
 import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
-import { findNotices } from '../../model/problems.js';
+import { type HostView, hostBadge, isOffline } from '../../model/host.js';
 import { formatList } from '../../model/text.js';
 import {
   changes,
   cluster,
+  findings,
   fleet,
+  hasMajority,
   heading,
   hosts,
   localStatus,
   memberTrouble,
-  problems,
   servingHost,
   session,
 } from '../../state.js';
@@ -32,7 +33,8 @@ export function OverviewPage() {
     session.value?.access.readable.some((range) => isInRange(keys, range)) === true;
   const { hosts: reporting, ignored } = fleet.value;
   const stopped = views.filter(({ host }) => host.presence === 'stopped').map(({ host }) => host.name);
-  const hasProblems = problems.value.length > 0 || memberTrouble.value !== undefined;
+  const { problems, notices } = findings.value;
+  const hasProblems = problems.length + notices.length > 0 || memberTrouble.value !== undefined;
   if (!hasFiles && !hasHooks && !hasProblems && ignored.length === 0 && canRead(ALL_KEYS))
     return localStatus.value === undefined ? <StoreOnly /> : <GettingStarted />;
   return (
@@ -43,19 +45,21 @@ export function OverviewPage() {
             ? heading.value
             : 'No file uses the keys that you can read'}
         </h1>
-        {memberTrouble.value !== undefined && (
-          <p>
-            Start confetd on the missing members. If one is gone for good, <code>confetctl status</code> says
-            how to continue without it.
+        {!hasMajority.value && (
+          <p class="muted">
+            No host can report without a majority.{' '}
+            {localStatus.value === undefined
+              ? 'The state of the files is unknown.'
+              : `This page shows the present state of ${servingHost.value}. That of the other hosts is unknown.`}
           </p>
         )}
-        {reporting.length > 0 && (
+        {reporting.length > 0 && hasMajority.value && (
           <p class="muted">
-            {describeTotals(views.map(({ host }) => hostState(host)))}.
+            {describeTotals(views.map(countedState))}.
             {stopped.length > 0 && ` Stopped: ${formatList(stopped)}.`}
           </p>
         )}
-        {!canRead(RESERVED) && (cluster.value?.members.length ?? 0) > 1 && (
+        {!canRead(RESERVED) && hasMajority.value && (cluster.value?.members.length ?? 0) > 1 && (
           <p class="muted">
             You see only the files of {servingHost.value}. All hosts are shown to users with the permission{' '}
             <code>read {RESERVED.key} --prefix</code>.
@@ -63,11 +67,7 @@ export function OverviewPage() {
         )}
       </section>
       <ErrorBoundary name="The files">{hasFiles && <Grid hosts={views} />}</ErrorBoundary>
-      <Problems
-        problems={problems.value}
-        offline={views.filter(({ host }) => host.presence === 'offline')}
-        notices={findNotices(views)}
-      />
+      <Problems problems={problems} offline={views.filter(isOffline)} notices={notices} />
       <section class="notes">
         {ignored.slice(0, MAX_IGNORED).map(({ key, message }) => (
           <Warning key={key} code="" message={message} />
@@ -75,7 +75,7 @@ export function OverviewPage() {
         {ignored.length > MAX_IGNORED && (
           <p class="muted">and {ignored.length - MAX_IGNORED} more ignored records</p>
         )}
-        <Drift views={views} />
+        {hasMajority.value && <Drift views={views} />}
       </section>
       <ErrorBoundary name="The hooks">
         <Hooks views={views} />
@@ -85,6 +85,12 @@ export function OverviewPage() {
       </ErrorBoundary>
     </>
   );
+}
+
+/** A summary doesn't tell of a member's problems. */
+function countedState(view: HostView): HostState {
+  const badge = hostBadge(view);
+  return badge === 'critical' || badge === 'failed' ? 'failed' : hostState(view.host);
 }
 
 function StoreOnly() {

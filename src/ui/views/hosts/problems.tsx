@@ -1,4 +1,5 @@
-import { ALIVE_PREFIX, type Cause, isStaleList, type ReportedReason } from '../../../fleet/index.js';
+import { useSignal } from '@preact/signals';
+import { ALIVE_PREFIX, type Cause, type ReportedReason } from '../../../fleet/index.js';
 import { plural, shellOperand, shellQuote } from '../../../lib/text/index.js';
 import { warningLabel } from '../../../proto/index.js';
 import { displayOutput, encodeUtf8 } from '../../api/bytes.js';
@@ -6,11 +7,22 @@ import { fetchHistory } from '../../api/history.js';
 import { fetchFileDetails } from '../../api/render.js';
 import { invertDiff, parseUnifiedDiff } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
-import { countDests, destsOf, hostsOf, isFile, namingTitle } from '../../model/problems.js';
+import { isCritical, isOfHost } from '../../model/occurrences.js';
+import {
+  countDests,
+  destsOf,
+  hasCritical,
+  hostsOf,
+  isFile,
+  namingTitle,
+  type ShownCause,
+  titleText,
+} from '../../model/problems.js';
 import { capitalize, formatList } from '../../model/text.js';
 import { linkTo } from '../../route.js';
-import { isServingHost } from '../../state.js';
+import { hosts, isServingHost } from '../../state.js';
 import { BadgeIcon } from '../badge.js';
+import { Toggle } from '../controls.js';
 import { Diff } from '../diff.js';
 import { ErrorBoundary } from '../error-boundary.js';
 import { useAsync } from '../hooks.js';
@@ -24,9 +36,9 @@ import { NextSteps } from './steps.js';
 const MAX_CARDS = 10;
 
 interface ProblemsProps {
-  readonly problems: readonly Cause[];
+  readonly problems: readonly ShownCause[];
   readonly offline: readonly HostView[];
-  readonly notices: readonly Cause[];
+  readonly notices: readonly ShownCause[];
 }
 
 /** One card for each cause, the most severe first. */
@@ -45,24 +57,31 @@ export function Problems({ problems, offline, notices }: ProblemsProps) {
   );
 }
 
-function Cards({ causes }: { readonly causes: readonly Cause[] }) {
+function Cards({ causes }: { readonly causes: readonly ShownCause[] }) {
+  const showsAll = useSignal(false);
   return (
     <>
-      {causes.slice(0, MAX_CARDS).map((cause) => (
+      {causes.slice(0, showsAll.value ? undefined : MAX_CARDS).map((cause) => (
         <ErrorBoundary key={keyOf(cause)} name={`A problem on ${formatList(hostsOf(cause))}`}>
           <Card cause={cause} />
         </ErrorBoundary>
       ))}
-      {causes.length > MAX_CARDS && <p class="muted">and {causes.length - MAX_CARDS} more: see each host</p>}
+      {causes.length > MAX_CARDS && (
+        <p>
+          <Toggle isOpen={showsAll}>
+            {showsAll.value ? 'Show fewer' : `Show ${causes.length - MAX_CARDS} more`}
+          </Toggle>
+        </p>
+      )}
     </>
   );
 }
 
 function keyOf({ occurrences: [{ host, dest, reason }] }: Cause): string {
-  return JSON.stringify([host, dest, reason.message]);
+  return JSON.stringify([host, dest, reason.code, reason.message]);
 }
 
-function Card({ cause }: { readonly cause: Cause }) {
+function Card({ cause }: { readonly cause: ShownCause }) {
   const { occurrences, consequences } = cause;
   const [first] = occurrences;
   const { host, dest, state, reason } = first;
@@ -72,10 +91,12 @@ function Card({ cause }: { readonly cause: Cause }) {
   const isCounted = dests.length > 1 && subject === countDests(dests);
   // Only the serving host has the details of a file.
   const linked = occurrences.find((one) => isServingHost(one.host)) ?? first;
+  const badge = hasCritical(cause) ? 'critical' : state;
+  const more = occurrences.reduce((sum, one) => sum + (one.more ?? 0), 0);
   return (
-    <article class="problem" data-state={state}>
+    <article class="problem" data-state={badge}>
       <h2>
-        <BadgeIcon badge={state} colored />
+        <BadgeIcon badge={badge} colored />
         <span>
           {isFile(dest) && !isCounted ? (
             <a {...linkTo({ view: 'file', host: linked.host, dest: linked.dest })} title={linked.dest}>
@@ -85,7 +106,7 @@ function Card({ cause }: { readonly cause: Cause }) {
             displayOutput(subject)
           )}{' '}
           {predicate}{' '}
-          {!isStaleList(reason) && (
+          {isOfHost(first) && (
             <>
               on <HostNames names={names} /> <CausingChange occurrence={first} />
             </>
@@ -94,6 +115,7 @@ function Card({ cause }: { readonly cause: Cause }) {
       </h2>
       <div class="explanation">
         <Message cause={cause} />
+        {more > 0 && <p class="muted">and {more.toLocaleString('en')} more with the same reason</p>}
         {reason.code === 'Modified' && occurrences.length === 1 && isServingHost(host) && (
           <ManualEditDiff dest={dest} message={reason.message} />
         )}
@@ -103,6 +125,7 @@ function Card({ cause }: { readonly cause: Cause }) {
             <p class="output">{displayOutput(dests.join('\n'))}</p>
           </details>
         )}
+        <Labels cause={cause} />
       </div>
       <NextSteps cause={cause} />
       {consequences.length > 0 && (
@@ -118,6 +141,24 @@ function Card({ cause }: { readonly cause: Cause }) {
   );
 }
 
+/** The severity and the reason, as alerts name them, and the subjects that the heading doesn't name. */
+function Labels({ cause: { occurrences } }: { readonly cause: ShownCause }) {
+  const { severity, code } = (occurrences.find(isCritical) ?? occurrences[0]).reason;
+  if (!severity) return null;
+  const subjects = new Set(occurrences.flatMap(({ dest, subject }) => (dest === '' && subject) || []));
+  return (
+    <p class="labels muted">
+      <span class={severity === 'critical' ? severity : undefined}>{severity}</span> · <code>{code}</code>
+      {subjects.size > 0 && (
+        <>
+          {' '}
+          · <code>{displayOutput(formatList([...subjects]))}</code>
+        </>
+      )}
+    </p>
+  );
+}
+
 /** The daemon's message. That of a failure usually quotes a program's output. */
 function Message({ cause }: { readonly cause: Cause }) {
   const [{ state, reason }] = cause.occurrences;
@@ -126,16 +167,16 @@ function Message({ cause }: { readonly cause: Cause }) {
 }
 
 /** A consequence ends with its cause, so its own message and steps are folded away. */
-function Consequence({ cause }: { readonly cause: Cause }) {
-  const [{ reason }] = cause.occurrences;
-  const { subject, predicate } = namingTitle(cause);
+function Consequence({ cause }: { readonly cause: ShownCause }) {
+  const [{ dest, reason }] = cause.occurrences;
   return (
     <details>
       <summary>
-        {displayOutput(`${subject} ${predicate} on ${formatList(hostsOf(cause))}`)}
-        {reason.summary && <span class="muted">: {displayOutput(reason.summary)}</span>}
+        {displayOutput(`${titleText(namingTitle(cause))} on ${formatList(hostsOf(cause))}`)}
+        {dest !== '' && reason.summary && <span class="muted">: {displayOutput(reason.summary)}</span>}
       </summary>
       <Message cause={cause} />
+      <Labels cause={cause} />
       <NextSteps cause={cause} />
     </details>
   );
@@ -166,7 +207,8 @@ export function Warning(warning: Pick<ReportedReason, 'code' | 'message' | 'isEx
 
 function HostNames({ names }: { readonly names: readonly string[] }) {
   const [host] = names;
-  if (names.length !== 1 || host === undefined)
+  // A member without a renderer has no page.
+  if (names.length !== 1 || host === undefined || !hosts.value.some((view) => view.host.name === host))
     return <span title={names.join(', ')}>{formatList(names)}</span>;
   return <a {...linkTo({ view: 'host', host })}>{host}</a>;
 }

@@ -7,7 +7,7 @@ import { controlHosts, controlServingHost } from '../../api/controls.js';
 import { sendRolloutAction } from '../../api/rollouts.js';
 import { destsOf } from '../../model/problems.js';
 import { controlLabel, controlsOf, groupSteps, type StepGroup } from '../../model/steps.js';
-import { connection, fleet, hosts, isServingHost, rolloutList, session } from '../../state.js';
+import { connection, fleet, hasMajority, hosts, isServingHost, rolloutList, session } from '../../state.js';
 import { ErrorAlert } from '../controls.js';
 import { useAction } from '../hooks.js';
 import { Modal } from '../keys/modal.js';
@@ -28,7 +28,7 @@ export function NextSteps({ cause }: { readonly cause: Cause }) {
         const lines = commandLines(steps);
         return (
           <li key={JSON.stringify(steps)}>
-            <p>{displayOutput(steps[0].text) + (lines.length > 0 ? ':' : '.')}</p>
+            <p>{withCode(displayOutput(steps[0].text) + (lines.length > 0 ? ':' : '.'))}</p>
             {lines.length > 0 && (buttonFor(steps, destsOf(cause)) ?? <Commands lines={lines} />)}
           </li>
         );
@@ -38,9 +38,16 @@ export function NextSteps({ cause }: { readonly cause: Cause }) {
   );
 }
 
+/** Shows what a text has between backticks as code. */
+function withCode(text: string) {
+  return text
+    .split(/`([^`]+)`/)
+    .map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>));
+}
+
 function commandLines(steps: StepGroup): readonly string[] {
-  // Without reports, the page shows only the serving host, which the endpoint selects.
-  const hasReports = fleet.value.hosts.length > 0;
+  // Without reports, the page shows only the serving host, which the endpoint selects. --hosts needs a majority.
+  const hasReports = fleet.value.hosts.length > 0 && hasMajority.value;
   return steps.flatMap(
     (step) =>
       commandLine(hasReports || step.hosts === '*' ? step : { ...step, hosts: '' }, connectionFlags()) ?? [],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { headline } from '../../../../src/ui/model/headline.js';
-import { findProblems } from '../../../../src/ui/model/problems.js';
+import { findingsOf } from '../../../../src/ui/model/problems.js';
 import { failed, halted, host, waitingHost } from './support.js';
 
 const failedHook = {
@@ -9,7 +9,11 @@ const failedHook = {
   reason: { code: 'HookFailed', message: 'exit 1' },
 } as const;
 const stopped = { dest: '/x', reason: { code: 'NotRunning', message: 'stopped', caveat: 'unconfirmed' } };
-const invalid = { dest: '/x', reason: { code: 'ListInvalid', message: 'no key is valid' } };
+const invalid = { dest: '/x', reason: { code: 'ListInvalid', message: 'no key is valid', isError: true } };
+const withEntry = (severity: string) => {
+  const reason = { code: 'MemberDiskFull', summary: 'the disk is full', message: 'no space', severity };
+  return host('a', ['/x'], [], { details: { problems: [{ subject: '', reason, more: 0 }] } });
+};
 const broken = { details: { errors: ['x.hbs:1:1: an open block'] } };
 const counts = { failed: 300, blocked: 0, paused: 0, pending: 0 };
 
@@ -23,6 +27,8 @@ test.each([
   ['1 hook failed on a', [host('a', ['/x'], [], { details: { hooks: [failedHook] } })]],
   ['The configuration or the backend has an error on a', [host('a', ['/x'], [], broken)]],
   ['1 file has a problem on a', [host('a', ['/x'], [], { details: { warnings: [invalid] } })]],
+  ['The disk is full on a', [withEntry('critical')]],
+  ['The file is up to date on a, with warnings', [withEntry('warning')]],
   ['Host b is offline', [host('a', ['/x']), host('b', ['/x'], [], { presence: 'offline' })]],
   [
     '2 problems on 3 hosts',
@@ -36,9 +42,9 @@ test.each([
   ],
   ['The file is up to date on a, with warnings', [host('a', ['/x'], [], { details: { skipped: ['/a'] } })]],
 ])('%s', (expected, views) => {
-  expect(headline(views, findProblems(views))).toBe(expected);
+  expect(headline(views, findingsOf(views))).toBe(expected);
 });
 
 test('files aren’t up to date while a host holds a rollout slot, although no report says so yet', () => {
-  expect(headline([host('a', ['/x'])], [], true)).toBe('A change is being applied on a');
+  expect(headline([host('a', ['/x'])], findingsOf([]), true)).toBe('A change is being applied on a');
 });

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
+import { Problem, RenderStatusResponse, Status_State } from '../../../../src/proto/generated/render.js';
 import { copiesOf, countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
 import { headline } from '../../../../src/ui/model/headline.js';
-import { fileBadge, toHostView } from '../../../../src/ui/model/host.js';
-import { findProblems } from '../../../../src/ui/model/problems.js';
+import { fileBadge, hostBadge, presentHosts, toHostView } from '../../../../src/ui/model/host.js';
+import { findingsOf } from '../../../../src/ui/model/problems.js';
 import { failed, host, waitingHost } from './support.js';
 
 test('a file is pending if its host says so', () => {
@@ -20,8 +21,7 @@ test('a file isn’t up to date just because the details leave it out', () => {
 test('a host whose details weren’t read still has a problem, and hasn’t applied the change', () => {
   const unread = toHostView({ ...host('c', ['/x'], [failed('/x')]), details: undefined });
   const views = [host('a', ['/x'], [failed('/x')]), host('b', ['/x'], [failed('/x')]), unread];
-  const problems = findProblems(views);
-  expect(headline(views, problems)).toBe('Problems on 3 hosts');
+  expect(headline(views, findingsOf(views))).toBe('Problems on 3 hosts');
   expect(countBadges(views)).toMatchObject({ failed: 2, unknown: 1, up_to_date: 0 });
   expect(gridRows(views, gridColumns(views), true)[2]).toMatchObject({
     badge: 'failed',
@@ -31,8 +31,8 @@ test('a host whose details weren’t read still has a problem, and hasn’t appl
 
 test('a stopped host has no problems, and its files don’t count', () => {
   const views = [host('a', ['/x']), host('b', ['/x'], [failed('/x')], { presence: 'stopped' })];
-  expect(headline(views, findProblems(views))).toBe('The file is up to date on a');
-  expect(headline(views.slice(1), [])).toBe('All hosts are stopped');
+  expect(headline(views, findingsOf(views))).toBe('The file is up to date on a');
+  expect(headline(views.slice(1), findingsOf([]))).toBe('All hosts are stopped');
   expect(countBadges(views)).toMatchObject({ up_to_date: 1, failed: 0, unknown: 0 });
 });
 
@@ -59,4 +59,41 @@ test('the items of a for_each belong to the column of its pattern, also in anoth
 test('many hosts with the same problem share a row', () => {
   const views = Array.from({ length: 50 }, (_, at) => host(`h${at}`, ['/x'], [failed('/x')]));
   expect(gridRows(views, gridColumns(views), false)).toHaveLength(1);
+});
+
+const modified = { code: 'Modified', message: 'edited', severity: 'warning', isError: true };
+const diskFull = { code: 'MemberDiskFull', message: 'no space', severity: 'critical' };
+const status = {
+  ...RenderStatusResponse.fromPartial({
+    host: 'a',
+    filesKnown: true,
+    configErrors: ['broken'],
+    resources: [{ dest: '/x', status: { state: Status_State.BLOCKED, reason: modified } }],
+    problems: [
+      { reason: diskFull, scope: 'member' },
+      { subject: '/x', reason: modified },
+      { reason: { code: 'ConfigInvalid', message: 'broken', severity: 'warning', isError: true } },
+    ].map((problem) => Problem.fromPartial(problem)),
+  }),
+  isPartial: false,
+  swaps: new Map<string, number>(),
+};
+
+test('the status of the serving host replaces its report, and each entry of its list is shown once', () => {
+  const views = presentHosts([host('a', ['/x']), host('b', ['/x'])], status, 'a', true);
+  expect(views.map((view) => [hostBadge(view), fileBadge(view, '/x')])).toEqual([
+    ['critical', 'blocked'],
+    [undefined, 'up_to_date'],
+  ]);
+  const codes = findingsOf(views).problems.map(({ occurrences }) =>
+    occurrences.map(({ reason }) => reason.code),
+  );
+  expect(codes).toEqual([['MemberDiskFull'], ['ConfigInvalid'], ['Modified']]);
+});
+
+test('without a majority, no report counts, even for a user who sees only some files in the status', () => {
+  const reported = [host('a', ['/x']), host('b', ['/x']), host('c', ['/x'], [failed('/x')])];
+  const views = presentHosts(reported, { ...status, isPartial: true }, 'a', false);
+  expect(views.map((view) => fileBadge(view, '/x'))).toEqual(['blocked', 'unknown', 'unknown']);
+  expect(views.flatMap(({ occurrences }) => occurrences).every((one) => one.host === 'a')).toBe(true);
 });

@@ -1,13 +1,15 @@
 import { expect, test } from 'vitest';
 import type { Cause } from '../../../../src/fleet/index.js';
 import { headline } from '../../../../src/ui/model/headline.js';
-import { hostBadge, hostsThatSkip } from '../../../../src/ui/model/host.js';
-import { findNotices, findProblems, hostsOf, namingTitle } from '../../../../src/ui/model/problems.js';
+import { type HostView, hostBadge, hostsThatSkip } from '../../../../src/ui/model/host.js';
+import { findingsOf, hostsOf, namingTitle, titleText } from '../../../../src/ui/model/problems.js';
 import { failed, halted, host, waitingHost } from './support.js';
 
+const findProblems = (views: readonly HostView[]) => findingsOf(views).problems;
+const findNotices = (views: readonly HostView[]) => findingsOf(views).notices;
+
 function titleOf(cause: Cause): string {
-  const { subject, predicate } = namingTitle(cause);
-  return `${subject} ${predicate} on ${hostsOf(cause).join()}`;
+  return `${titleText(namingTitle(cause))} on ${hostsOf(cause).join()}`;
 }
 
 test('a hook and an error of the configuration have different titles', () => {
@@ -21,9 +23,11 @@ test('a hook and an error of the configuration have different titles', () => {
 
 test('a stale list is one problem of its prefix, whatever age each host reports', () => {
   const reporting = (name: string, item: string, message: string) =>
-    host(name, ['/x'], [], { details: { staleLists: [{ code: 'ListSyncGone', item, message }] } });
+    host(name, ['/x'], [], {
+      details: { staleLists: [{ code: 'ListSyncGone', summary: 'a list is stale', item, message }] },
+    });
   const [a, b] = [reporting('a', '/web/', '1 hour old'), reporting('b', '/web/', '30 seconds old')];
-  expect(headline([a, b], findProblems([a, b]))).toBe('A list is stale');
+  expect(headline([a, b], findingsOf([a, b]))).toBe('A list is stale');
   expect(findProblems([a, reporting('c', '/api/', '1 hour old')])).toHaveLength(2);
   expect(hostBadge(a)).toBeUndefined();
 });

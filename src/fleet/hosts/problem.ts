@@ -1,0 +1,17 @@
+import * as v from 'valibot';
+import { ReportedReasonSchema, reportedReason } from './reason.js';
+import type { ProblemFields } from './status.js';
+import { CountSchema } from './summary.js';
+
+/** See `Problem` in render.proto. */
+export const ReportedProblemSchema = v.object({
+  subject: v.string(),
+  reason: ReportedReasonSchema,
+  more: CountSchema,
+});
+/** An entry of a daemon's list of problems, as a host writes it into the store. */
+export type ReportedProblem = Readonly<v.InferOutput<typeof ReportedProblemSchema>>;
+
+export function reportedProblem({ subject, reason, more }: ProblemFields): ReportedProblem {
+  return { subject, reason: reportedReason(reason), more };
+}
