@@ -83,7 +83,7 @@ export {
   type Variant,
   variantsOf,
 } from './hosts/totals.js';
-export { ALIVE_PREFIX, HOST_LIST_PREFIXES, hostKeys, listSyncKey } from './keys.js';
+export { ALIVE_PREFIX, HOST_LIST_PREFIXES, HOSTS_PREFIX, hostKeys, listSyncKey } from './keys.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './leases/process-leases.js';
 export { CLAIM_TTL_MS, PrefixClaim } from './list-syncs/claim.js';
 export { isListSyncLease, type KeyLease, keyLease } from './list-syncs/key-lease.js';
@@ -121,5 +121,13 @@ export {
   unreadByAll,
 } from './requests/records.js';
 export { afterAction, type RolloutAction } from './rollout/actions.js';
-export { haltOf, listRollouts, type Rollout, type RolloutList, rolloutState } from './rollout/list.js';
+export { RolloutHalts } from './rollout/halts.js';
+export {
+  haltOf,
+  haltReason,
+  listRollouts,
+  type Rollout,
+  type RolloutList,
+  rolloutState,
+} from './rollout/list.js';
 export { ROLLOUTS_PREFIX } from './rollout/record.js';

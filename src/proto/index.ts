@@ -45,6 +45,7 @@ export {
   countFiles,
   describeTrigger,
   type FileSelection,
+  isHalt,
   isInvalidList,
   isProblem,
   MAX_LISTED_PENDING,

@@ -18,7 +18,7 @@ export interface ProblemClass {
 const MAX_SUBJECTS = 20;
 
 /**
- * Lists every reason of the files, hooks and list syncs in a status that has a severity, and those `ofDaemon`, which have no
+ * Lists every reason of the files, hooks, list syncs and rollouts in a status that has a severity, and those `ofDaemon`, which have no
  * subject. A brief status must have all files with a warning or a problem.
  */
 export function problemsOfStatus(
@@ -32,6 +32,7 @@ export function problemsOfStatus(
       problemsOf(dest, [status?.reason, ...(status?.warnings ?? [])]),
     ),
     ...status.staleLists.flatMap(({ prefix, reason }) => problemsOf(prefix, [reason])),
+    ...status.halts.flatMap((reason) => problemsOf(reason.rollout, [reason])),
     ...problemsOf('', ofDaemon),
   ]).map(withStep);
 }

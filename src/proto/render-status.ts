@@ -48,6 +48,11 @@ export function isInvalidList({ code }: { readonly code: string }): boolean {
   return code === 'ListInvalid';
 }
 
+/** Whether a reason says that its `rollout` is halted. A file that the halt blocks has that reason, and so has the daemon. */
+export function isHalt({ code }: { readonly code: string }): boolean {
+  return code === 'RolloutHalted';
+}
+
 /** The word that introduces a warning. See `Reason.is_expected`. */
 export function warningLabel(
   warning: { readonly code: string; readonly isExpected?: boolean | undefined } | undefined,

@@ -44,6 +44,8 @@ export interface SessionDeps
   readonly quarantine?: Pick<Quarantine, 'release'>;
   /** The lists that nothing keeps current. They count in a wait for all files. */
   readonly staleLists?: () => Promise<RenderStatusResponse['staleLists']>;
+  /** The halted rollouts that count in a wait for all files. Resolves after this host has ended the halts that it can end. */
+  readonly halts?: () => Promise<RenderStatusResponse['halts']>;
 }
 
 export interface SessionWaitOptions extends WaitOptions {
@@ -121,17 +123,27 @@ export class RendererSession {
     { digest, refreshes, ...options }: SessionWaitOptions = {},
     reveal = false,
   ): Promise<RenderWaitResponse> {
-    if (!options.includesEarlier)
-      return judgeChange(await this.#waitForFilesAndHooks(revision, timeoutMs, options, reveal));
+    if (!options.includesEarlier) {
+      const waited = await this.#waitForFilesAndHooks(revision, timeoutMs, options, reveal);
+      // The change may have ended a halt, which the next `status` must not show.
+      await this.#halts();
+      return judgeChange(waited);
+    }
     if (refreshes && !(await this.#refreshIfLoaded(digest, timeoutMs)))
       return judgeChange(RenderWaitResponse.fromPartial({ timedOut: true }));
     // The wait covers only a configuration that was loaded before it.
     const digestBefore = this.#reloader.digest;
     const waited = await this.#waitForFilesAndHooks(revision, timeoutMs, options, reveal);
-    const staleLists = await this.#deps.staleLists?.();
+    const [staleLists = [], halts] = await Promise.all([this.#deps.staleLists?.(), this.#halts()]);
     const otherDigest = [this.#reloader.digest, digestBefore].find((loaded) => loaded !== (digest ?? loaded));
     const timedOut = waited.timedOut || otherDigest !== undefined;
-    return judgeRevision({ ...waited, timedOut, otherDigest }, staleLists, options);
+    return judgeRevision({ ...waited, timedOut, otherDigest }, { staleLists, halts }, options);
+  }
+
+  /** Asking takes a call to another thread, which a daemon without rollouts saves. */
+  async #halts(): Promise<RenderStatusResponse['halts']> {
+    const hasRollout = this.#configuration.resources.some(({ rollout }) => rollout !== undefined);
+    return (hasRollout && (await this.#deps.halts?.())) || [];
   }
 
   /** Like {@link Renderer.wait}, but also waits for a changed configuration before the files, and for the hooks beside them. */

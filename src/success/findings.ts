@@ -8,6 +8,8 @@ export const FINDINGS = [
   'skipped',
   // Nothing reads a key of the change, but a template or resource that can't be loaded may be meant to.
   'unloadable',
+  // A rollout is halted, so the next change of its files is blocked. Only a command that concerns all files counts this.
+  'halted',
   // No list sync keeps a followed prefix current. Only a command that concerns all files counts this.
   'stale',
   // A list sync would undo the change.
@@ -48,6 +50,7 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
       return true;
     case 'unchecked':
       return check || strict;
+    case 'halted':
     case 'stale':
     case 'undone':
     case 'edited':

@@ -15,7 +15,11 @@ const statusIn =
     Status.fromPartial({
       ...fields,
       state,
-      reason: { code, ...(typeof reason === 'string' ? { message: reason } : reason) },
+      reason: {
+        code,
+        isError: state === Status_State.FAILED || state === Status_State.BLOCKED,
+        ...(typeof reason === 'string' ? { message: reason } : reason),
+      },
     });
 
 export const pending = statusIn(Status_State.PENDING, 'Applying');

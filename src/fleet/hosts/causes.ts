@@ -2,7 +2,7 @@
 
 import { groupBy, groupsOf } from '../../lib/index.js';
 import { truncatedList, withoutVolatile } from '../../lib/text/index.js';
-import { isForOwnHost, type Step, warningLabel } from '../../proto/index.js';
+import { isForOwnHost, isHalt, type Step, warningLabel } from '../../proto/index.js';
 import { type ChangeSummary, type HostDetails, NO_DETAILS } from './details.js';
 import { patternFor } from './host-pattern.js';
 import type { ReportedReason } from './reason.js';
@@ -79,6 +79,7 @@ const MAX_NAMED_HOSTS = 10;
 export function headingOf({ occurrences }: Cause): string {
   const [{ state, dest, host, reason }] = occurrences;
   if (isStaleList(reason)) return 'a list is stale';
+  if (dest === '' && isHalt(reason)) return `the rollout ${reason.rollout} is halted`;
   const names = [
     ...new Set(occurrences.map((one) => (one.dest.startsWith('/') ? one.dest : `hook ${one.dest}`))),
   ];
@@ -135,9 +136,10 @@ function undoneKeys({ reason }: Occurrence): readonly string[] {
 const CONFDIR = /^\/\S*(?=\/(?:conf\.d|templates)\/)/;
 
 /** Leaves out what differs between hosts and files that have the same problem: paths, the item, times and process IDs. */
-function fingerprint({ dest, state, reason: { code, message, by, item = '' } }: Occurrence): string {
+function fingerprint({ dest, state, reason: { code, message, by, item = '', rollout } }: Occurrence): string {
   // Each host counts the age of a list by itself.
   if (isStaleList({ code })) return JSON.stringify([item]);
+  if (dest === '' && isHalt({ code })) return JSON.stringify([code, rollout]);
   // A hook of the cluster is pending on every host, and each names the part of the wait that it knows.
   if (state === 'pending' && dest !== '' && !dest.startsWith('/')) return JSON.stringify([dest, code]);
   const path = by || dest;

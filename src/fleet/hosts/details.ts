@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { withoutVolatile } from '../../lib/text/index.js';
-import { isInvalidList, MAX_LISTED_PENDING, STATES, type State, stateName } from '../../proto/index.js';
+import { MAX_LISTED_PENDING, STATES, type State, stateName } from '../../proto/index.js';
 import { caveatOf } from '../../success/index.js';
 import { RevisionSchema, TimeSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
@@ -58,7 +58,7 @@ export const HostDetailsSchema = v.object({
   errors: StringsSchema,
   /** The first prefixes that no list sync keeps current; absent if there are none. */
   staleLists: v.optional(listOf(ReportedReasonSchema)),
-  /** The first warnings of files. Invalid lists come first, and then doubts that a service has loaded its file. */
+  /** The first warnings of files. Errors, such as invalid lists, come first, and then doubts that a service has loaded its file. */
   warnings: listOf(v.object({ dest: v.string(), reason: ReportedReasonSchema })),
   /** The first entries of the daemon's list that are about no file, hook or list, such as its member's; absent if none. */
   problems: v.optional(listOf(ReportedProblemSchema)),
@@ -98,8 +98,7 @@ export function buildDetails(status: ReportedStatus): HostDetails {
   const warnings = status.resources.flatMap(({ dest, status }) =>
     (status?.warnings ?? []).map((warning) => ({ dest, reason: reportedReason(warning) })),
   );
-  const weight = (warning: ReportedReason): number =>
-    isInvalidList(warning) ? 2 : Number(isUnconfirmed(warning));
+  const weight = (warning: ReportedReason): number => (warning.isError ? 2 : Number(isUnconfirmed(warning)));
   const staleLists = status.staleLists.slice(0, MAX_ERRORS).map(({ reason }) => reportedReason(reason));
   const problems = daemonProblems(status);
   return {

@@ -1,4 +1,4 @@
-import { type BriefStatus, isInvalidList, STATES } from '../../proto/index.js';
+import { type BriefStatus, STATES } from '../../proto/index.js';
 import { buildDetails, type HostDetails } from './details.js';
 import { buildResources, type HostResources } from './resources.js';
 import type { ReportedStatus } from './status.js';
@@ -18,7 +18,7 @@ export function buildReport(status: ReportedStatus): HostReport {
   const states = [
     ...[...details.files, ...details.hooks].map(({ state }) => state),
     details.errors.length > 0 && 'failed',
-    details.warnings.some(({ reason }) => isInvalidList(reason)) && 'failed',
+    details.warnings.some(({ reason }) => reason.isError) && 'failed',
     !filesKnown && 'pending',
   ];
   // A stale list is no failure of this host. The count tells readers that the details have something to say.

@@ -7,6 +7,7 @@ import { acquireSlot, type Slot } from '../queue/queue.js';
 import { type FollowListener, follow } from '../records/follow.js';
 import { changeRevision } from './change-revision.js';
 import { decide, type Place, type RolloutDecision, type Situation } from './decide.js';
+import { haltOf } from './list.js';
 import { type Attempt, type Candidate, isSameTester, type Tester } from './record.js';
 import type { RolloutStore, RolloutView, SlotDeps } from './store.js';
 
@@ -85,6 +86,11 @@ export class Admission {
     return { status: 'pending', reason, retryMs: RETRY_MS * (1 + this.#deps.random.float()) };
   }
 
+  /** Something other than the record and the queue has changed, so the next request is decided again. */
+  reconsider(): void {
+    if (this.#wait !== undefined) this.#onEvent();
+  }
+
   /** Ends the wait, if there is one. */
   leave(): void {
     this.#patience?.cancel();
@@ -105,6 +111,8 @@ export class Admission {
     // A slot counts only if the host had it before the read.
     const slot = this.#wait?.entry?.slot;
     const view = await this.#store.read(host);
+    const halt = haltOf(view.record);
+    const isFailedHostGone = halt !== undefined && (await this.#store.readFailedHost(halt)) === 'gone';
     const wait = this.#waitFor(content, view.modRevision);
     const tester = { host, service };
     const situation: Situation = {
@@ -115,6 +123,7 @@ export class Admission {
       revision: Math.max(own, view.record.revision),
       holders: view.holders.filter(({ lease }) => lease !== slot?.lease),
       isBusy: view.isBusy,
+      isFailedHostGone,
       place: wait.entry && this.#placeOf(wait.entry, slot, view, request),
       asked: { agoMs: clock.monotonicMs() - wait.asked.atMs, round: wait.asked.round },
     };
@@ -134,6 +143,7 @@ export class Admission {
           edits,
           previous,
           wasStopped: !canTest,
+          ...(view.isReporting && { hadReport: true }),
         };
         return this.#begin(step, view, request, { ...tester, canTest, attempt });
       }

@@ -1,5 +1,6 @@
 /** Decides what a host does with a change. `docs/decisions/0032-the-records-of-the-fleet.md` has the reasons. */
 import type { RolloutStop, SlotRequest } from '../../render/index.js';
+import { haltReason } from './list.js';
 import {
   type Candidate,
   isCovered,
@@ -42,6 +43,8 @@ export interface Situation {
   /** The holders of the other slots, and whether any host holds one or waits for one. */
   readonly holders: readonly Candidate[];
   readonly isBusy: boolean;
+  /** The rollout is halted at a host that has left, or was forgotten. */
+  readonly isFailedHostGone: boolean;
   readonly place: Place | undefined;
   /** How long ago the host first asked with this content, and in which round. */
   readonly asked: { readonly agoMs: number; readonly round: number };
@@ -90,6 +93,7 @@ function whileRejected(situation: Situation, tester: Tester): RolloutDecision {
     return request.canTest || (phase.state === 'halted' && phase.failure.wasStopped)
       ? inQueue(situation, 0)
       : stop(situation, host, "the service is stopped, so it can't test the change: start it");
+  if (situation.isFailedHostGone) return stop(situation, host, '');
   const hasFailed =
     phase.state === 'halted' &&
     request.revision <= phase.failure.revision &&
@@ -125,7 +129,7 @@ function stop(situation: Situation, host: string, advice: string): RolloutDecisi
   const reason: RolloutStop =
     pause !== undefined
       ? { code: 'RolloutPaused', rollout, detail, ...pause }
-      : { code: 'RolloutHalted', rollout, host, detail, ...(undos && { undos }) };
+      : { ...haltReason(rollout, { host, undos }, situation.isFailedHostGone), detail };
   return { is: 'Stop', reason, goodRevision };
 }
 

@@ -1,3 +1,4 @@
+import type { RolloutStop } from '../../render/index.js';
 import type { Entry } from '../api.js';
 import { IgnoredRecord } from '../records/parse.js';
 import {
@@ -68,8 +69,27 @@ export function rolloutState({
   return state === 'open' ? 'open' : 'running';
 }
 
-/** Where and why a rollout is halted. Undefined if it isn't; `host` is '' if an operator has done that. */
-export function haltOf({ phase }: RolloutRecord): Pick<Failure, 'host' | 'reason' | 'undos'> | undefined {
+/** Where and why a rollout is halted. `host` is '' if an operator has done that. */
+export type Halt = Pick<Failure, 'host' | 'reason' | 'undos' | 'hadReport'>;
+
+/** Undefined if the rollout isn't halted. */
+export function haltOf({ phase }: RolloutRecord): Halt | undefined {
   if (phase.state === 'aborted') return { host: '', reason: 'an operator has aborted it' };
   return phase.state === 'halted' ? phase.failure : undefined;
+}
+
+/** `isHostGone`: the host at which the rollout is halted has left, or was forgotten. */
+export function haltReason(
+  rollout: string,
+  { host, undos }: Pick<Halt, 'host' | 'undos'>,
+  isHostGone: boolean,
+): RolloutStop {
+  return {
+    code: 'RolloutHalted',
+    rollout,
+    host,
+    detail: '',
+    ...(undos && { undos }),
+    ...(isHostGone && { isHostGone }),
+  };
 }

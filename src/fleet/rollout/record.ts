@@ -37,6 +37,8 @@ const FailureSchema = v.object({
   isInPlace: v.boolean(),
   /** The service was stopped, so only a check has failed, and passing that is enough. */
   wasStopped: v.optional(v.boolean()),
+  /** The host was reporting, so it is gone once it has no report. One with `--report=false` never has one. */
+  hadReport: v.optional(v.boolean()),
 });
 
 const PhaseSchema = v.variant('state', [
@@ -86,6 +88,7 @@ const AttemptSchema = v.object({
   edits: TextsSchema,
   previous: v.optional(ContentSchema),
   wasStopped: v.optional(v.boolean()),
+  hadReport: v.optional(v.boolean()),
 });
 
 /** The change that a host has begun in its slot. `revision` is the rollout's; see `SlotRequest` for the others. */

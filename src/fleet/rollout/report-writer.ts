@@ -55,6 +55,11 @@ export class ReportWriter {
     await this.#writing;
   }
 
+  /** Resolves when all reports so far are written. */
+  async flush(): Promise<void> {
+    await this.#writing;
+  }
+
   /** Resolves after a last attempt. */
   async close(): Promise<void> {
     this.#isClosed = true;

@@ -78,7 +78,7 @@ export function afterRecovery(record: RolloutRecord, self: Tester, report: Rollo
 function afterFailure(
   record: RolloutRecord,
   self: Tester,
-  { observedRevision: revision, templates, definitions, edits, previous, wasStopped }: Attempt,
+  { observedRevision: revision, templates, definitions, edits, previous, wasStopped, hadReport }: Attempt,
   outcome: Extract<SlotOutcome, { type: 'failed' }>,
 ): RolloutRecord {
   const { phase } = record;
@@ -98,6 +98,7 @@ function afterFailure(
     dests: dests.length > MAX_DESTS || before?.dests.length === 0 ? [] : dests,
     isInPlace: outcome.isInPlace || before?.isInPlace === true,
     wasStopped: wasStopped === true && before?.wasStopped !== false,
+    hadReport,
   };
   return {
     // Nothing says which of them is at fault, or whether the keys only fail with one of them.

@@ -13,6 +13,7 @@ import { RolloutStore, type SlotDeps } from './store.js';
 const CLOSE_TIMEOUT_MS = 1_000;
 
 interface Participant {
+  readonly rollout: string;
   readonly admission: Admission;
   readonly writer: ReportWriter;
 }
@@ -55,6 +56,17 @@ export class SlotCoordinator implements RolloutSlots {
     return writer.write(report);
   }
 
+  /** Resolves when the store has what follows from all reports so far. */
+  async flush(): Promise<void> {
+    await Promise.all([...this.#participants.values()].map(({ writer }) => writer.flush()));
+  }
+
+  /** Has the files that wait in a rollout ask again, such as after the host at which it is halted has left. */
+  reconsider(name: string): void {
+    for (const { rollout, admission } of this.#participants.values())
+      if (rollout === name) admission.reconsider();
+  }
+
   /** Waits briefly for pending releases, so that the next host doesn't have to wait for a lease to expire. */
   async close(): Promise<void> {
     const closing = [...this.#participants.values()].map(({ admission, writer }) => {
@@ -74,7 +86,8 @@ export class SlotCoordinator implements RolloutSlots {
       available: () => this.#onAvailable(rollout),
       began: (change) => writer.onBegan(change),
     });
-    this.#participants.set(id, { admission, writer });
-    return { admission, writer };
+    const participant = { rollout, admission, writer };
+    this.#participants.set(id, participant);
+    return participant;
   }
 }

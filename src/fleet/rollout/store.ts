@@ -3,12 +3,13 @@ import type { Log } from '../../lib/io/index.js';
 import type { Compare, RequestOp } from '../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp, rangeOp } from '../../proto/index.js';
 import { singleKey, toEntry } from '../api.js';
-import { ALIVE_PREFIX } from '../keys.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { slotsOf, waitingOf } from '../queue/keys.js';
 import type { QueueDeps, Slot } from '../queue/queue.js';
 import { hasLease, notPutAfter } from '../records/compares.js';
 import { IgnoredRecord } from '../records/parse.js';
+import type { Halt } from './list.js';
 import {
   blankRecord,
   type Candidate,
@@ -35,7 +36,12 @@ export interface RolloutView {
   readonly isBusy: boolean;
   /** Whether another process reports under this host's name. */
   readonly isNameTaken: boolean;
+  /** Whether any process does. */
+  readonly isReporting: boolean;
 }
+
+/** `gone`: the host has left, or was forgotten. `unknown` includes one that is stopped or offline. */
+export type FailedHostState = 'running' | 'gone' | 'unknown';
 
 /** Reads and writes the keys of one rollout. */
 export class RolloutStore {
@@ -75,7 +81,19 @@ export class RolloutStore {
       }),
       isBusy: [...slots, ...waiting].some(({ lease }) => lease !== 0n),
       isNameTaken: alive.some(({ lease }) => lease !== 0n && leases.holder(lease) !== undefined),
+      isReporting: alive.length > 0,
     };
+  }
+
+  /** What has become of the host at which the rollout is halted. */
+  async readFailedHost({ host, hadReport }: Halt): Promise<FailedHostState> {
+    if (!hadReport) return 'unknown';
+    const success = [ALIVE_PREFIX, HOSTS_PREFIX].map((prefix) => rangeOp(singleKey(prefix + host)));
+    const { responses } = await this.#deps.api.txn({ compare: [], success, failure: [] });
+    const [isAlive, hasReport] = responses.map(
+      ({ response }) => response?.$case === 'responseRange' && response.value.kvs.length > 0,
+    );
+    return isAlive ? 'running' : hasReport ? 'unknown' : 'gone';
   }
 
   /** Returns false if the record has changed since the view. */

@@ -9,6 +9,7 @@ import {
   FleetSlots,
   FleetStore,
   fleetHostName,
+  RolloutHalts,
   StaleLists,
 } from '../../fleet/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
@@ -56,7 +57,7 @@ export async function createRenderer(
       await reports.leave(() => renderer.whyServicesMayRun());
     },
   });
-  const { slots, hooks, reports, requests, staleLists } = createFleetComponents(
+  const { slots, hooks, reports, requests, staleLists, halts } = createFleetComponents(
     server,
     store,
     {
@@ -102,6 +103,7 @@ export async function createRenderer(
     diffs: isInteractive,
     warnings: () => [...server.conflicts(), ...server.exposure.warnings(), ...(reports?.warnings ?? [])],
     staleLists: () => staleLists.list(),
+    halts,
     reportedAs: () => reports?.reportedAs ?? '',
     host: (readStatus) =>
       describeHost(
@@ -127,7 +129,10 @@ export async function createRenderer(
     onEvent: (event) => {
       show?.(event);
       warnIfOpen(event);
-      if (event.type === 'configuration') signals?.declare(event.gracefulStops);
+      if (event.type === 'configuration') {
+        signals?.declare(event.gracefulStops);
+        halts.declare(event.rollouts);
+      }
       if (event.type === 'complete' && !lifecycle.stopped.aborted) supervised?.start();
       reports?.changed();
       void requests?.start();
@@ -213,7 +218,20 @@ function createFleetComponents(
       onChange: () => reports?.changed(),
     }),
   );
-  return { slots, hooks, reports, requests, staleLists };
+  const halts = lifecycle.add(
+    new RolloutHalts({
+      store,
+      clock,
+      name: () => reports?.name ?? name,
+      storeFlags: storeFlags(server.rendererFlags) ?? [],
+      flush: () => slots.flush(),
+      onChange: (rollout) => {
+        slots.reconsider(rollout);
+        reports?.changed();
+      },
+    }),
+  );
+  return { slots, hooks, reports, requests, staleLists, halts };
 }
 
 /** Tells systemd and the terminal that every file has been rendered, or has failed, once. */

@@ -78,6 +78,7 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   feed(request: FeedRequest): void;
   storePosition: SessionDeps['storePosition'];
   staleLists: NonNullable<SessionDeps['staleLists']>;
+  halts: NonNullable<SessionDeps['halts']>;
   event(event: RenderEvent): void;
   commandState: SupervisedProgram['state'];
   /** Calls the renderer's `beforeCommandStarts` between the command's exit and its start. */

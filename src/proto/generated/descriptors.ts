@@ -286,6 +286,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"serves_keys","jsonName":"servesKeys","number":27,"type":"bool"},
     {"name":"host","number":60,"type":"string"},
     {"name":"stale_lists","jsonName":"staleLists","number":80,"type":"message","typeName":"confetdpb.StaleList","repeated":true},
+    {"name":"halts","number":92,"type":"message","typeName":"confetdpb.Reason","repeated":true},
     {"name":"problems","number":91,"type":"message","typeName":"confetdpb.Problem","repeated":true},
   ],
   "confetdpb.StaleList": [

@@ -610,6 +610,8 @@ export interface RenderStatusResponse {
   /** The name of this host, whether or not it reports. */
   host: string;
   staleLists: StaleList[];
+  /** RolloutHalted for each rollout of this daemon's files that is halted, whether or not a file is waiting. */
+  halts: Reason[];
   /** All that is wrong with the daemon now, including its member: critical entries first, then errors. */
   problems: Problem[];
 }
@@ -4323,6 +4325,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     servesKeys: false,
     host: "",
     staleLists: [],
+    halts: [],
     problems: [],
   };
 }
@@ -4409,6 +4412,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     for (const v of message.staleLists) {
       StaleList.encode(v!, writer.uint32(642).fork()).join();
+    }
+    for (const v of message.halts) {
+      Reason.encode(v!, writer.uint32(738).fork()).join();
     }
     for (const v of message.problems) {
       Problem.encode(v!, writer.uint32(730).fork()).join();
@@ -4591,6 +4597,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.staleLists.push(StaleList.decode(reader, reader.uint32()));
             continue;
           }
+          case 92: {
+            if (tag !== 738) throw wrongWireType(tag);
+
+            message.halts.push(Reason.decode(reader, reader.uint32()));
+            continue;
+          }
           case 91: {
             if (tag !== 730) throw wrongWireType(tag);
 
@@ -4639,6 +4651,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.servesKeys = object.servesKeys ?? false;
     message.host = object.host ?? "";
     message.staleLists = object.staleLists?.map((e) => StaleList.fromPartial(e)) || [];
+    message.halts = object.halts?.map((e) => Reason.fromPartial(e)) || [];
     message.problems = object.problems?.map((e) => Problem.fromPartial(e)) || [];
     return message;
   },

@@ -57,6 +57,8 @@ export type RenderEvent =
       readonly problems: readonly string[];
       /** The program and the graceful stop signal of each service. */
       readonly gracefulStops: readonly GracefulStop[];
+      /** The names of the resources' rollouts. */
+      readonly rollouts: readonly string[];
     }
   /** The health of a service has changed by itself. */
   | {

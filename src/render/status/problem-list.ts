@@ -4,7 +4,7 @@ import type { Problem, RenderStatusResponse } from '../../proto/generated/render
 import { type BriefStatus, problemsOfStatus } from '../../proto/index.js';
 import { encodeReason } from './encode.js';
 
-/** Lists the problems of the files, the hooks, the list syncs, conf.d, the source and the daemon's setup. */
+/** Lists the problems of the files, the hooks, the list syncs, the rollouts, conf.d, the source and the daemon's setup. */
 export function listProblems(status: RenderStatusResponse | BriefStatus): Problem[] {
   const { source, sourceState, sourceError, configErrors, warnings } = status;
   const ofDaemon = [

@@ -309,6 +309,7 @@ export class RenderProgress {
       configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
       configErrorCount: errors.length,
       staleLists: [],
+      halts: [],
       problems: [],
       declared:
         selection === 'notable' || selection === 'reported' || selection === 'all' ? this.#declared() : [],

@@ -18,10 +18,10 @@ export function judgeChange(waited: RenderWaitResponse): RenderWaitResponse {
   ]);
 }
 
-/** Judges a wait for all files and hooks. Every warning counts, and so does each of the lists that nothing keeps current. */
+/** Judges a wait for all files and hooks. Every warning counts, and so do stale lists and halted rollouts. */
 export function judgeRevision(
   waited: RenderWaitResponse,
-  staleLists: RenderStatusResponse['staleLists'] = [],
+  { staleLists = [], halts = [] }: Partial<Pick<RenderStatusResponse, 'staleLists' | 'halts'>> = {},
   { acceptsOldFiles }: Pick<WaitOptions, 'acceptsOldFiles'> = {},
 ): RenderWaitResponse {
   // Without an answer from DNS, a file isn't known to be current.
@@ -34,9 +34,13 @@ export function judgeRevision(
     ...unanswered.map((notice) => ({ ...notice, state: Status_State.FAILED })),
   ];
   const notices = waited.notices.filter((notice) => !unanswered.includes(notice));
-  const stale = staleLists.map(({ reason }) => ({ dest: '', state: Status_State.UNSPECIFIED, reason }));
-  return withVerdict({ ...waited, hooks: [], problems, notices: [...stale, ...notices] }, [
+  const ofHost = (reason: RenderProblem['reason']) => ({ dest: '', state: Status_State.UNSPECIFIED, reason });
+  const stale = staleLists.map(({ reason }) => ofHost(reason));
+  // A file that has failed or is blocked says more than the halt.
+  const halted = problems.length > 0 ? [] : halts.map(ofHost);
+  return withVerdict({ ...waited, hooks: [], problems, notices: [...halted, ...stale, ...notices] }, [
     ...problems.map(() => 'failed' as const),
+    ...halted.map(() => 'halted' as const),
     ...stale.map(() => 'stale' as const),
     ...notices.filter(isWarning).map((warning) => caveatOfNotice(warning) ?? 'warning'),
   ]);

@@ -80,7 +80,10 @@ export interface RenderControl {
 /** What the daemon's files are made from, which decides who may see them and the output of their commands. */
 export interface FileOrigins {
   /** By destination. A command that runs for a file may quote every file in its `groups`. */
-  readonly files: ReadonlyMap<string, ContentOrigin & { readonly groups: readonly string[] }>;
+  readonly files: ReadonlyMap<
+    string,
+    ContentOrigin & { readonly groups: readonly string[]; readonly rollout?: string }
+  >;
   /** By the name of a group, the subtrees of each resource in it. A group of one item of a `for_each` is left out. */
   readonly groups: ReadonlyMap<string, readonly (readonly string[])[]>;
 }

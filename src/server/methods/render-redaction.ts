@@ -16,7 +16,7 @@ import {
   type ServiceStatus,
   type Status,
 } from '../../proto/generated/render.js';
-import { problemsOfStatus } from '../../proto/index.js';
+import { isHalt, problemsOfStatus } from '../../proto/index.js';
 import { caveatOf, isWarning, sortedBySeverity } from '../../success/index.js';
 import { type ContentOrigin, maySee, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { Explanation, FileOrigins } from './render-control.js';
@@ -89,6 +89,7 @@ export class Redactor {
       staleLists: status.staleLists.map((list) =>
         this.#showsPrefix(list.prefix) ? list : { ...list, prefix: '', reason: hideList(list.reason) },
       ),
+      halts: status.halts.flatMap((halt) => this.#halt(halt) ?? []),
       skippedKeys: status.skippedKeys.filter((key) => this.#showsPrefix(key)),
     };
     if (this.#shows(WHOLE_HOST)) return visible;
@@ -123,6 +124,10 @@ export class Redactor {
       const { dest, reason } = notice;
       const staleList = dest === '' && isWarning(notice) && reason?.item;
       if (staleList) return this.#showsPrefix(staleList) ? notice : { ...notice, reason: hideList(reason) };
+      if (dest === '' && reason && isHalt(reason)) {
+        const halt = this.#halt(reason);
+        return halt ? { ...notice, reason: halt } : [];
+      }
       return isShown(notice) ? redact(notice) : hideNotice(notice);
     };
     const shown = result.problems.filter(isShown).map(redact);
@@ -214,6 +219,16 @@ export class Redactor {
       host,
       since,
     });
+  }
+
+  /** A caller sees of a halt what the files that it may block would show; undefined if all of them are hidden. */
+  #halt(halt: Reason): Reason | undefined {
+    const dests = [...this.#origins.files].flatMap(([dest, { rollout }]) =>
+      rollout === halt.rollout ? dest : [],
+    );
+    if (!(dests.length === 0 ? [''] : dests).some((dest) => this.#shows(this.#originOf(dest))))
+      return undefined;
+    return this.#reason(halt, dests.find((dest) => this.#outputNote(dest) !== undefined) ?? dests[0] ?? '');
   }
 
   /** A command may print anything of its host. */

@@ -8,22 +8,37 @@ import {
   Daemon,
   directoryWith,
   eventually,
+  runConfetctl,
   runConfetd,
   spawnConfetd,
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
 import { Backend, Balancer } from './balancers.js';
 
-/** A store whose own host has no files, with one server. */
-async function startStore() {
+type StoreKind = 'confetd' | 'etcd';
+
+async function startServer(kind: StoreKind): Promise<Pick<Daemon, 'url' | 'confetctl'>> {
+  if (kind === 'etcd') {
+    const etcd = await startEtcd();
+    onTestFinished(() => etcd.stop());
+    const url = `http://${etcd.endpoint}`;
+    return { url, confetctl: (...args) => runConfetctl([`--endpoints=${url}`, ...args]) };
+  }
   const daemon = await Daemon.start({
     args: ['--name=store', '--confdir', directoryWith({ 'conf.d/.keep': '' })],
   });
   onTestFinished(async () => {
     await daemon.stop();
   });
+  return daemon;
+}
+
+/** A store whose own host has no files, with one server. */
+async function startStore(kind: StoreKind = 'confetd') {
+  const daemon = await startServer(kind);
   const backend = await Backend.start();
   await daemon.confetctl('put', '/web/a', JSON.stringify({ address: backend.address, off: false }));
   const records = async () => (await daemon.confetctl('get', '--prefix', '--keys-only', '/_confetd/')).stdout;
@@ -198,8 +213,10 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
     expect(readFileSync(second.config, 'utf8')).toContain('127.0.0.1:3 ');
   });
 
-  test('leaves a rollout halted that has failed on it', async () => {
-    const { daemon, records, startHost } = await startStore();
+  /** Two hosts, and a bad value that has halted their rollout. */
+  async function haltRollout(kind?: StoreKind) {
+    const store = await startStore(kind);
+    const { daemon, startHost } = store;
     async function startPod(name: string) {
       const balancer = await Balancer.create('nginx');
       const { directory } = balancer;
@@ -216,13 +233,54 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
     expect(await daemon.confetctl('put', '--wait', '/web/a', unreachable)).toMatchObject({ code: 1 });
     const halted = (await daemon.confetctl('rollout', 'status')).stdout;
     const [failed, other] = halted.includes('pod1:') ? [first, second] : [second, first];
+    const rollback = /confetctl (rollback \S+ --revision \d+)/.exec(halted)?.[1]?.split(' ') ?? [];
+    return { ...store, failed, other, rollback };
+  }
 
-    await failed.service.end('SIGTERM');
-    await failed.host.end('SIGTERM');
-    expect(await records(), failed.host.output).not.toContain(`hosts/${failed.name}`);
-    expect(await daemon.confetctl('wait')).toMatchObject({ code: 1 });
-    expect((await daemon.confetctl('rollout', 'status')).stdout).toContain('HALTED');
-    expect(readFileSync(other.config, 'utf8')).not.toContain('127.0.0.1:3 ');
+  test.each<StoreKind>(peer('etcd') ? ['confetd', 'etcd'] : ['confetd'])(
+    'leaves a halt in %s, which is a problem until `rollout resume`',
+    async (kind) => {
+      const { daemon, records, failed, other, rollback } = await haltRollout(kind);
+      /** The command fails, and says once that the rollout is halted, and what ends the halt. */
+      async function expectHalt(...args: string[]): Promise<void> {
+        const { code, stdout, stderr } = await daemon.confetctl(...args);
+        const text = stdout + stderr;
+        expect(code, text).toBe(1);
+        expect(text.match(/confetctl rollout resume web/g), text).toHaveLength(1);
+        expect(text).not.toContain('confetctl rollback');
+      }
+      await failed.service.end('SIGTERM');
+      await failed.host.end('SIGTERM');
+      expect(await records(), failed.host.output).not.toContain(`hosts/${failed.name}`);
+      await eventually(() => expectHalt('wait'));
+      expect((await daemon.confetctl('rollout', 'status')).stdout).toMatch(/HALTED.*is gone/s);
+      expect(readFileSync(other.config, 'utf8')).not.toContain('127.0.0.1:3 ');
+
+      // No file is waiting now.
+      expect(await daemon.confetctl(...rollback, '--wait')).toMatchObject({ code: 0 });
+      await eventually(() => expectHalt('status'));
+      await expectHalt('wait', '--strict');
+      expect(await daemon.confetctl('wait')).toMatchObject({
+        code: 0,
+        stderr: expect.stringContaining('halted'),
+      });
+
+      await expectHalt('put', '--wait', '/web/b', JSON.stringify({ address: '127.0.0.1:4', off: true }));
+      await daemon.confetctl('rollout', 'resume', 'web');
+      await eventually(async () =>
+        expect(await daemon.confetctl('wait', '--strict')).toMatchObject({ code: 0 }),
+      );
+      expect(await daemon.confetctl('status')).toMatchObject({ code: 0 });
+      expect(readFileSync(other.config, 'utf8')).toContain('127.0.0.1:4 ');
+    },
+  );
+
+  test('ends its halt before a rollback has been waited for', async () => {
+    const { daemon, rollback } = await haltRollout();
+    expect(await daemon.confetctl(...rollback, '--wait', '--strict')).toMatchObject({ code: 0 });
+    const { code, stdout } = await daemon.confetctl('status');
+    expect(stdout).not.toContain('halted');
+    expect(code).toBe(0);
   });
 
   test('without the flag, it stays although its service has stopped', async () => {

@@ -42,6 +42,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           configDigest: '',
           servesKeys: false,
           staleLists: [],
+          halts: [],
           problems: [],
           skippedKeys: [],
           declared: [],

@@ -1,7 +1,9 @@
 import type { Client } from '../../../client/index.js';
 import {
   afterAction,
+  HOSTS_PREFIX,
   haltOf,
+  haltReason,
   listRollouts,
   ROLLOUTS_PREFIX,
   type Rollout,
@@ -29,6 +31,11 @@ import { type ConnectionContext, stepLines, storeConnection, suggest } from '../
 const MAX_WARNINGS = 10;
 const MAX_CONFLICTS = 20;
 
+interface ShownRollout extends Rollout {
+  /** The rollout is halted at a host that has left, or was forgotten. */
+  readonly isHostGone: boolean;
+}
+
 export const rolloutStatus = command({
   description:
     'The output says which revision is being rolled out, which hosts are changing or waiting, and why a rollout was halted. To see which hosts already have the change, use `status`.',
@@ -36,12 +43,15 @@ export const rolloutStatus = command({
     if (invocation.args.length > 0) throw badArguments('rollout status takes no arguments');
     const format = textOrJson(
       invocation.globals['write-out'],
-      (rollouts: readonly Rollout[]) => formatText(rollouts, storeConnection(invocation)),
+      (rollouts: readonly ShownRollout[]) => formatText(rollouts, storeConnection(invocation)),
       formatJson,
     );
-    const list = await readRollouts(await invocation.client(), '');
+    const client = await invocation.client();
+    const list = await readRollouts(client, '');
     await warnOfIgnored(invocation, list);
-    await invocation.print(format(list.rollouts));
+    await invocation.print(
+      format(await Promise.all(list.rollouts.map((one) => withFailedHost(client, one)))),
+    );
   },
 });
 
@@ -62,6 +72,18 @@ async function readRollouts(
   return { header, ...listRollouts(kvs.map(toEntry)) };
 }
 
+/** A user who may only read the rollouts doesn't learn whether a host is gone. */
+async function withFailedHost(client: Client, rollout: Rollout): Promise<ShownRollout> {
+  const halt = haltOf(rollout.record);
+  if (!halt?.hadReport) return { ...rollout, isHostGone: false };
+  const report = await client
+    .range({ key: Buffer.from(HOSTS_PREFIX + halt.host) })
+    .catch((error: unknown) => {
+      if (!lacksPermission(error)) throw error;
+    });
+  return { ...rollout, isHostGone: report?.kvs.length === 0 };
+}
+
 function explainDenial(access: 'read' | 'write'): (error: unknown) => never {
   return (error) => {
     throw lacksPermission(error)
@@ -76,7 +98,7 @@ async function warnOfIgnored({ deps }: Pick<Invocation, 'deps'>, { ignored }: Ro
   for (const message of messages) await deps.stderr(`warning: ${message}\n`);
 }
 
-function formatText(rollouts: readonly Rollout[], connection: ConnectionContext): string {
+function formatText(rollouts: readonly ShownRollout[], connection: ConnectionContext): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/reference/conf.d.md\n';
   const lines = rollouts.flatMap((rollout) => [
     ...labeled(`${rollout.name}  rev ${rollout.record.revision}`, describeActivity(rollout)),
@@ -99,13 +121,10 @@ function describeActivity({ record, changing, waiting }: Rollout): string {
 }
 
 /** The steps that each blocked host suggests too. */
-function stepsOfHalt({ name, record }: Rollout): readonly Step[] {
+function stepsOfHalt({ name, record, isHostGone }: ShownRollout): readonly Step[] {
   const halt = haltOf(record);
   if (halt === undefined) return [];
-  return nextSteps(
-    { ...halt, code: 'RolloutHalted', rollout: name, detail: '' },
-    { dest: '', storeFlags: [] },
-  );
+  return nextSteps(haltReason(name, halt, isHostGone), { dest: '', storeFlags: [] });
 }
 
 function describeHalt({ name, record }: Rollout, connection: ConnectionContext): string {

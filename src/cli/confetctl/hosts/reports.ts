@@ -61,10 +61,17 @@ export async function printIgnored({ deps }: Invocation, ignored: readonly Ignor
 export function reportedReasonJson({
   rolledBack,
   isExpected,
+  isError,
   steps,
   ...reason
 }: Occurrence['reason']): GoJson {
-  return { ...reason, rolled_back: rolledBack, is_expected: isExpected, ...stepsJson(steps) };
+  return {
+    ...reason,
+    rolled_back: rolledBack,
+    is_expected: isExpected,
+    is_error: isError,
+    ...stepsJson(steps),
+  };
 }
 
 export const NO_HOSTS =

@@ -92,6 +92,7 @@ export const CLAUSES: Readonly<Record<Finding, string>> = {
   failed: 'there are errors',
   skipped: 'a value is skipped',
   unloadable: "a key that nothing reads may be meant for a template or resource that can't be loaded",
+  halted: 'a rollout is halted',
   stale: 'a list is stale',
   undone: 'a list sync would undo the change',
   unchecked: 'a check could not run',

@@ -157,20 +157,28 @@ export class RendererClient implements RenderControl {
   }
 
   async status(): Promise<RenderStatusResponse> {
-    return this.#withDaemon(await this.#requireConnection().call('status'));
+    const status = await this.#requireConnection().call('status');
+    return this.#withDaemon(status, await this.#options.halts?.confirmed());
   }
 
   async briefStatus(files?: FileSelection): Promise<BriefStatus> {
-    return this.#withDaemon(await this.#requireConnection().call('briefStatus', files));
+    return this.#withDaemon(
+      await this.#requireConnection().call('briefStatus', files),
+      this.#options.halts?.list(),
+    );
   }
 
   /** Adds what the daemon has to say about itself. */
-  #withDaemon<Status extends RenderStatusResponse | BriefStatus>(status: Status): Status {
+  #withDaemon<Status extends RenderStatusResponse | BriefStatus>(
+    status: Status,
+    halts: Status['halts'] = [],
+  ): Status {
     const { warnings, staleLists, reportedAs, flags } = this.#options;
     const joined: RenderStatusResponse | BriefStatus = {
       ...status,
       warnings: [...status.warnings, ...(warnings?.() ?? [])],
       staleLists: staleLists?.() ?? [],
+      halts,
       reportedAs: reportedAs?.() ?? '',
       servesKeys: this.#options.servesClients,
       host: reportedAs?.() || fleetHostName(flags.name),

@@ -1,3 +1,4 @@
+import type { RolloutHalts } from '../../../fleet/index.js';
 import { ConfetdError } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../../proto/generated/render.js';
@@ -23,6 +24,7 @@ export interface RendererConnectionOptions {
   /** See {@link MainThreadMethods.storePosition}. Never rejects. */
   readonly storePosition?: MainThreadMethods['storePosition'];
   readonly staleLists?: () => RenderStatusResponse['staleLists'];
+  readonly halts?: Pick<RolloutHalts, 'list' | 'confirmed' | 'forWait'>;
   readonly onEvent: (event: RenderEvent) => void;
   /** Limits how many hosts apply a change at a time. If undefined, this host never waits. */
   readonly slots?: RolloutSlots | undefined;
@@ -63,6 +65,7 @@ export class RendererConnection {
       feed: (request) => this.#feedServer?.receive(request),
       storePosition: async () => await options.storePosition?.(),
       staleLists: async () => options.staleLists?.() ?? [],
+      halts: async () => (await options.halts?.forWait()) ?? [],
       event: onEvent,
       commandState: async () => (await supervised?.state()) ?? { is: 'stopped' },
       // The command has to start again even if the renderer's thread has ended meanwhile.

@@ -116,9 +116,22 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     const confdir = configDirectory(settings.confdir, { ...settings, env }, clock);
     const storePosition = () => rpc.call('storePosition');
     const staleLists = () => rpc.call('staleLists');
+    const halts = () => rpc.call('halts');
     const created = new RendererSession(
       source,
-      { ...deps, log, slots, engine, services, coordinator, confdir, storePosition, staleLists, quarantine },
+      {
+        ...deps,
+        log,
+        slots,
+        engine,
+        services,
+        coordinator,
+        confdir,
+        storePosition,
+        staleLists,
+        halts,
+        quarantine,
+      },
       {
         templates: join(settings.confdir, 'templates'),
         reserved: reservedDirectories(settings.confdir, { dataDirectory: settings.dataDirectory }),

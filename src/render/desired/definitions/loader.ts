@@ -234,7 +234,8 @@ export class Loader {
       stopSignal,
       gracefulStopSignal,
     }));
-    emit({ type: 'configuration', resources: resources.length, problems: messages, gracefulStops });
+    const rollouts = [...new Set(resources.flatMap(({ rollout }) => rollout?.name ?? []))];
+    emit({ type: 'configuration', resources: resources.length, problems: messages, gracefulStops, rollouts });
     // The expansion above may already have found the items for which an update is queued. That update would then find
     // nothing to do, so the callers that wait for its revisions have to wait for these files.
     onUpdate(update, { from: this.#queued?.from ?? mirror.revision, to: mirror.revision }, this.#changes);

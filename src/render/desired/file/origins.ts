@@ -25,6 +25,7 @@ export function originsOf(
     // What may quote a sensitive file is already redacted.
     isPrivate: history.isPrivate && !sensitivity.isSensitive(resource),
     groups: sharingGroups(resource),
+    ...(resource.rollout && { rollout: resource.rollout.name }),
   });
   return { files: new Map(files.map((file) => [file.dest, originOf(file)])), groups };
 }

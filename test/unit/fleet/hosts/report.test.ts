@@ -35,7 +35,7 @@ test.each<[string, DeepPartial<RenderStatusResponse>]>([
 });
 
 test('a list without a valid key fails the host, and no other warnings displace it', () => {
-  const warnings = [...many(9, () => UNVERIFIED), { code: 'ListInvalid' }];
+  const warnings = [...many(9, () => UNVERIFIED), { code: 'ListInvalid', isError: true }];
   const { summary, details } = report({ resources: [{ status: upToDate({ warnings }) }] });
   expect(summary).toMatchObject({ state: 'failed', problems: 0 });
   expect(details.warnings[0]?.reason.code).toBe('ListInvalid');
@@ -57,7 +57,8 @@ test('the details name only the files that aren’t up to date, and the change t
     ],
   });
   expect(details.files).toEqual([
-    reportedFile('/b', 'failed', 'CheckFailed', 'broken', {
+    reportedFile('/b', 'failed', '', '', {
+      reason: { code: 'CheckFailed', message: 'broken', isError: true },
       subtrees: ['/web'],
       cause: { key: '/web/b', revision: 7, deleted: false, author, at: 5 },
     }),

@@ -120,11 +120,7 @@ describe('for a user who may read only /web', () => {
   test('a wait names only those stale lists that the user may read', () => {
     const staleLists = ['/web/', '/db/'].map((item) => ({ prefix: item, reason: { item, message: item } }));
     const status = RenderStatusResponse.fromPartial({ staleLists });
-    const redacted = redactor.wait(
-      judgeRevision(RenderWaitResponse.fromPartial({}), status.staleLists),
-      [],
-      true,
-    );
+    const redacted = redactor.wait(judgeRevision(RenderWaitResponse.fromPartial({}), status), [], true);
     expect(redacted).toMatchObject({
       verdict: { findings: ['stale'] },
       notices: [
@@ -181,4 +177,34 @@ test('a user learns the prefix and the cause only of the stale lists whose keys 
   const { staleLists } = new Redactor(viewer, { files: new Map(), groups: new Map() }).status(status);
   expect(staleLists.map(({ prefix }) => prefix)).toEqual(['/web/', '']);
   expect(JSON.stringify(staleLists)).not.toContain('secret');
+});
+
+test('a user sees of a halt what it sees of the files in that rollout', () => {
+  const viewer = {
+    mayRead: ([subtree]: readonly string[]) => subtree === '/web',
+    isUser: true,
+    isOperator: false,
+    hasPageToken: false,
+    asksForSecrets: false,
+  };
+  const file = (subtree: string, rollout: string) =>
+    [`${subtree}/${rollout}`, { subtrees: [subtree], groups: [], rollout }] as const;
+  const files = new Map([
+    file('/web', 'own'),
+    file('/web', 'mixed'),
+    file('/db', 'mixed'),
+    file('/db', 'other'),
+  ]);
+  const redactor = new Redactor(viewer, { files, groups: new Map() });
+  const halt = { code: 'RolloutHalted', severity: 'warning', summary: 'halted', message: 'keys', host: 'a' };
+  const status = RenderStatusResponse.fromPartial({
+    halts: ['own', 'mixed', 'other'].map((rollout) => ({ ...halt, rollout })),
+  });
+  const visible = [
+    { reason: { rollout: 'mixed', message: expect.stringContaining('halted: [redacted') } },
+    { reason: { rollout: 'own', message: 'keys' } },
+  ];
+  expect(redactor.status(status).problems).toMatchObject(visible);
+  const waited = judgeRevision(RenderWaitResponse.fromPartial({}), status);
+  expect(redactor.wait(waited, [], true).notices).toMatchObject(visible.toReversed());
 });

@@ -1,12 +1,13 @@
 import { flag } from '../../../../lib/flags/index.js';
 import type { RenderStatusResponse } from '../../../../proto/generated/render.js';
-import { isInvalidList, mainSteps, stateName } from '../../../../proto/index.js';
+import { mainSteps } from '../../../../proto/index.js';
 import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { paintIndicators, paintStateCells } from '../../../output/colors.js';
 import { chooseIndicators } from '../../../output/layout.js';
 import { FILE_HELP, matchFiles } from '../../files/selection.js';
 import { LOCAL_FLAG } from '../../hosts/scope.js';
 import { command } from '../../invocation/command.js';
+import { otherProblems } from './files/other-problems.js';
 import { formatFields, formatTable, responseJson } from './files/status.js';
 import { statusText } from './files/status-text.js';
 import { driftText, hostsFields, hostsJson, hostsTable, hostsText } from './hosts/output.js';
@@ -27,7 +28,7 @@ export const status = command({
   synopsis: '[flags] [FILE | HOOK | HOST]…',
   description:
     'The output has the problems of the cluster, the files and hooks of the host that is asked, and then the other hosts: their states, their problems, and whether their templates or versions differ.\n\n' +
-    'The exit code is 1 if a file or hook has failed or is blocked on a running host, if a template’s list has keys but no valid one, if the list of a list sync is stale, if the cluster has an error such as a member that is down, a second cluster, a backup that fails or a full store, or if the other hosts can’t be asked. With --local, the command needs no quorum, and shows each daemon in --endpoints.\n\n' +
+    'The exit code is 1 if a file or hook has failed or is blocked on a running host, if a template’s list has keys but no valid one, if the list of a list sync is stale, if a rollout is halted, if the cluster has an error such as a member that is down, a second cluster, a backup that fails or a full store, or if the other hosts can’t be asked. With --local, the command needs no quorum, and shows each daemon in --endpoints.\n\n' +
     `${FILE_HELP}`,
   examples: [['confetctl status --local', 'check only this host, as in a health check']],
   flags: {
@@ -46,9 +47,8 @@ export const status = command({
       const own = selectOwn(overview, args);
       const problems = findProblems(overview, selection);
       const check = (): void => {
-        const hasOwnFailure = own !== undefined && needsAttention(own, own === daemon?.status);
         if (
-          hasOwnFailure ||
+          (own !== undefined && hasError(own)) ||
           hasFailure(selection, problems) ||
           troubles.some(({ level }) => level === 'error')
         )
@@ -61,6 +61,7 @@ export const status = command({
           check,
           output: { ...responseJson(own), ...hostsJson(hosts, overview.space), ...problemsJson(problems) },
         };
+      const others = own ? otherProblems(own, problems.blockingRollouts) : [];
       // The list of hosts is left out if it would only repeat the daemon's own status.
       const hasMore = hosts.some(
         ({ host, state }) => host.name !== own?.host || state !== host.summary?.state || hidesSomething(own),
@@ -68,15 +69,16 @@ export const status = command({
       if (format === 'fields')
         return {
           check,
-          output: (own ? formatFields(own, nowMs) : '') + (hasMore ? hostsFields(hosts, problems) : ''),
+          output:
+            (own ? formatFields(own, others, nowMs) : '') + (hasMore ? hostsFields(hosts, problems) : ''),
         };
       const isTable = format === 'table';
       const paragraphs: string[] = [];
       if (daemon !== undefined && own !== undefined)
         paragraphs.push(
           isTable
-            ? formatTable(own, nowMs, daemon.connection)
-            : statusText(own, nowMs, indicators, daemon.connection),
+            ? formatTable(own, others, nowMs, daemon.connection)
+            : statusText(own, others, nowMs, indicators, daemon.connection),
         );
       if (hasMore) {
         // The lines of the hosts already say what is pending, offline or left out.
@@ -96,15 +98,14 @@ export const status = command({
 });
 
 /**
- * Whether something has failed, is blocked or has an invalid list. A pause doesn't count, because an operator has asked for it. If the
- * arguments name files, only what concerns these counts.
+ * A member's entries, which have a scope, are judged among the cluster's troubles. The list may leave out a file that the
+ * arguments name, so the reasons of the files and hooks count too.
  */
-function needsAttention(response: RenderStatusResponse, isWholeHost: boolean): boolean {
-  const { resources, sourceState, configErrors, staleLists } = response;
-  const states = [...resources, ...response.hooks].map(({ status }) => stateName(status));
-  if (states.includes('failed') || states.includes('blocked') || sourceState === 'lost') return true;
-  if (resources.some(({ status }) => status?.warnings.some(isInvalidList))) return true;
-  return isWholeHost && configErrors.length + staleLists.length > 0;
+function hasError({ problems, resources, hooks }: RenderStatusResponse): boolean {
+  return [
+    ...problems.filter(({ scope }) => !scope).map(({ reason }) => reason),
+    ...[...resources, ...hooks].flatMap(({ status }) => [status?.reason, ...(status?.warnings ?? [])]),
+  ].some((reason) => reason?.isError);
 }
 
 /** The part of the daemon's status that the arguments name; undefined if they name nothing on its host. */
@@ -116,7 +117,11 @@ function selectOwn(overview: Overview, args: readonly string[]): RenderStatusRes
   const named = args
     .filter((argument) => !hooks.some(({ name }) => name === argument))
     .flatMap((argument) => matchFiles(response.resources, argument));
-  return hooks.length + named.length === 0
-    ? undefined
-    : { ...response, hooks, resources: [...new Set(named)] };
+  if (hooks.length + named.length === 0) return undefined;
+  const subjects = new Set([...hooks.map(({ name }) => name), ...named.map(({ dest }) => dest)]);
+  // Without its source, no file is known to be current.
+  const problems = response.problems.filter(
+    ({ subject, reason }) => subjects.has(subject) || reason?.code === 'SourceLost',
+  );
+  return { ...response, hooks, resources: [...new Set(named)], problems, halts: [] };
 }

@@ -7,6 +7,7 @@ import { abbreviateList } from '../../../progress.js';
 import { matchFiles } from '../../files/selection.js';
 import { LOCAL_FLAG } from '../../hosts/scope.js';
 import { badArguments, command } from '../../invocation/command.js';
+import { otherProblems } from './files/other-problems.js';
 import { responseJson } from './files/status.js';
 import { statusText } from './files/status-text.js';
 import { explain, mostSevere } from './files/why.js';
@@ -49,7 +50,13 @@ export const why = command({
       const { status, connection } = daemon;
       if (name === undefined) {
         const indicators = chooseIndicators(deps);
-        const text = statusText(status, deps.clock.wallMs(), indicators, connection);
+        const text = statusText(
+          status,
+          otherProblems(status),
+          deps.clock.wallMs(),
+          indicators,
+          connection,
+        );
         const paint = paintIndicators(indicators);
         return { output: isJson ? responseJson(status) : text, paint, isShown: shownBy(status) };
       }

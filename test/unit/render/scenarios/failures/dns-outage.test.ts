@@ -80,7 +80,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     dns.clear();
     const options = { includesEarlier: true, acceptsOldFiles };
     const waited = await rig.renderer.wait(await rig.put({ '/a': '2' }), 1_000, options);
-    expect(verdictOf(judgeRevision(waited, [], options)).findings).toEqual(findings);
+    expect(verdictOf(judgeRevision(waited, {}, options)).findings).toEqual(findings);
   });
 
   test('gets the answer that another file has had', async () => {

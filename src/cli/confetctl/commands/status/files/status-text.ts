@@ -4,6 +4,7 @@ import {
   type ChangedKey,
   type HookStatus,
   type LineCounts,
+  type Problem,
   type RenderCause,
   type RenderStatusResponse,
   type ResourceStatus,
@@ -17,6 +18,7 @@ import { maxDisplayWidth, padToWidth } from '../../../../width.js';
 import { shortenPath, shortenPathsIn } from '../../../files/paths.js';
 import { occurrenceOf } from '../../../files/problems.js';
 import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
+import { problemLines } from './other-problems.js';
 import { staleListLines } from './stale-lists.js';
 
 /** Maximum number of changed keys that are named for a file. */
@@ -35,10 +37,11 @@ interface Row {
 
 /**
  * Formats the state of each file and hook in 80 columns. Problems come first: the files that have the same one, its
- * explanation with the next steps, and then what it holds back.
+ * explanation with the next steps, and then what it holds back. `others` are the result of `otherProblems`.
  */
 export function statusText(
   response: RenderStatusResponse,
+  others: readonly Problem[],
   nowMs: number,
   indicators: Indicators,
   connection: ConnectionContext,
@@ -67,6 +70,7 @@ export function statusText(
     ...rows
       .filter((row) => !hasProblem(row))
       .flatMap((row) => rowLines([row], row.status?.reason?.steps ?? [], connection, explained)),
+    ...problemLines(others, connection),
     ...wrap(unlistedFilesNote(response), ''),
     ...wrap(hiddenHooksNote(response), ''),
     ...warnings.flatMap((warning) => wrap(`warning: ${warning}`, '')),

@@ -18,6 +18,7 @@ import { formatAge, formatTimestamp } from '../../../../output/time.js';
 import { hookJson, hookSummary } from '../../../files/hooks.js';
 import { commandJson, serviceJson, statusJson, stepsJson, timeJson } from '../../../files/json.js';
 import type { ConnectionContext } from '../../../invocation/suggestions.js';
+import { problemLine, problemLines } from './other-problems.js';
 import { staleListLines, staleListsJson } from './stale-lists.js';
 import { describeNextStep, sourceLine, unlistedFilesNote } from './status-text.js';
 
@@ -35,6 +36,7 @@ const columns = (nowMs: number): Columns<ResourceStatus> => ({
 
 export function formatTable(
   response: RenderStatusResponse,
+  others: readonly Problem[],
   nowMs: number,
   connection: ConnectionContext,
 ): string {
@@ -51,7 +53,9 @@ export function formatTable(
     ),
     ...response.hooks.map((hook) => `${printableLine(`hook ${oneLine(hookSummary(hook))}`)}\n`),
     ...configErrors.map((error) => `config error: ${error}\n`),
-    ...staleListLines(response, connection).map((line) => `${printableLine(line)}\n`),
+    ...[...staleListLines(response, connection), ...problemLines(others, connection)].map(
+      (line) => `${printableLine(line)}\n`,
+    ),
     ...warnings.map((warning) => `warning: ${warning}\n`),
   ].join('');
 }
@@ -91,7 +95,11 @@ function problemJson({ subject, more, reason = Reason.fromPartial({}) }: Problem
   return { code, severity, is_error: isError, subject, more, message, ...stepsJson(steps) };
 }
 
-export function formatFields(response: RenderStatusResponse, nowMs: number): string {
+export function formatFields(
+  response: RenderStatusResponse,
+  others: readonly Problem[],
+  nowMs: number,
+): string {
   const resources = response.resources.map(({ status, ...resource }) =>
     [
       fieldLine('Resource', goQuote(resource.name)),
@@ -124,6 +132,7 @@ export function formatFields(response: RenderStatusResponse, nowMs: number): str
     fieldLine('SourceError', goQuote(response.sourceError)),
     ...response.configErrors.map((error) => fieldLine('ConfigError', goQuote(error))),
     ...response.staleLists.map(({ reason }) => fieldLine('StaleList', goQuote(reason?.message ?? ''))),
+    ...others.map((problem) => fieldLine('Problem', goQuote(problemLine(problem)))),
     ...response.warnings.map((warning) => fieldLine('Warning', goQuote(warning))),
     ...response.hooks.map((hook) => fieldLine('Hook', goQuote(hookSummary(hook)))),
     '\n',

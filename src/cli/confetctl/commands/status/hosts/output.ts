@@ -17,6 +17,7 @@ import { goQuote } from '../../../../output/text.js';
 import { abbreviateList } from '../../../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../../../width.js';
 import { reportedReasonJson } from '../../../hosts/reports.js';
+import { haltsOf } from './halts.js';
 import type { HostStatus } from './overview.js';
 import { type Problems, textOf } from './problems.js';
 import type { StoreSpace } from './store-space.js';
@@ -73,7 +74,7 @@ export function hostsFields(hosts: readonly HostStatus[], { templates }: Problem
       fieldLine('HostName', goQuote(host.name)),
       fieldLine('HostState', goQuote(state)),
       fieldLine('HostRevision', host.summary?.revision ?? 0),
-      ...occurrencesOf(host.name, details).map((one) =>
+      ...[...occurrencesOf(host.name, details), ...haltsOf(host.name, details)].map((one) =>
         fieldLine('HostProblem', goQuote(`${one.dest || host.name}: ${one.state}: ${one.reason.message}`)),
       ),
       '\n',

@@ -26,6 +26,7 @@ import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from '../../
 import { findScope, findStore } from '../../../hosts/scope.js';
 import type { Invocation } from '../../../invocation/command.js';
 import { type ConnectionContext, storeConnection } from '../../../invocation/suggestions.js';
+import { withoutEndedHalts } from './halts.js';
 import {
   type Members,
   memberTroubles,
@@ -258,7 +259,11 @@ async function readRecords(
     details: details.of(host),
     resources: resources?.of(host),
   }));
-  return { hosts, ignored: [...fleet.ignored, ...details.ignored], error: undefined };
+  return {
+    hosts: await withoutEndedHalts(client, hosts),
+    ignored: [...fleet.ignored, ...details.ignored],
+    error: undefined,
+  };
 }
 
 export function hidesSomething({

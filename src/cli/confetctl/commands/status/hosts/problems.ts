@@ -13,7 +13,7 @@ import {
 } from '../../../../../fleet/index.js';
 import { type GoJson, type GoJsonObject, printableLine } from '../../../../../lib/text/index.js';
 import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
-import { isInvalidList } from '../../../../../proto/index.js';
+import { isHalt } from '../../../../../proto/index.js';
 import { INDENT, wrap } from '../../../../output/layout.js';
 import { abbreviateList } from '../../../../progress.js';
 import { reportedReasonJson } from '../../../hosts/reports.js';
@@ -24,11 +24,14 @@ import {
   stepLines,
   suggest,
 } from '../../../invocation/suggestions.js';
+import { haltsOf } from './halts.js';
 import { type HostStatus, hidesSomething, type Overview } from './overview.js';
 import type { Selection } from './selection.js';
 
 export interface Problems {
   readonly causes: readonly Cause[];
+  /** The halted rollouts that block a file among the causes. Their halts aren't causes of their own. */
+  readonly blockingRollouts: readonly string[];
   readonly offline: readonly string[];
   /** Hosts that have a problem, but whose details weren't read. */
   readonly unread: readonly string[];
@@ -48,15 +51,20 @@ export function findProblems({ hosts, daemon }: Overview, selection: Selection):
     bySeverity(
       selection.hosts.filter((one) => one.state !== 'stopped' && test(one)).map(({ host }) => host),
     ).map(({ name }) => name);
-  // The cause of one host's problem may be on another host, so the selection applies after the grouping.
-  const causes = groupByCause(
-    hosts.flatMap(({ host, state, details }) =>
-      state === 'stopped' ? [] : occurrencesOf(host.name, details),
-    ),
+  const active = hosts.filter(({ state }) => state !== 'stopped');
+  const occurrences = active.flatMap(({ host, details }) => occurrencesOf(host.name, details));
+  const blocking = new Set(
+    occurrences.flatMap((one) => (isHalt(one.reason) && selection.includes(one) && one.reason.rollout) || []),
   );
+  const halts = active
+    .flatMap(({ host, details }) => haltsOf(host.name, details))
+    .filter(({ reason }) => !blocking.has(reason.rollout ?? ''));
+  // The cause of one host's problem may be on another host, so the selection applies after the grouping.
+  const causes = groupByCause([...occurrences, ...halts]);
   const reason = { code: '', message: '' };
   return {
     causes: causes.filter((cause) => flatten(cause).some(selection.includes)),
+    blockingRollouts: [...blocking],
     offline: namesOf(({ state }) => state === 'offline'),
     unread: namesOf(({ host, details }) => host.summary !== undefined && details === undefined),
     truncated: namesOf((one) => one.host.name !== daemon?.status.host && omitsFailures(one)),
@@ -73,8 +81,8 @@ export function hasFailure({ hosts, includes }: Selection, { unread, truncated }
     const { name, presence } = status.host;
     if (presence !== 'running') return false;
     if (incomplete.has(name) && isFailure(status)) return true;
-    return occurrencesOf(name, status.details)
-      .filter((one) => isFailure(one) || isInvalidList(one.reason))
+    return [...occurrencesOf(name, status.details), ...haltsOf(name, status.details)]
+      .filter((one) => isFailure(one) || one.reason.isError)
       .some(includes);
   });
 }
@@ -88,7 +96,7 @@ function omitsFailures({ host, details }: HostStatus): boolean {
   const { counts, files, hooks, hookCount, warnings } = details;
   const hasMoreWarnings = (host.summary?.warnings ?? 0) > warnings.length;
   return (
-    (hasMoreWarnings && warnings.length > 0 && warnings.every(({ reason }) => isInvalidList(reason))) ||
+    (hasMoreWarnings && warnings.length > 0 && warnings.every(({ reason }) => reason.isError)) ||
     counts.failed + counts.blocked > files.length ||
     (hookCount > hooks.length && hooks.every(isFailure))
   );
@@ -105,8 +113,10 @@ export function shownBy(status: RenderStatusResponse | undefined): IsShown {
     ...status.resources.map(({ dest }) => dest),
     ...status.hooks.map(({ name }) => name),
   ]);
-  return ({ host, dest }) =>
-    host === status.host && (dest === '' ? !hidesSomething(status) : dests.has(dest));
+  return ({ host, dest, reason }) =>
+    dest === '' && isHalt(reason)
+      ? status.halts.some(({ rollout }) => rollout === reason.rollout)
+      : host === status.host && (dest === '' ? !hidesSomething(status) : dests.has(dest));
 }
 
 export function textOf(lines: readonly string[]): string {

@@ -1,7 +1,7 @@
 // What the arguments of `status` and `why` name among the hosts, their files and their hooks.
 
 import { resolve } from 'node:path';
-import { isStaleList, type Occurrence, occurrencesOf } from '../../../../../fleet/index.js';
+import { type Occurrence, occurrencesOf } from '../../../../../fleet/index.js';
 import { failure } from '../../../../exit-error.js';
 import { matchFiles, requireFiles } from '../../../files/selection.js';
 import type { HostStatus, Overview } from './overview.js';
@@ -56,13 +56,14 @@ function selectOne(overview: Overview, argument: string): Selection {
     if (daemon !== undefined && hosts.length <= 1) requireFiles(daemon.status.resources, argument);
     throw failure(`${argument} is neither a host, nor a file or hook of a host: see confetctl status`);
   }
-  // A host that has lost its source reports no revision, and none of its files is known to be current.
+  // A host that has lost its source reports no revision, and none of its files is known to be current. The error
+  // of the source has no code, unlike a stale list or a halt.
   const cutOff = new Set(
     found.flatMap(({ host }) => (host.summary?.revision || host.name === own ? [] : host.name)),
   );
   return {
     hosts: found,
-    includes: (one) => isNamed(one) || (one.dest === '' && cutOff.has(one.host) && !isStaleList(one.reason)),
+    includes: (one) => isNamed(one) || (one.dest === '' && one.reason.code === '' && cutOff.has(one.host)),
   };
 }
 

@@ -36,7 +36,7 @@ function text(
       ...RenderStatusResponse.fromPartial({ resources: [{}] }).resources[0],
       ...resource,
     } as ResourceStatus);
-  return statusText(response, 1_000_000, indicators, { flags: [], servesKeys: true });
+  return statusText(response, [], 1_000_000, indicators, { flags: [], servesKeys: true });
 }
 
 const good = { dest: `${cwd}/out/haproxy.cfg`, status: upToDate({ appliedRevision: 4 }), wantedRevision: 4 };

@@ -2,11 +2,13 @@ import type { sendUnaryData } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import {
   Problem,
+  Reason,
   RenderService,
   RenderStatusResponse,
   ResourceStatus,
   type Status,
 } from '../../../../../../../src/proto/generated/render.js';
+import { listProblems } from '../../../../../../../src/render/index.js';
 import { confetctl } from '../../../../../../support/confetctl.js';
 import {
   blocked,
@@ -32,11 +34,13 @@ async function daemon(source: Partial<RenderStatusResponse>): Promise<FakeServer
     sourceWhere: 'h1:2379',
     ...source,
   });
+  const problems = source.problems ?? listProblems(status);
   return await serve([
     [
       RenderService,
       {
-        status: (_call: unknown, callback: sendUnaryData<RenderStatusResponse>) => callback(null, status),
+        status: (_call: unknown, callback: sendUnaryData<RenderStatusResponse>) =>
+          callback(null, { ...status, problems }),
         wait: () => {},
       },
     ],
@@ -140,6 +144,14 @@ test('shows every host in --endpoints, and fails if one doesn’t respond', asyn
   }
 });
 
+const HALT = {
+  code: 'RolloutHalted',
+  severity: 'warning',
+  isError: true,
+  rollout: 'web',
+  message: 'halted at a',
+};
+
 const withStatus = (status: Status, configError = '') => ({
   resources: [
     ResourceStatus.fromPartial({ dest: '/a', status }),
@@ -155,6 +167,11 @@ test.each([
   ['is blocked', withStatus(blocked()), [1, 1, 0]],
   ['has failed', withStatus(failed()), [1, 1, 0]],
   ['is up to date beside an error in conf.d', withStatus(upToDate(), 'bad'), [1, 0, 0]],
+  [
+    'is up to date in a halted rollout',
+    { ...withStatus(upToDate()), halts: [Reason.fromPartial(HALT)] },
+    [1, 0, 0],
+  ],
   ['has lost its source', { ...withStatus(upToDate()), ...cutOff }, [1, 1, 1]],
 ])('the exit code for all files, for /a and for /b, if /a %s', async (_name, response, exitCodes) => {
   const server = await daemon(response);
@@ -183,4 +200,13 @@ test('has the daemon’s list of problems in JSON', async () => {
   expect(JSON.parse(await printed({ problems }, '-w', 'json')).daemon_problems).toEqual([
     { ...reason, is_error: false, subject: '/etc/a', more: 2, steps: [{ text: 'Start it', command: null }] },
   ]);
+});
+
+test('shows a halt once, whether or not it blocks a file', async () => {
+  const halts = [Reason.fromPartial(HALT)];
+  for (const status of [upToDate(), blocked(HALT)])
+    for (const format of ['simple', 'table', 'fields'])
+      expect(
+        (await printed({ ...withStatus(status), halts }, '-w', format)).match(/halted at a/g),
+      ).toHaveLength(1);
 });

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { sendUnaryData, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { blankRecord } from '../../../../../../../src/fleet/rollout/record.js';
 import { Mutex } from '../../../../../../../src/lib/index.js';
 import {
   ClusterViewResponse,
@@ -114,6 +115,17 @@ const numbered = (length: number, fields: (index: number) => Partial<FakeHost>):
   Array.from({ length }, (_, index) => ({ name: `web${index + 1}`, ...fields(index + 1) }));
 
 describe('status', () => {
+  test('shows the halt in the hosts’ reports once, and only while the rollout is halted', async () => {
+    const reason = { code: 'RolloutHalted', message: 'by an operator', rollout: 'web', isError: true };
+    const details = { problems: [{ subject: 'web', reason, more: 0 }] };
+    const { ctl, set } = await fleet(numbered(2, () => ({ details })));
+    expect((await ctl('status')).exitCode).toBe(0);
+    await set('/_confetd/rollouts/web', JSON.stringify({ ...blankRecord(''), phase: { state: 'aborted' } }));
+    const { exitCode, stdout } = await ctl('status');
+    expect(stdout.match(/the rollout web is halted\n {4}by an operator/g)).toHaveLength(1);
+    expect(exitCode).toBe(1);
+  });
+
   test('has totals, then problems, then the other hosts, and shows which hosts differ', async () => {
     const warnings = [{ dest: '/a', reason: { code: 'Unverified', message: 'no proof' } }] as const;
     const { ctl } = await fleet([
@@ -166,7 +178,7 @@ DIFFERENT: the hosts have 2 configurations
 
   test('fails for a list without a valid key, unless the arguments name something else', async () => {
     const warnings = [
-      { dest: '/a', reason: { code: 'ListInvalid', message: 'no key is valid' } },
+      { dest: '/a', reason: { code: 'ListInvalid', isError: true, message: 'no key is valid' } },
       { dest: '/a', reason: { code: 'KeysSkipped', message: 'skipped' } },
     ];
     const { ctl } = await fleet([

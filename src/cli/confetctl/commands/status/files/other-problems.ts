@@ -1,0 +1,45 @@
+// The entries of a daemon's list of problems that have no other place in the output.
+
+import type { Problem, RenderStatusResponse } from '../../../../../proto/generated/render.js';
+import { isHalt, mainSteps } from '../../../../../proto/index.js';
+import { wrap } from '../../../../output/layout.js';
+import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
+
+/** The status has fields of its own for these. */
+const SHOWN_CODES = ['SourceLost', 'ConfigInvalid', 'HostWarning', 'ListSyncGone', 'ListSyncFailing'];
+
+/**
+ * Returns the entries that no other part of the output shows. Those of a member, which have a scope, are among the
+ * cluster's troubles. The halts of `blockingRollouts` are explained with the files of other hosts.
+ */
+export function otherProblems(
+  { problems, resources, hooks }: RenderStatusResponse,
+  blockingRollouts: readonly string[] = [],
+): readonly Problem[] {
+  const rows = new Set([...resources.map(({ dest }) => dest), ...hooks.map(({ name }) => name)]);
+  const halted = new Set([
+    ...blockingRollouts,
+    ...resources.flatMap(({ status }) =>
+      status?.reason && isHalt(status.reason) ? status.reason.rollout : [],
+    ),
+  ]);
+  return problems.filter(
+    ({ subject, scope, reason }) =>
+      reason !== undefined &&
+ !scope &&
+      !rows.has(subject) &&
+      !SHOWN_CODES.includes(reason.code) &&
+      !(isHalt(reason) && halted.has(subject)),
+  );
+}
+
+export function problemLine({ subject, reason }: Problem): string {
+  return [reason?.isError ? 'error' : 'warning', subject, reason?.message].filter(Boolean).join(': ');
+}
+
+export function problemLines(problems: readonly Problem[], connection: ConnectionContext): string[] {
+  return problems.flatMap((problem) => [
+    ...wrap(problemLine(problem), ''),
+    ...stepLines(mainSteps(problem.reason?.steps ?? []), connection),
+  ]);
+}
