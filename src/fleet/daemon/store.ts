@@ -16,7 +16,6 @@ const OPEN_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 /** What the parts of the fleet run on. */
 export interface FleetDeps extends QueueDeps {
   readonly leases: ProcessLeases;
-  readonly log: Log;
 }
 
 /** The member in this process. */

@@ -1,4 +1,4 @@
-import { type Clock, withTimeout } from '../../lib/io/index.js';
+import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type { Reason } from '../../proto/generated/render.js';
 import { encodeReason } from '../../render/index.js';
 import { type Entry, singleKey } from '../api.js';
@@ -13,8 +13,9 @@ import { type FailedHostState, RolloutStore, type SlotDeps } from './store.js';
 const READ_TIMEOUT_MS = 1_000;
 
 interface RolloutHaltsOptions {
-  readonly store: { open(): Promise<SlotDeps | undefined> };
+  readonly store: { open(): Promise<Omit<SlotDeps, 'log'> | undefined> };
   readonly clock: Clock;
+  readonly log: Log;
   /** Returns this host's name. */
   readonly name: () => string;
   /** See `NextStep.store_flags` in render.proto. */
@@ -107,11 +108,11 @@ export class RolloutHalts {
   }
 
   async #read(rollout: string): Promise<Watched['state']> {
-    const { store, name, flush } = this.#options;
+    const { store, name, flush, log } = this.#options;
     const deps = await store.open();
     if (deps === undefined) return 'not halted';
     await flush();
-    const keys = new RolloutStore(rollout, deps);
+    const keys = new RolloutStore(rollout, { ...deps, log });
     const halt = haltOf((await keys.read(name())).record);
     return halt === undefined ? 'not halted' : { halt, hostState: await keys.readFailedHost(halt) };
   }

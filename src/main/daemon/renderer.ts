@@ -222,6 +222,7 @@ function createFleetComponents(
     new RolloutHalts({
       store,
       clock,
+      log,
       name: () => reports?.name ?? name,
       storeFlags: storeFlags(server.rendererFlags) ?? [],
       flush: () => slots.flush(),

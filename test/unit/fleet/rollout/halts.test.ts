@@ -16,8 +16,9 @@ async function halted({ reports }: { readonly reports: boolean }) {
   const start = (name: string, host: number) => {
     const { slots, leases, session } = coordinator(api, clock, { name, host });
     const halts = new RolloutHalts({
-      store: { open: async () => ({ api, clock, random, leases, session, log: silentLog }) },
+      store: { open: async () => ({ api, clock, random, leases, session }) },
       clock,
+      log: silentLog,
       name: () => name,
       storeFlags: [],
       flush: () => slots.flush(),

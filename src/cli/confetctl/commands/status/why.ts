@@ -50,13 +50,7 @@ export const why = command({
       const { status, connection } = daemon;
       if (name === undefined) {
         const indicators = chooseIndicators(deps);
-        const text = statusText(
-          status,
-          otherProblems(status),
-          deps.clock.wallMs(),
-          indicators,
-          connection,
-        );
+        const text = statusText(status, otherProblems(status), deps.clock.wallMs(), indicators, connection);
         const paint = paintIndicators(indicators);
         return { output: isJson ? responseJson(status) : text, paint, isShown: shownBy(status) };
       }

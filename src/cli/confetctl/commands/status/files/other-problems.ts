@@ -26,7 +26,7 @@ export function otherProblems(
   return problems.filter(
     ({ subject, scope, reason }) =>
       reason !== undefined &&
- !scope &&
+      !scope &&
       !rows.has(subject) &&
       !SHOWN_CODES.includes(reason.code) &&
       !(isHalt(reason) && halted.has(subject)),
