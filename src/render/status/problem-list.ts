@@ -11,6 +11,11 @@ export function listProblems(status: RenderStatusResponse | BriefStatus): Proble
     sourceState === 'lost' && ({ code: 'SourceLost', source, detail: sourceError } as const),
     configErrors.length > 0 && ({ code: 'ConfigInvalid', detail: configErrors.join('\n') } as const),
     warnings.length > 0 && ({ code: 'HostWarning', detail: warnings.join('\n') } as const),
-  ].flatMap((reason) => (reason ? encodeReason(reason, { dest: '', isDaemon: true }) : []));
+  ]
+    .flatMap((reason) => (reason ? encodeReason(reason, { dest: '', isDaemon: true }) : []))
+    // The table's summary of this reason is about a file.
+    .map((reason) =>
+      reason.code === 'ConfigInvalid' ? { ...reason, summary: 'the configuration has an error' } : reason,
+    );
   return problemsOfStatus(status, ofDaemon);
 }

@@ -15,7 +15,7 @@ export interface ShownOccurrence extends Occurrence {
   /** Set for an entry of a daemon's list. See `Problem` in render.proto. */
   readonly subject?: string;
   readonly more?: number | undefined;
-  /** Set if the entry is about the whole cluster. */
+  /** Set if the entry is about the whole cluster, or about a rollout. */
   readonly isOfCluster?: boolean;
 }
 
@@ -42,6 +42,7 @@ export function listedOccurrences(
 
 /** An entry that is about no file or hook. */
 function ofDaemon(host: string, problem: ReportedProblem): ShownOccurrence {
+  if (problem.reason.rollout) return { ...problem, host, dest: '', state: 'blocked', isOfCluster: true };
   return { ...problem, host, dest: '', state: problem.reason.isError ? 'failed' : 'warning' };
 }
 

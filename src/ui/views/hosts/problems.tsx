@@ -168,11 +168,13 @@ function Message({ cause }: { readonly cause: Cause }) {
 
 /** A consequence ends with its cause, so its own message and steps are folded away. */
 function Consequence({ cause }: { readonly cause: ShownCause }) {
-  const [{ dest, reason }] = cause.occurrences;
+  const [first] = cause.occurrences;
+  const { dest, reason } = first;
+  const where = isOfHost(first) ? ` on ${formatList(hostsOf(cause))}` : '';
   return (
     <details>
       <summary>
-        {displayOutput(`${titleText(namingTitle(cause))} on ${formatList(hostsOf(cause))}`)}
+        {displayOutput(titleText(namingTitle(cause)) + where)}
         {dest !== '' && reason.summary && <span class="muted">: {displayOutput(reason.summary)}</span>}
       </summary>
       <Message cause={cause} />

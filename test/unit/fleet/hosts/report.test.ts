@@ -171,3 +171,18 @@ test('every key is sensitive if the resources of a host weren’t read', () => {
   expect(sensitiveSubtrees([host, host])).toEqual(['/db']);
   expect(sensitiveSubtrees([{ ...host, resources: undefined }])).toEqual(['']);
 });
+
+test('the details have only those entries of the list that nothing else describes, and that all readers may see', () => {
+  const { details, summary } = report({
+    resources: [{ dest: '/x', status: failed() }],
+    problems: [
+      { subject: '/x', reason: { code: 'CheckFailed' } },
+      { scope: 'member', reason: { code: 'MemberDiskFull' } },
+      { scope: 'cluster', reason: { code: 'NoLeader' } },
+      { reason: { code: 'HostWarning' } },
+    ],
+  });
+  expect(details.problems?.map(({ reason }) => reason.code)).toEqual(['MemberDiskFull']);
+  // confetctl asks the members itself, and would otherwise print their problems twice.
+  expect([summary.warnings, occurrencesOf('a', details).map(({ dest }) => dest)]).toEqual([0, ['/x']]);
+});

@@ -90,3 +90,16 @@ test('a pending hook has a card only if there is a step to take, and is no probl
   expect(findNotices(views).map(titleOf)).toEqual(['Hook purge#1 is pending on a']);
   expect(findProblems(views)).toEqual([]);
 });
+
+test('a rollout that is halted although no file waits is one problem, and no failure of the hosts that list it', () => {
+  const reason = {
+    code: 'RolloutHalted',
+    summary: 'the rollout was halted',
+    message: 'halted',
+    isError: true,
+  };
+  const problems = [{ subject: 'nginx', reason: { ...reason, rollout: 'nginx', host: 'c' }, more: 0 }];
+  const views = ['a', 'b'].map((name) => host(name, ['/x'], [], { details: { problems } }));
+  expect(headline(views, findingsOf(views))).toBe('The rollout was halted');
+  expect(views.map(hostBadge)).toEqual([undefined, undefined]);
+});
