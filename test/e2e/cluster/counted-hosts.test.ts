@@ -82,9 +82,12 @@ describe('two members that report, one that does not, and one without files', {
   test('backups that fail are an error in the status until they succeed, but fail no health check', async () => {
     const told = async (line: string, endpoint?: string) => {
       const { exitCode, stdout } = await ctl(line, endpoint);
-      return [exitCode, ...(stdout.match(/^\w+: member m\d(?=: no snapshot was saved: the dir)/gm) ?? [])];
+      return [
+        exitCode,
+        ...(stdout.match(/^\w+: members? [m\d, ]+(?=: no snapshot was saved: the\sdir)/gm) ?? []),
+      ];
     };
-    expect(await told('status')).toEqual([1, 'error: member m2', 'error: member m4']);
+    expect(await told('status')).toEqual([1, 'error: members m2, m4']);
     expect(await told('status --local', cluster.member('m2').endpoint)).toEqual([0, 'warning: member m2']);
     expect(await told('status --local')).toEqual([0]);
     await mkdir(backups);

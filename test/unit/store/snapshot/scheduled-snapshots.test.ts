@@ -253,3 +253,14 @@ test('does not wait long for an unresponsive disk', async () => {
   void attempt();
   await closed;
 });
+
+test('is overdue only when an attempt has not ended within an interval', async () => {
+  const attempt = await start();
+  await attempt();
+  nowMs += 12 * HOUR;
+  expect(running?.isOverdue).toBe(false);
+  nowMs += MINUTE;
+  expect(running?.isOverdue).toBe(true);
+  await attempt();
+  expect(running?.isOverdue).toBe(false);
+});

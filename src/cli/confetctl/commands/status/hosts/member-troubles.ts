@@ -12,6 +12,7 @@ import { type ConnectionContext, forgetCommand, suggest } from '../../../invocat
 import type { Trouble } from './troubles.js';
 
 const TIMEOUT_MS = 1_000;
+const ABOUT_OTHERS = ['NoLeader', 'MemberDown', 'MemberNotStarted'];
 const START = [
   { text: 'To start confetd on a member', command: 'systemctl start confetd' },
   // The status can't know how another host was set up.
@@ -81,18 +82,14 @@ export function memberTroubles(members: Members, context: Context): readonly Tro
 }
 
 /**
- * The troubles of the one member that a daemon is, or forwards to. They fail no health check of the host, unless its keys
- * are those of the wrong cluster. Never rejects.
+ * For --local: the troubles of the one member that a daemon is, or forwards to, without those that are about the other
+ * members. They fail no health check of the host, unless its keys are those of the wrong cluster. Never rejects.
  */
 export async function readOwnTroubles(client: Client): Promise<readonly Trouble[]> {
   const view = client.withTimeout(TIMEOUT_MS).call(ClusterViewService.get, {}, 'read');
-  return await view.then(
-    (one) =>
-      troublesOfMember(one).map((trouble) =>
-        trouble.code === 'SecondCluster' ? trouble : { ...trouble, level: 'warning' },
-      ),
-    () => [],
-  );
+  return (await view.then(troublesOfMember, () => []))
+    .filter(({ code }) => !ABOUT_OTHERS.includes(code))
+    .map((trouble) => (trouble.code === 'SecondCluster' ? trouble : { ...trouble, level: 'warning' }));
 }
 
 type Report = Pick<ClusterViewResponse, 'name' | 'problems'>;
