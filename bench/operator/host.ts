@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { exportedProblems } from '../../test/support/metrics.js';
 import { claimPort } from '../../test/support/ports.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
 import { ProcessGroup, untilIdle } from '../reloads/process-group.js';
@@ -53,6 +54,8 @@ export interface Trial {
   readonly steps: readonly Step[];
   /** What is right after the steps, if it differs from the setup's. */
   readonly checks?: readonly Check[];
+  /** The reason of a true problem that the steps leave behind. */
+  readonly leaves?: string;
 }
 
 export interface TrialOptions {
@@ -166,9 +169,10 @@ export class Host {
       await sleep(POLL_MS);
       harm = await this.#findHarm(checks);
     }
+    const problems = await this.#problems();
     return harm === undefined && first !== undefined
-      ? { harm: `${first} for a while`, isTemporary: true, feedback }
-      : { harm, feedback };
+      ? { harm: `${first} for a while`, isTemporary: true, feedback, problems }
+      : { harm, feedback, problems };
   }
 
   async remove(): Promise<void> {
@@ -176,6 +180,11 @@ export class Host {
     await this.#service?.stop();
     this.applications.stopAll();
     await removeDirectory(this.directory);
+  }
+
+  async #problems(): Promise<readonly string[]> {
+    const hasMetrics = this.tool === 'confetd' && this.renderer instanceof Daemon;
+    return hasMetrics ? await exportedProblems(this.daemon.store.endpoint) : [];
   }
 
   async #findHarm(checks: readonly Check[]): Promise<string | undefined> {

@@ -118,6 +118,7 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
     setup: SHOP,
     prepare: [add(MOTD), bySomebodyElse(LOAD)],
     steps: [drain('/shop/servers/a'), stopServer('127.0.1.1')],
+    leaves: 'TemplateFailed',
   },
   {
     name: 'another file is paused, and its key changes',
@@ -125,6 +126,7 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
     prepare: [ctl('put /motd open'), add(MOTD), LOAD],
     steps: [pause(MOTD), withoutWait('put /motd closed')],
     checks: [PAGES, contains('motd.txt', 'open', 'the paused file changes')],
+    leaves: 'Paused',
   },
   {
     name: 'a template reads the optional key `/sale/2027` instead of `/sale/2026`',

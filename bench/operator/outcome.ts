@@ -15,6 +15,8 @@ export interface Outcome {
   /** Whether the harm has ended without anybody's help. */
   readonly isTemporary?: boolean;
   readonly feedback: readonly Feedback[];
+  /** What confetd's daemon exports as `confetd_problem` afterwards. */
+  readonly problems?: readonly string[];
 }
 
 /** How the operator was told of a problem, if at all. */
@@ -25,6 +27,12 @@ export function notice({ feedback }: Outcome): 'error' | 'warning' | undefined {
 
 export function isSilentHarm(outcome: Outcome): boolean {
   return outcome.harm !== undefined && notice(outcome) === undefined;
+}
+
+/** The problems that would raise an alert, although nothing is wrong and no command has warned. */
+export function falseAlarms(outcome: Outcome, trueReason?: string): readonly string[] {
+  if ((outcome.harm ?? notice(outcome)) !== undefined) return [];
+  return (outcome.problems ?? []).filter((problem) => problem.split(' ')[1] !== trueReason);
 }
 
 export function isLastingHarm({ harm, isTemporary }: Outcome): boolean {
@@ -39,9 +47,10 @@ export function withMove(steps: Outcome, move: Outcome): Outcome {
   if (isLastingHarm(steps))
     return isLastingHarm(move) ? steps : { ...steps, harm: `${steps.harm} until the move` };
   const feedback = [...steps.feedback, ...move.feedback];
+  const problems = [...new Set([steps, move].flatMap((one) => one.problems ?? []))];
   return move.harm === undefined
-    ? { ...steps, feedback }
-    : { ...move, harm: `${move.harm} after the move`, feedback };
+    ? { ...steps, feedback, problems }
+    : { ...move, harm: `${move.harm} after the move`, feedback, problems };
 }
 
 /** Runs a command with only these variables and PATH. */

@@ -5,7 +5,7 @@ import { haproxy, nameAndVersion, nginx } from '../reloads/services.js';
 import type { Bench } from '../runner.js';
 import { runTrial, type Trial, type TrialOptions } from './host.js';
 import { HAPROXY_OPERATIONS, HOOK_OPERATIONS, NGINX_OPERATIONS, ONE_SHOT_OPERATIONS } from './operations.js';
-import { notice, type Outcome } from './outcome.js';
+import { falseAlarms, notice, type Outcome } from './outcome.js';
 import { HAPROXY_SLIPS, NGINX_SLIPS, VARIABLE_SLIPS, type VariableSlip } from './slips.js';
 import { SCAN_MS } from './steps.js';
 import { describe, OPERATIONS, outcomesTable, type Row, type Scoring, SLIPS, totalsTable } from './table.js';
@@ -51,6 +51,9 @@ async function compare(
       jobs.push(async (onWait) => {
         try {
           const row = await runRow(trial, patienceMs, onWait);
+          const alarms =
+            scoring === OPERATIONS && 'steps' in trial ? falseAlarms(row.confetd, trial.leaves) : [];
+          if (alarms.length > 0) throw new Error(`confetd_problem has false alarms: ${alarms.join(', ')}`);
           rows[index] = row;
           process.stderr.write(`${name}: ${describe(row.confetd)} (confd: ${describe(row.confd)})\n`);
         } catch (error) {

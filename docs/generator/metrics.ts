@@ -46,7 +46,7 @@ const SECTIONS = [
   {
     names: /^confetd_render_/,
     heading: 'Metrics of rendered files',
-    text: "The label `resource` is the name of the resource in conf.d, and `dest` is the path of the rendered file. The [reference of states](states.md) lists the values of `state` and `reason`. The *source* is the backend from which confetd reads the keys.\n\nA file always has series of its own while it isn't up to date, has a warning, has failed its last reload, or holds a certificate that expires within 30 days. Of the other files, only the first 2,000 without `for_each` have series. The counters of a `for_each` are the sums over its files, and their `dest` is the one in conf.d, such as `/etc/nginx/sites/{{name}}.conf`.",
+    text: "The label `resource` is the name of the resource in conf.d, and `dest` is the path of the rendered file. The *source* is the backend from which confetd reads the keys.\n\nA file always has series of its own while it isn't up to date, has a warning, or holds a certificate that expires within 30 days. Of the other files, only the first 2,000 without `for_each` have series. The counters of a `for_each` are the sums over its files, and their `dest` is the one in conf.d, such as `/etc/nginx/sites/{{name}}.conf`.",
   },
   {
     names: /^confetd_hook_/,

@@ -37,3 +37,10 @@ export function samplesOf({ samples }: Metrics, name: string): readonly Sample[]
 export function total(metrics: Metrics, name: string): number {
   return samplesOf(metrics, name).reduce((sum, { value }) => sum + value, 0);
 }
+
+/** The problems that a daemon exports, sorted, each as `SEVERITY REASON SUBJECT`. A subject may be missing. */
+export async function exportedProblems(endpoint: string): Promise<readonly string[]> {
+  return samplesOf(await scrape(endpoint), 'confetd_problem')
+    .map(({ labels: { severity, reason, subject = '' } }) => `${severity} ${reason} ${subject}`.trimEnd())
+    .sort();
+}

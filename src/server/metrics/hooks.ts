@@ -1,5 +1,4 @@
 import type { HookStatus } from '../../proto/generated/render.js';
-import { stateName } from '../../proto/index.js';
 import type { StatusPoller } from '../methods/render-status.js';
 import type { Registry } from '../metrics-registry/registry.js';
 
@@ -15,15 +14,4 @@ export function registerHookMetrics(registry: Registry, poller: StatusPoller): v
   register('counter', 'failures_total', 'Failed runs.', (hook) => hook.failures);
   register('counter', 'gaps_total', 'How often the hook may have missed changes.', (hook) => hook.gaps);
   register('counter', 'skipped_total', 'Changes that an operator has skipped.', (hook) => hook.skipped);
-  const byState = {
-    name: 'confetd_hook_state',
-    help: 'Always 1; the labels hold the state and its reason.',
-    labelNames: ['hook', 'state', 'reason'],
-  };
-  registry.gauge(byState, async () =>
-    (await poller.get()).hooks.map(({ name, status }) => [
-      1,
-      { hook: name, state: stateName(status), reason: status?.reason ? status.reason.code : '' },
-    ]),
-  );
 }

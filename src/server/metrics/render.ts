@@ -1,13 +1,6 @@
 import type { Clock } from '../../lib/io/index.js';
-import { type ResourceStatus, ServiceStatus_Result } from '../../proto/generated/render.js';
-import {
-  type BriefStatus,
-  countFiles,
-  isInvalidList,
-  type ResourceCounters,
-  STATES,
-  stateName,
-} from '../../proto/index.js';
+import type { ResourceStatus } from '../../proto/generated/render.js';
+import { type BriefStatus, countFiles, type ResourceCounters, STATES, stateName } from '../../proto/index.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { StatusPoller } from '../methods/render-status.js';
 import type { Registry } from '../metrics-registry/registry.js';
@@ -26,9 +19,6 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
     sourceState === 'connected' || sourceState === 'idle';
   const secondsSince = (unixMs: number): number =>
     unixMs === 0 ? 0 : Math.max(0, (clock.wallMs() - unixMs) / 1000);
-  gauge('confetd_render_source_connected', '1 if the renderer receives key changes.', (status) =>
-    connected(status) ? 1 : 0,
-  );
   gauge(
     'confetd_render_source_lost_seconds',
     'Time since the renderer lost its source; 0 while connected.',
@@ -42,22 +32,7 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
     'Time since the renderer received its latest revision.',
     (status) => secondsSince(status.sourceRevisionAt),
   );
-  gauge('confetd_render_config_errors', 'Errors in conf.d and templates.', (status) => {
-    return status.configErrorCount;
-  });
-  const staleList = {
-    name: 'confetd_render_stale_list_age_seconds',
-    help: 'Age of a list that no list sync has kept current for 30 s. Other lists have no series.',
-    labelNames: ['prefix', 'reason'],
-  };
-  registry.gauge(staleList, async () =>
-    (await poller.get()).staleLists.map(({ prefix, ageSeconds, reason }) => [
-      ageSeconds,
-      { prefix, reason: reason?.code ?? '' },
-    ]),
-  );
   registerResourceMetrics(registry, poller);
-  registerStates(registry, poller);
   registerHookMetrics(registry, poller);
   registerDurations(registry, poller);
   const byState = {
@@ -102,28 +77,6 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
     'When the file was last replaced; 0 if it has not been since confetd started.',
     ({ swappedAt }) => swappedAt / 1000,
   );
-  gauge('last_reload_ok', '1 if the last reload succeeded or none was needed.', ({ reload }) =>
-    reload === undefined || reload.at === 0 || reload.ok ? 1 : 0,
-  );
-  gauge('unverified', '1 if nothing proves that the service has loaded the file.', ({ status }) =>
-    status?.warnings.some(({ code }) => code === 'Unverified') ? 1 : 0,
-  );
-  gauge(
-    'restart_required',
-    '1 if the file is in place but not in effect, for example until its service is restarted.',
-    ({ service }) =>
-      (service?.restored ?? service)?.result === ServiceStatus_Result.RESTART_REQUIRED ? 1 : 0,
-  );
-  gauge(
-    'retained_keys',
-    'Keys that the file keeps although their leases have expired.',
-    ({ status }) => status?.warnings.find(({ code }) => code === 'KeysRetained')?.count ?? 0,
-  );
-  gauge(
-    'invalid_lists',
-    'Lists of the template that have keys, but no valid one.',
-    ({ status }) => status?.warnings.find(isInvalidList)?.count ?? 0,
-  );
   const expiry = {
     name: 'confetd_render_resource_certificate_expiry_timestamp_seconds',
     help: 'When the certificate in the file expires. Other files and bundles have no series.',
@@ -148,21 +101,6 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   counter('drifts', 'How often someone else has modified the file.', ({ drifts }) => drifts);
   counter('reloads', 'Successful reloads.', ({ reloads }) => reloads);
   counter('failed_reloads', 'Failed reloads.', ({ failedReloads }) => failedReloads);
-}
-
-/** Registers the state of each file. A series exists only while its labels apply. */
-function registerStates(registry: Registry, poller: StatusPoller): void {
-  const metric = {
-    name: 'confetd_render_resource_state',
-    help: 'Always 1; the labels hold the state and its reason.',
-    labelNames: ['resource', 'dest', 'state', 'reason'],
-  };
-  registry.gauge(metric, async () =>
-    (await poller.get()).notableFiles.map(({ name, dest, status }) => {
-      const reason = status?.reason === undefined ? '' : status.reason.code;
-      return [1, { resource: name, dest, state: stateName(status), reason }];
-    }),
-  );
 }
 
 /** Registers histograms over all files together: a series for each bucket and file would be too many. */

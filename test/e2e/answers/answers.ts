@@ -31,6 +31,8 @@ export interface StatusAnswer {
   readonly succeeded: boolean;
   readonly targets: readonly TargetStatus[];
   readonly hasConfigError: boolean;
+  /** The daemon's list of problems, in the form of `exportedProblems`. */
+  readonly listed: readonly string[];
 }
 
 interface ReasonJson {
@@ -60,6 +62,7 @@ interface StatusJson {
   readonly resources: readonly EntryJson[];
   readonly hooks: readonly EntryJson[];
   readonly config_error_count: number;
+  readonly daemon_problems: readonly Record<'severity' | 'code' | 'subject', string | null>[];
 }
 
 export function readWait({ code, stdout }: Result, targets: readonly Target[]): WaitAnswer {
@@ -79,7 +82,7 @@ export function readWait({ code, stdout }: Result, targets: readonly Target[]): 
 
 export function readStatus({ code, stdout, stderr }: Result, targets: readonly Target[]): StatusAnswer {
   if (stdout === '') throw new Error(`there is no status: ${stderr}`);
-  const { resources, hooks, config_error_count }: StatusJson = JSON.parse(stdout);
+  const { resources, hooks, config_error_count, daemon_problems }: StatusJson = JSON.parse(stdout);
   const statusOf = (target: Target): TargetStatus => {
     const entry = [...resources, ...hooks].find(({ dest, name }) => (dest ?? name) === target.dest);
     if (entry === undefined) throw new Error(`the status lacks ${target.name}: ${stdout}`);
@@ -95,7 +98,14 @@ export function readStatus({ code, stdout, stderr }: Result, targets: readonly T
       attempts: [renders, swaps, reloads, runs, failures].join(),
     };
   };
-  return { succeeded: code === 0, targets: targets.map(statusOf), hasConfigError: config_error_count > 0 };
+  return {
+    succeeded: code === 0,
+    targets: targets.map(statusOf),
+    hasConfigError: config_error_count > 0,
+    listed: daemon_problems
+      .map(({ severity, code, subject }) => [severity, code, subject].join(' ').trimEnd())
+      .sort(),
+  };
 }
 
 /** The states and codes of the targets that aren't simply up to date, such as `blog failed VerifyFailed`. */
@@ -112,6 +122,7 @@ export function summaryOf({ targets, hasConfigError }: StatusAnswer): string {
 export function isAtRest(first: StatusAnswer, second: StatusAnswer): boolean {
   return (
     summaryOf(first) === summaryOf(second) &&
+    first.listed.join() === second.listed.join() &&
     first.targets.every(
       ({ state, attempts }, at) => state !== 'pending' && attempts === second.targets[at]?.attempts,
     )

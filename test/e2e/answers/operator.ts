@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import type { Result } from '../../support/child.js';
 import { eventually } from '../../support/daemon.js';
+import { exportedProblems } from '../../support/metrics.js';
 import {
   isAtRest,
   readStatus,
@@ -113,8 +114,9 @@ export class Operator {
     const all = await this.status({ followsWait: true, flags: [] });
     const succeedsAsText = (await this.confetctl('status')).code === 0;
     const isReady = (await get(this.host.daemon.clientPort, '/readyz/render'))?.status === 200;
+    const exported = await exportedProblems(this.host.daemon.endpoint);
     if (isAtRest(local, await this.glance()))
-      this.record.judged(judgeAgreement({ wait, local, all, succeedsAsText, isReady }));
+      this.record.judged(judgeAgreement({ wait, local, all, succeedsAsText, isReady, exported }));
   }
 
   /** Runs an advised command, and learns what it has done to the keys. */

@@ -8,6 +8,7 @@ import { put } from '../../compat/etcd/rpc.js';
 import { CLUSTER_KIND, Cluster } from '../../support/cluster.js';
 import { Daemon, eventually, runConfetctl, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { FaultyDisk, hasCompiler } from '../../support/faulty-disk.js';
+import { exportedProblems } from '../../support/metrics.js';
 import { channelTo, unary } from '../../support/unary.js';
 
 const FULL = /the disk of \S+ is full, or its quota is exceeded/;
@@ -61,7 +62,7 @@ async function writeUntilStalled(via: string, endpoint: string, megabytes = 100)
 async function expectStalled(endpoint: string, cause: RegExp): Promise<void> {
   expect(await (await get(endpoint, '/readyz/render')).text()).toContain('source lost');
   expect(await (await get(endpoint, '/health')).text()).toMatch(cause);
-  expect(await (await get(endpoint, '/metrics')).text()).toMatch(/^confetd_render_source_connected\S* 0$/m);
+  expect(await exportedProblems(endpoint)).toContain('critical MemberStalled');
   for (const args of [['status'], ['status', '--local'], ['put', '/app', 'refused']]) {
     const { code, stdout, stderr } = await confetctl(endpoint, ...args);
     expect([code, unwrapped(stdout + stderr)], args.join(' ')).toEqual([1, expect.stringMatching(cause)]);

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -7,9 +7,9 @@ import { perSecond, readUsage } from '../../../bench/footprint/usage.js';
 import { issue } from '../../support/certificates.js';
 import { Child, run } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { type Metrics, samplesOf, scrape } from '../../support/metrics.js';
+import { exportedProblems, type Metrics, samplesOf, scrape } from '../../support/metrics.js';
 import { peer } from '../../support/peers.js';
-import { fencesOf } from '../docs/resource-page.js';
+import { RULES, startPrometheus } from '../../support/prometheus.js';
 
 interface Group {
   readonly rules: readonly { readonly expr: string }[];
@@ -24,9 +24,7 @@ interface Series {
   readonly metric: Readonly<Record<string, string>>;
 }
 
-const RULES = 'packaging/alerts.yml';
 const DASHBOARD = 'packaging/grafana-dashboard.json';
-const PAGE = 'docs/how-to/monitor.md';
 
 /** A query of a panel in the dashboard's JSON. */
 interface Target {
@@ -127,7 +125,7 @@ describe.skipIf(peer('promtool') === undefined)('the Prometheus alerting rules',
 
     const rules = readFileSync(RULES, 'utf8');
     const series = metrics.samples
-      .filter(({ name }) => name.startsWith('confetd_render_') && rules.includes(name))
+      .filter(({ name }) => /^confetd_(problem|render_)/.test(name) && rules.includes(name))
       .map(({ name, labels, value }) => ({
         series: `${name}{${Object.entries(labels)
           .map(([label, text]) => `${label}="${text}"`)
@@ -135,7 +133,13 @@ describe.skipIf(peer('promtool') === undefined)('the Prometheus alerting rules',
         // For promtool, the time begins at 0.
         values: `${name.endsWith('_timestamp_seconds') ? Math.round(value - Date.now() / 1000) : value}x2`,
       }));
-    const alerts = { ConfetdFileNotReady: many + 1, ConfetdFileCertificateExpires: 1, ConfetdListInvalid: 1 };
+    // The list names 20 of the failed files. One more warning is for `(others)`.
+    const alerts = {
+      ConfetdCritical: 1,
+      ConfetdWarning: 21,
+      ConfetdFileCertificateExpires: 1,
+      ConfetdFileNotReady: many + 1 - 20,
+    };
     const firing = {
       expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
       eval_time: '1h',
@@ -219,9 +223,7 @@ pid_file = "${directory}/pid"
         expect(samplesOf(now, 'confetd_snapshot_last_success_timestamp_seconds')[0]?.value).toBeGreaterThan(
           0,
         );
-        expect(samplesOf(now, 'confetd_render_stale_list_age_seconds')).toMatchObject([
-          { labels: { prefix: '/web/', reason: 'ListSyncGone' } },
-        ]);
+        expect(samplesOf(now, 'confetd_problem')).not.toEqual([]);
         return now;
       },
       { timeoutMs: 60_000, what: () => daemon.process.output },
@@ -236,7 +238,7 @@ pid_file = "${directory}/pid"
     const { groups } = parse(readFileSync(RULES, 'utf8'));
     const expressions: string[] = groups.flatMap(({ rules }: Group) => rules.map(({ expr }) => expr));
     const names = new Set(expressions.flatMap((expr) => expr.match(/\b(?:confetd|etcd|process)_\w+/g) ?? []));
-    expect(names.size).toBeGreaterThan(8);
+    expect(names.size).toBeGreaterThan(2);
     expect([...names].filter((name) => samplesOf(metrics, name).length === 0)).toEqual([]);
   });
 
@@ -247,12 +249,12 @@ pid_file = "${directory}/pid"
         const values = (name: string) =>
           Object.fromEntries(samplesOf(now, name).map(({ labels, value }) => [labels.resource, value]));
         expect(values('confetd_render_resource_ready')).toEqual({ reload: 0, service: 0 });
-        expect(values('confetd_render_resource_last_reload_ok')).toMatchObject({ reload: 0 });
-        expect(samplesOf(now, 'confetd_render_resource_state').map(({ labels }) => labels)).toMatchObject([
-          { resource: 'reload', state: 'failed', reason: 'ReloadFailed' },
-          { resource: 'service', state: 'failed', reason: 'ServiceRejected' },
+        expect(await exportedProblems(daemon.endpoint)).toEqual([
+          'critical ListSyncGone /web/',
+          `critical ReloadFailed ${daemon.cwd}/reload.out`,
+          `critical ServiceRejected ${daemon.cwd}/service.out`,
+          'warning ConfigInvalid',
         ]);
-        expect(samplesOf(now, 'confetd_render_config_errors')[0]?.value).toBe(1);
       },
       { timeoutMs: 60_000, what: () => daemon.process.output },
     );
@@ -264,49 +266,29 @@ pid_file = "${directory}/pid"
   test.skipIf(peer('prometheus') === undefined)(
     'provides all series for the alerts and the dashboard, with Prometheus configured as in docs/how-to/monitor.md',
     async () => {
-      const directory = scratch();
-      const settings = fencesOf(readFileSync(PAGE, 'utf8')).find(({ info }) => info === 'prometheus.yml');
-      const configured = settings?.text.replace(/targets: .*/, `targets: ['${daemon.endpoint}']`) ?? '';
-      writeFiles(directory, {
-        'prometheus.yml': `global: { evaluation_interval: 1s }\n${configured.replace('scrape_interval: 15s', 'scrape_interval: 1s')}`,
-      });
-      cpSync(RULES, join(directory, 'alerts.yml'));
-      const endpoint = `127.0.0.1:${await claimPort()}`;
-      const prometheus = new Child(
-        peer('prometheus') ?? '',
-        ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${endpoint}`],
-        { cwd: directory },
-      );
-      const queryApi = async <T>(
-        path: string,
-        parameters: Readonly<Record<string, string>> = {},
-      ): Promise<T> => {
-        const query = new URLSearchParams(parameters).toString();
-        const response = await fetch(`http://${endpoint}/api/v1/${path}?${query}`);
-        const { data, error } = (await response.json()) as { readonly data: T; readonly error?: string };
-        if (error !== undefined) throw new Error(`${parameters.query}: ${error}`);
-        return data;
-      };
+      const prometheus = await startPrometheus([daemon.endpoint]);
       const queries = dashboardQueries();
       expect(queries.length).toBeGreaterThan(20);
       await eventually(
         async () => {
           await daemon.confetctl('put', '/a', 'b');
           const missing = queries.map(async ({ query, labels }) => {
-            const { result } = await queryApi<{ readonly result: readonly Series[] }>('query', { query });
+            const { result } = await prometheus.get<{ readonly result: readonly Series[] }>('query', {
+              query,
+            });
             const isShown = result.every(({ metric }) =>
               labels.every((label) => metric[label] !== undefined),
             );
             return result.length > 0 && isShown ? [] : [query];
           });
           expect((await Promise.all(missing)).flat()).toEqual([]);
-          const { groups } = await queryApi<{ readonly groups: readonly RuleGroup[] }>('rules');
+          const { groups } = await prometheus.get<{ readonly groups: readonly RuleGroup[] }>('rules');
           const health = groups.flatMap(({ rules }) => rules.map((rule) => rule.health));
           expect(new Set(health)).toEqual(new Set(['ok']));
         },
-        { timeoutMs: 90_000, what: () => prometheus.output },
+        { timeoutMs: 90_000, what: () => prometheus.process.output },
       );
-      await prometheus.end('SIGTERM');
+      await prometheus.process.end('SIGTERM');
     },
   );
 });

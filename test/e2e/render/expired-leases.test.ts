@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Daemon, eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
+import { exportedProblems } from '../../support/metrics.js';
 
 const WARNING = 'all leased keys under /s';
 
@@ -41,8 +42,7 @@ test('a load balancer keeps its servers when all of their leases expire, but not
   expect(readFileSync(`${dest}.plain`, 'utf8')).toBe('81:');
   await waitForFile(join(directory, 'changes'), (text) => text.endsWith('expired\nexpired\n'));
   expect((await daemon.confetctl('status', '--local')).stdout).toContain(WARNING);
-  const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
-  expect(metrics).toMatch(/^confetd_render_resource_retained_keys\{.*\} 2$/m);
+  expect(await exportedProblems(daemon.endpoint)).toContain(`critical KeysRetained ${dest}`);
 
   expect((await daemon.confetctl('accept', dest)).code).toBe(0);
   await waitForFile(dest, (text) => text === '81:');

@@ -84,7 +84,7 @@ sleep 0.1; echo "$input" >> log
       text: expect.stringContaining('hook notify#1\tfailed'),
     });
     expect((await get('/metrics')).text).toContain(
-      'confetd_hook_state{hook="notify#1",state="failed",reason="HookFailed"} 1',
+      'confetd_problem{reason="HookFailed",severity="warning",subject="notify#1"} 1',
     );
     await eventually(async () =>
       expect(await ctl('status')).toMatchObject({

@@ -40,9 +40,9 @@ test('/readyz/render and /metrics reflect the state of the files, while /readyz 
   expect(await get(`${daemon.url}/readyz/render?dest=${directory}/a.out`)).toEqual([200, 'ok\n']);
   expect((await get(`${daemon.url}/readyz/render?verbose`))[1]).toContain(`${directory}/a.out\tup_to_date\n`);
   const [, metrics] = await get(`${daemon.url}/metrics`);
-  const b = `{resource="b",dest="${directory}/b.out",state="failed",reason="CheckFailed"}`;
+  const b = `{reason="CheckFailed",severity="warning",subject="${directory}/b.out"}`;
   expect(metrics).toMatch(/^confetd_render_resource_failures_total\{resource="b",dest="[^"]*"\} [1-9]/m);
-  expect(metrics).toContain(`confetd_render_resource_state${b} 1\n`);
+  expect(metrics).toContain(`confetd_problem${b} 1\n`);
   expect(metrics).toMatch(/^confetd_render_command_duration_seconds_count\{command="check"\} [2-9]/m);
   expect(metrics).toMatch(/^# TYPE confetd_render_duration_seconds histogram$/m);
   await daemon.confetctl('put', '--wait', '/b', 'good again');

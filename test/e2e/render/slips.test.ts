@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { exportedProblems } from '../../support/metrics.js';
 
 test('the commands explain an overwritten entry, and an edit that would lose a list', async () => {
   const cwd = scratch();
@@ -60,8 +61,9 @@ test('a list without a valid key fails status, also after a restart, but holds b
   await daemon.stop();
   daemon = await start();
   expect([await exitCode('wait --local'), await exitCode('status --local web')]).toEqual([0, 1]);
-  const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
-  expect(metrics).toMatch(/^confetd_render_resource_invalid_lists\{.*\} 1$/m);
+  expect(await exportedProblems(daemon.endpoint)).toContainEqual(
+    expect.stringMatching(/^critical ListInvalid /),
+  );
 
   expect([await exitCode('put --wait /web/b 80\n'), await exitCode('status')]).toEqual([0, 0]);
   expect(readFileSync(join(cwd, 'web.conf'), 'utf8')).toBe('80 on');

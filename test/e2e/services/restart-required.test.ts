@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
 import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { exportedProblems } from '../../support/metrics.js';
 import { reasonText } from '../../support/reasons.js';
 
 const notInEffect = (detail: string): string =>
@@ -98,6 +99,7 @@ test('so is a rollback that it doesn’t take', async () => {
     code: 1,
     stderr: expect.stringContaining(notInEffect('bad')),
   });
-  const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
-  expect(metrics).toMatch(/^confetd_render_resource_restart_required\{.*\} 1$/m);
+  expect(await exportedProblems(daemon.endpoint)).toContainEqual(
+    expect.stringContaining(' RestartRequired '),
+  );
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Outcome, withMove } from '../../../bench/operator/outcome.js';
+import { falseAlarms, type Outcome, withMove } from '../../../bench/operator/outcome.js';
 import { describe, OPERATIONS, SLIPS, totalsTable } from '../../../bench/operator/table.js';
 
 const QUIET = { failed: false, output: 'OK' };
@@ -54,4 +54,12 @@ test('harm is silent only if no step has failed or warned, and a control is no s
       ['any harm', '3', '4', '0.75'],
     ],
   });
+});
+
+test('a problem after the steps or the move of a silent operation is a false alarm, unless it is expected', () => {
+  const paused = { ...harmless, problems: ['warning Paused /a'] };
+  const outcome = withMove(paused, { ...harmless, problems: ['warning KeysDeleted /b'] });
+  expect(falseAlarms(outcome)).toEqual(['warning Paused /a', 'warning KeysDeleted /b']);
+  expect(falseAlarms(outcome, 'Paused')).toEqual(['warning KeysDeleted /b']);
+  expect(falseAlarms(withMove(paused, refused))).toEqual([]);
 });

@@ -105,7 +105,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
     const healthy = await fetch(`http://127.0.0.1:${port}/health`);
     expect([healthy.status, await healthy.json()]).toEqual([200, { health: 'true' }]);
     const scraped = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
-    expect(scraped).toContain('\nconfetd_render_source_connected 1\n');
+    expect(scraped).toContain('\nconfetd_render_source_lost_seconds 0\n');
     expect(scraped).toContain('\nconfetd_render_source_revision 7\n');
     const ready = await fetch(`http://127.0.0.1:${port}/readyz/render`);
     expect([ready.status, await ready.text()]).toEqual([200, 'ok\n']);

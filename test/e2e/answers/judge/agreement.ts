@@ -9,9 +9,21 @@ export interface Survey {
   readonly all: StatusAnswer;
   readonly succeedsAsText: boolean;
   readonly isReady: boolean;
+  /** The series of `confetd_problem`. */
+  readonly exported: readonly string[];
 }
 
-export function* judgeAgreement({ wait, local, all, succeedsAsText, isReady }: Survey): Generator<Verdict> {
+/** The codes that are no present problem. */
+const UNLISTED = ['EditOverwritten'];
+
+export function* judgeAgreement({
+  wait,
+  local,
+  all,
+  succeedsAsText,
+  isReady,
+  exported,
+}: Survey): Generator<Verdict> {
   const disagreement = (what: string): Verdict =>
     wrong('disagreement', `${what}, while status --local says: ${summaryOf(local)}`);
   const isFailing = local.hasConfigError || failedIn(local).length > 0;
@@ -20,6 +32,20 @@ export function* judgeAgreement({ wait, local, all, succeedsAsText, isReady }: S
   if ([local.succeeded, all.succeeded, succeedsAsText].includes(isFailing))
     yield disagreement(`a status ${isFailing ? 'succeeds' : 'fails'}`);
   if (wait.succeeded && isFailing) yield disagreement('wait succeeds');
+
+  if (exported.join() !== local.listed.join())
+    yield wrong(
+      'disagreement',
+      `the gauge has [${exported.join()}], but the status lists [${local.listed.join()}]`,
+    );
+  for (const { target, problems } of local.targets) {
+    const codes = problems.map(({ code }) => code).filter((code) => !UNLISTED.includes(code));
+    const series = exported
+      .filter((one) => one.endsWith(` ${target.dest}`))
+      .map((one) => one.split(' ')[1] ?? '');
+    if ([...new Set(codes)].sort().join() !== series.sort().join())
+      yield disagreement(`the gauge has [${series.join()}] for ${target.name}`);
+  }
 
   const unready = local.targets.filter(({ state }) => state !== 'up_to_date');
   if (isReady === (unready.length === 0 && !local.hasConfigError)) return;

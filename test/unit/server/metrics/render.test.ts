@@ -3,7 +3,7 @@ import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../s
 import { registerRenderMetrics } from '../../../../src/server/metrics/render.js';
 import { Registry } from '../../../../src/server/metrics-registry/registry.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { blocked, UNVERIFIED, upToDate } from '../../../support/file-status.js';
+import { blocked, upToDate } from '../../../support/file-status.js';
 
 /** `unlisted`: the number of files that the renderer only counts. */
 function setup(unlisted = 0) {
@@ -72,7 +72,6 @@ test('one status request per scrape yields the metrics of the source and the res
         sourceRevisionAt: clock.wallMs() - 90_000,
         sourceSince: clock.wallMs() - 30_000,
         resources: [resource(upToDate()), resource(upToDate()), resource(blocked())],
-        configErrorCount: 1,
         ...more,
       }),
     );
@@ -81,11 +80,9 @@ test('one status request per scrape yields the metrics of the source and the res
   expect(
     Object.fromEntries(Object.entries(scraped).filter(([name]) => !name.startsWith('resource_'))),
   ).toEqual({
-    source_connected: 1,
     source_lost_seconds: 0,
     source_revision: 57,
     source_last_change_seconds: 90,
-    config_errors: 1,
     'resources{state="up_to_date"}': 12,
     'resources{state="pending"}': 0,
     'resources{state="failed"}': 0,
@@ -94,9 +91,9 @@ test('one status request per scrape yields the metrics of the source and the res
   });
   expect(harness.requests()).toBe(1);
   harness.setStatus(status({ sourceState: 'lost', sourceError: 'cut off from the leader' }));
-  expect(await harness.scrape()).toMatchObject({ source_connected: 0, source_lost_seconds: 30 });
+  expect(await harness.scrape()).toMatchObject({ source_lost_seconds: 30 });
   harness.setStatus(status({ sourceState: 'idle' }));
-  expect(await harness.scrape()).toMatchObject({ source_connected: 1, source_lost_seconds: 0 });
+  expect(await harness.scrape()).toMatchObject({ source_lost_seconds: 0 });
 });
 
 test('each file has its own series, which disappear with the file', async () => {
@@ -104,14 +101,13 @@ test('each file has its own series, which disappear with the file', async () => 
   const webFile = ResourceStatus.fromPartial({
     name: 'web',
     dest: '/etc/a',
-    status: upToDate({ appliedRevision: 9, warnings: [UNVERIFIED] }),
+    status: upToDate({ appliedRevision: 9 }),
     renders: 4,
     swaps: 3,
     drifts: 2,
     reloads: 1,
     failedReloads: 5,
     swappedAt: 1_700_000_000_500,
-    reload: { at: 1, ok: false, outcome: 'exit 1', durationMs: 1 },
     failures: 6,
     succeededAt: 1_700_000_001_500,
     renderMs: 250,
@@ -123,16 +119,13 @@ test('each file has its own series, which disappear with the file', async () => 
   const first = await harness.scrape();
   const of = (name: string, labels: string) => first[`resource_${name}{${labels}}`];
   const web = 'resource="web",dest="/etc/a"';
-  const names = ['ready', 'applied_revision', 'last_swap_timestamp_seconds', 'last_reload_ok'];
-  expect(names.map((name) => of(name, web))).toEqual([1, 9, 1_700_000_000.5, 0]);
+  const names = ['ready', 'applied_revision', 'last_swap_timestamp_seconds'];
+  expect(names.map((name) => of(name, web))).toEqual([1, 9, 1_700_000_000.5]);
   expect(of('last_success_timestamp_seconds', web)).toBe(1_700_000_001.5);
-  expect(of('state', `${web},state="up_to_date",reason=""`)).toBe(1);
-  expect(of('unverified', web)).toBe(1);
   const counters = ['renders', 'swaps', 'drifts', 'reloads', 'failed_reloads', 'failures', 'render_seconds'];
   expect(counters.map((name) => of(`${name}_total`, web))).toEqual([4, 3, 2, 1, 5, 6, 0.25]);
   const db = 'resource="db",dest="/etc/b"';
-  expect(['ready', 'last_reload_ok', 'unverified'].map((name) => of(name, db))).toEqual([0, 1, 0]);
-  expect(of('state', `${db},state="blocked",reason="TooFewKeys"`)).toBe(1);
+  expect(of('ready', db)).toBe(0);
   harness.setStatus(statusWith([{ ...webFile, swaps: 7 }]));
   const second = await harness.scrape();
   expect(second[`resource_swaps_total{${web}}`]).toBe(7);
@@ -165,9 +158,8 @@ test('durations are histograms of all files together, as the renderer has counte
 
 test('a busy renderer delays a scrape by at most a second, and a stopped one counts as disconnected', async () => {
   const harness = setup();
-  harness.setStatus(() =>
-    Promise.resolve(RenderStatusResponse.fromPartial({ sourceState: 'connected', sourceRevision: 5 })),
-  );
+  const status = { sourceState: 'connected', sourceRevision: 5, sourceSince: harness.clock.wallMs() };
+  harness.setStatus(() => Promise.resolve(RenderStatusResponse.fromPartial(status)));
   await harness.scrape();
   let fail = (_error: Error): void => {};
   harness.setStatus(
@@ -178,7 +170,7 @@ test('a busy renderer delays a scrape by at most a second, and a stopped one cou
   );
   const startMs = harness.clock.monotonicMs();
   expect(await harness.clock.until(harness.scrape())).toMatchObject({
-    source_connected: 1,
+    source_lost_seconds: 0,
     source_revision: 5,
   });
   expect(harness.clock.monotonicMs() - startMs).toBe(1_000);
@@ -187,5 +179,5 @@ test('a busy renderer delays a scrape by at most a second, and a stopped one cou
   fail(new Error('gone'));
   await harness.clock.until(harness.clock.yield());
   harness.setStatus(() => Promise.reject(new Error('gone')));
-  expect(await harness.scrape()).toMatchObject({ source_connected: 0, source_revision: 5 });
+  expect(await harness.scrape()).toMatchObject({ source_lost_seconds: 2, source_revision: 5 });
 });
