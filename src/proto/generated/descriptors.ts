@@ -273,6 +273,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"files_known","jsonName":"filesKnown","number":10,"type":"bool"},
     {"name":"histograms","number":11,"type":"message","typeName":"confetdpb.RenderHistogram","repeated":true},
     {"name":"warnings","number":12,"type":"string","repeated":true},
+    {"name":"note","number":95,"type":"string","oneof":"_note"},
     {"name":"hidden","number":14,"type":"int32"},
     {"name":"sensitive_subtrees","jsonName":"sensitiveSubtrees","number":15,"type":"string","repeated":true},
     {"name":"reported_as","jsonName":"reportedAs","number":16,"type":"string"},

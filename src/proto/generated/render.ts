@@ -584,6 +584,10 @@ export interface RenderStatusResponse {
   histograms: RenderHistogram[];
   /** What the operator should change about this daemon, such as a port that is open to the network. */
   warnings: string[];
+  /** What may be intended, and so is no problem: conf.d has been emptied. */
+  note?:
+    | string
+    | undefined;
   /** Files that the response leaves out, because the user may not read all keys that their templates may see. */
   hidden: number;
   /** The keys that sensitive files and hooks may read; '' is every key. */
@@ -4312,6 +4316,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     filesKnown: false,
     histograms: [],
     warnings: [],
+    note: undefined,
     hidden: 0,
     sensitiveSubtrees: [],
     reportedAs: "",
@@ -4373,6 +4378,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     for (const v of message.warnings) {
       writer.uint32(98).string(v!);
+    }
+    if (message.note !== undefined) {
+      writer.uint32(762).string(message.note);
     }
     if (message.hidden !== 0) {
       writer.uint32(112).int32(message.hidden);
@@ -4519,6 +4527,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 95: {
+            if (tag !== 762) throw wrongWireType(tag);
+
+            message.note = reader.string();
+            continue;
+          }
           case 14: {
             if (tag !== 112) throw wrongWireType(tag);
 
@@ -4638,6 +4652,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.filesKnown = object.filesKnown ?? false;
     message.histograms = object.histograms?.map((e) => RenderHistogram.fromPartial(e)) || [];
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.note = object.note ?? undefined;
     message.hidden = object.hidden ?? 0;
     message.sensitiveSubtrees = object.sensitiveSubtrees?.map((e) => e) || [];
     message.reportedAs = object.reportedAs ?? "";

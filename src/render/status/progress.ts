@@ -318,10 +318,8 @@ export class RenderProgress {
       filesKnown: this.#areFilesKnown,
       histograms: reporter.meters.snapshot(),
       // The daemon adds what it has to say about itself.
-      warnings: [
-        ...warnings.map(({ message }) => message),
-        ...(isEmptied(loader.configuration) ? [EMPTIED] : []),
-      ],
+      warnings: warnings.map(({ message }) => message),
+      ...(isEmptied(loader.configuration) && { note: EMPTIED }),
       reportedAs: '',
       host: '',
       configDigest: '',

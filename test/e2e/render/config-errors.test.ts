@@ -100,7 +100,10 @@ test('an empty conf.d is no error: nothing happens, and files and hooks catch up
     if (restarts) await own.restart();
     await succeed('wait', '--local');
     const status = await own.confetctl('status', '--local');
-    expect([status.code, status.stdout]).toEqual([0, expect.stringContaining('conf.d has no files left')]);
+    expect([status.code, status.stdout]).toEqual([
+      0,
+      expect.stringContaining('note: conf.d has no files left'),
+    ]);
     expect([existing(), received()]).toEqual([[`${gone}.site`], keys]);
 
     writeFiles(cwd, confd);

@@ -74,6 +74,7 @@ export function statusText(
     ...wrap(unlistedFilesNote(response), ''),
     ...wrap(hiddenHooksNote(response), ''),
     ...warnings.flatMap((warning) => wrap(`warning: ${warning}`, '')),
+    ...(response.note === undefined ? [] : wrap(`note: ${response.note}`, '')),
   ];
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }

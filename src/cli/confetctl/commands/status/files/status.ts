@@ -68,6 +68,7 @@ export function responseJson(response = RenderStatusResponse.fromPartial({})): G
     source_state: response.sourceState,
     source_since: timeJson(response.sourceSince),
     ...snakeCase(response, 'sourceWhere', 'sourceError', 'configErrors', 'configErrorCount', 'warnings'),
+    note: response.note,
     stale_lists: staleListsJson(response),
     daemon_problems: response.problems.map(problemJson),
     hidden_files: response.hidden || undefined,
