@@ -10,6 +10,8 @@ import { readConfig } from './config.js';
  */
 const PACKAGE_CONFIG = '/etc/confetd/confetd.yaml';
 const PACKAGE_ENVIRONMENT = '/etc/default/confetd';
+/** The variables of confetd-setup, which the units read before {@link PACKAGE_ENVIRONMENT}. */
+const SETUP_ENVIRONMENT = '/etc/confetd/setup.env';
 
 const VARIABLE = /^\s*(\w+)=(?:"(.*)"|'(.*)'|(.*?))\s*$/;
 
@@ -19,29 +21,41 @@ const VARIABLE = /^\s*(\w+)=(?:"(.*)"|'(.*)'|(.*?))\s*$/;
  * @throws `config` if a file is missing or malformed.
  */
 export function readMemberIdentity(path: string): MemberIdentity {
-  const fail = (where: string, message: string): never => {
-    throw new ConfetdError('config', `--settings ${path}${where}: ${message}`);
-  };
-  if (!existsSync(path)) fail('', 'no such file');
+  if (!existsSync(path)) fail(path, 'no such file');
   const isYaml = /\.ya?ml$/.test(path);
-  const env: Record<string, string> = isYaml ? { CONFETD_CONFIG_FILE: path } : {};
-  if (resolve(path) === PACKAGE_ENVIRONMENT && existsSync(PACKAGE_CONFIG))
-    env.CONFETD_CONFIG_FILE = PACKAGE_CONFIG;
-  const lines = isYaml ? [] : readFileSync(path, 'utf8').split('\n');
-  for (const [index, line] of lines.entries()) {
-    if (/^\s*(?:[#;]|$)/.test(line)) continue;
-    const [, name, ...values] = VARIABLE.exec(line) ?? [];
-    if (name === undefined) return fail(`:${index + 1}`, 'expected a variable, such as ETCD_NAME=a');
-    env[name] = values.find((value) => value !== undefined) ?? '';
-  }
-  const { flags } = readConfig([], env) ?? fail('', 'expected the settings of a daemon');
+  const env = isYaml ? { CONFETD_CONFIG_FILE: path } : { ...packageVariables(path), ...readVariables(path) };
+  const { flags } = readConfig([], env) ?? fail(path, 'expected the settings of a daemon');
   const file = flags['config-file'];
   if (env.CONFETD_CONFIG_FILE !== undefined && !existsSync(file))
-    fail('', `--config-file ${file}: no such file`);
+    fail(path, `--config-file ${file}: no such file`);
   return {
     name: flags.name,
     initialCluster: flags['initial-cluster'],
     clusterToken: flags['initial-cluster-token'],
     advertisePeerUrls: flags['initial-advertise-peer-urls'],
   };
+}
+
+/** The variables that the package's units set before they read `path`, if that is their EnvironmentFile. */
+function packageVariables(path: string): Record<string, string> {
+  if (resolve(path) !== PACKAGE_ENVIRONMENT) return {};
+  return {
+    ...(existsSync(PACKAGE_CONFIG) && { CONFETD_CONFIG_FILE: PACKAGE_CONFIG }),
+    ...(existsSync(SETUP_ENVIRONMENT) && readVariables(SETUP_ENVIRONMENT)),
+  };
+}
+
+function readVariables(path: string): Record<string, string> {
+  const variables: Record<string, string> = {};
+  for (const [index, line] of readFileSync(path, 'utf8').split('\n').entries()) {
+    if (/^\s*(?:[#;]|$)/.test(line)) continue;
+    const [, name, ...values] = VARIABLE.exec(line) ?? [];
+    if (name === undefined) fail(`${path}:${index + 1}`, 'expected a variable, such as ETCD_NAME=a');
+    variables[name] = values.find((value) => value !== undefined) ?? '';
+  }
+  return variables;
+}
+
+function fail(where: string, message: string): never {
+  throw new ConfetdError('config', `--settings ${where}: ${message}`);
 }
