@@ -1,6 +1,6 @@
 // A stand-in for module.enableCompileCache, for the program's own files (*.cjs). Delete it when support for Node.js 20
 // ends.
-const { readFileSync, renameSync, rmSync, statSync, writeFileSync } = require('node:fs');
+const { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } = require('node:fs');
 const Module = require('node:module');
 const paths = require('node:path');
 const { Script } = require('node:vm');
@@ -69,6 +69,7 @@ function write({ path, sum, script }) {
     writeFileSync(unfinished, Buffer.concat([code, checksum(sum, code)]));
     renameSync(unfinished, path); // Another process may write the same file.
   } catch {
-    rmSync(unfinished, { force: true }); // The disk is full, for example.
+    // The disk is full, for example, or the process has switched to an account that can't reach the cache.
+    if (existsSync(unfinished)) rmSync(unfinished, { force: true });
   }
 }

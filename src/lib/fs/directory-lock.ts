@@ -1,4 +1,4 @@
-import { constants, type FileHandle, open, readFile } from 'node:fs/promises';
+import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { ConfetdError, isAddonError, messageOf, systemError } from '../errors.js';
 import { errnoName, libc } from '../linux/libc.js';
 
@@ -44,20 +44,12 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   }
 }
 
-/**
- * Whether another process has a POSIX write lock on any part of a file. Needs only the permission to read. Releases this
- * process's own POSIX locks on the file.
- */
-export async function isWriteLocked(path: string): Promise<boolean> {
-  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  try {
-    if (libc.lockf(file.fd, F_TEST, 0) === 0) return false;
-    const failure = errnoName();
-    if (failure === 'EACCES' || failure === 'EAGAIN') return true;
-    throw systemError(failure, "can't tell whether the file is in use: copy it to a local disk");
-  } finally {
-    await file.close();
-  }
+/** Whether another process has a POSIX write lock on any part of a file, which need only be open for reading. */
+export function isWriteLocked(descriptor: number): boolean {
+  if (libc.lockf(descriptor, F_TEST, 0) === 0) return false;
+  const failure = errnoName();
+  if (failure === 'EACCES' || failure === 'EAGAIN') return true;
+  throw systemError(failure, "can't tell whether the file is in use: copy it to a local disk");
 }
 
 /** The kernel lists locks as `1: FLOCK  ADVISORY  WRITE PID MAJOR:MINOR:INODE 0 EOF`. */

@@ -5,6 +5,7 @@
  * complete-files.ts keeps a file from being loaded while it is being written.
  */
 
+export { becomeOwnerOf } from './become-owner.js';
 export { blockingDisk } from './blocking-disk.js';
 export { BurstCache } from './burst-cache.js';
 export { type CompleteFiles, completeFiles, isUnfinishedFileError } from './complete-files.js';
@@ -26,6 +27,7 @@ export {
   withEntry,
   withSocket,
 } from './safe-path.js';
+export { openSourceFile, type SourceFile } from './source-file.js';
 export { makeTemporaryDirectory, openMemoryFile } from './temporary.js';
 export { untrustedDirectoryWarning, untrustedFileWarning } from './untrusted-directory.js';
 export { watchEntry } from './watch-entry.js';

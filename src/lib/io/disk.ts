@@ -86,5 +86,7 @@ export async function readFile(disk: Pick<ReadOnlyDisk, 'open'>, path: string): 
 
 /** The part of {@link Disk} that only reads. */
 export interface ReadOnlyDisk extends Pick<Disk, 'list'> {
-  open(path: string, mode: 'read'): Promise<Pick<DiskFile, 'size' | 'read' | 'close'>>;
+  open(path: string, mode: 'read'): Promise<ReadOnlyFile>;
 }
+
+export type ReadOnlyFile = Pick<DiskFile, 'size' | 'read' | 'close'>;

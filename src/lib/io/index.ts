@@ -16,7 +16,14 @@ export {
   withDeadline,
   withTimeout,
 } from './clock.js';
-export { type Disk, type DiskFile, type ReadOnlyDisk, readFile, writeFile } from './disk.js';
+export {
+  type Disk,
+  type DiskFile,
+  type ReadOnlyDisk,
+  type ReadOnlyFile,
+  readFile,
+  writeFile,
+} from './disk.js';
 export type { Dns, SrvTarget } from './dns.js';
 export type { HttpRequest, HttpResponse, SendHttp } from './http.js';
 export { KeepAlive, type KeepAliveLimits } from './keep-alive.js';

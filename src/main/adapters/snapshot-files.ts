@@ -2,8 +2,8 @@ import { lstat, realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { SnapshotFiles } from '../../cli/index.js';
 import { readMemberIdentity } from '../../config/index.js';
-import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
-import { ConfetdError } from '../../lib/index.js';
+import { becomeOwnerOf, describeUser, lockDirectory, NodeDisk, openSourceFile } from '../../lib/fs/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { NodeClock, NodeRandom } from '../../lib/node/index.js';
 import { parseInitialCluster } from '../../store/cluster/index.js';
@@ -24,9 +24,10 @@ import {
   verifiedChunks,
 } from '../../store/snapshot/index.js';
 import { sqliteStateDeps } from './sqlite-state.js';
-import { convertDatabase, findDatabase } from './stopped-database.js';
+import { convertDatabase, findDatabase, openDatabase, type StoppedDatabase } from './stopped-database.js';
 
 const disk = new NodeDisk();
+const sources = { open: async (path: string) => openSourceFile(path) };
 
 /** Reads and writes snapshot files on local disks. */
 export const snapshotFiles: SnapshotFiles = {
@@ -52,20 +53,26 @@ export const snapshotFiles: SnapshotFiles = {
     const cluster = parseInitialCluster({ initialCluster, token: clusterToken, name, advertisePeerUrls });
     const directory = resolve(options.dataDir);
     const scratch = scratchDirectory(directory);
-    const database = await findDatabase(disk, path);
-    if (database !== undefined && !options.skipHashCheck) throw notSnapshotError(path);
+    const databasePath = await findDatabase(disk, path);
+    if (databasePath !== undefined && !options.skipHashCheck) throw notSnapshotError(path);
     let file: SnapshotFile | undefined;
+    let database: StoppedDatabase | undefined;
+    let owner: number | undefined;
     const open = async (snapshot: string) => {
-      file = await openSnapshot(disk, snapshot, options.skipHashCheck ? 'ignored' : 'required');
+      file = await openSnapshot(sources, snapshot, options.skipHashCheck ? 'ignored' : 'required');
       options.checkMembers?.(await inspect(path, file, snapshotMembers));
       return file;
     };
     try {
       // A snapshot is checked before anything is created, whereas a database needs the directory for its copy.
+      if (databasePath !== undefined) database = await openDatabase(disk, databasePath);
       const source = database ?? (await open(path));
-      const isFromDatabase = typeof source === 'string';
+      const isFromDatabase = 'wal' in source;
+      const realSource = await realpath(databasePath ?? path);
+      // Only now, because the source may be a backup that only root can read.
+      owner = await becomeOwnerOf(directory);
       await prepareDirectory(disk, directory);
-      rejectTemporarySource(database ?? (await realpath(path)), await realpath(directory));
+      rejectTemporarySource(realSource, await realpath(directory));
       const lock = await lockDirectory(directory);
       try {
         await disk.remove(scratch);
@@ -88,8 +95,16 @@ export const snapshotFiles: SnapshotFiles = {
         file = undefined;
         await disk.remove(scratch).finally(() => lock.release());
       }
+    } catch (cause) {
+      if (owner === undefined || systemCode(cause) !== 'EACCES') throw cause;
+      throw new ConfetdError(
+        'data_dir',
+        `${messageOf(cause)}: a restore into ${directory} runs as its owner, ${describeUser(owner)}: give that account access, or set --data-dir to another directory`,
+        { cause },
+      );
     } finally {
       await file?.close();
+      await database?.close();
     }
   },
 };

@@ -2,7 +2,7 @@
 // create files beside it, or apply its `-wal`.
 import { open, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { isWriteLocked } from '../../lib/fs/index.js';
+import { isWriteLocked, openSourceFile, type SourceFile } from '../../lib/fs/index.js';
 import { ConfetdError, codeOf } from '../../lib/index.js';
 import { type Disk, writeFile } from '../../lib/io/index.js';
 import { CLUSTER_VERSION, checkFormat, readCurrent } from '../../store/index.js';
@@ -12,9 +12,18 @@ import { sqliteStateDeps } from './sqlite-state.js';
 
 /** The first bytes of a database (https://sqlite.org/fileformat.html). */
 const SQLITE_MAGIC = Buffer.from('SQLite format 3\0');
+const READ_BYTES = 256 * 1024;
+
+/** The open files of a database, which stay readable when the process gives up its privileges. */
+export interface StoppedDatabase {
+  readonly path: string;
+  readonly file: SourceFile;
+  readonly wal: SourceFile | undefined;
+  close(): Promise<void>;
+}
 
 /**
- * Returns the real path of the database that `path` names: the file itself, its directory, a data directory, or a
+ * Returns the path of the database that `path` names: the file itself, its directory, a data directory, or a
  * directory `member`. Returns undefined for any other file, which may be a snapshot.
  *
  * @throws `not_found` for a directory without a database, and `data_dir` if the database has another format.
@@ -23,8 +32,8 @@ export async function findDatabase(disk: Disk, path: string): Promise<string | u
   const stats = await stat(path).catch(() => undefined);
   const isDirectory = stats?.isDirectory() === true;
   if (!isDirectory && !(stats?.isFile() && (await isSqlite(path).catch(() => false)))) return undefined;
-  const database = await realpath(isDirectory ? await currentDatabase(disk, path) : path);
-  const snap = dirname(dirname(database));
+  const database = isDirectory ? await currentDatabase(disk, path) : path;
+  const snap = dirname(dirname(await realpath(database)));
   // Without this file, the verification refuses another format.
   if (await disk.exists(`${snap}/FORMAT`)) await checkFormat(disk, snap);
   return database;
@@ -48,13 +57,32 @@ async function currentDatabase(disk: Disk, directory: string): Promise<string> {
   );
 }
 
+/** Opens a result of {@link findDatabase}. The message of an error names the database. */
+export async function openDatabase(disk: Disk, path: string): Promise<StoppedDatabase> {
+  let opened: SourceFile | undefined;
+  try {
+    const file = openSourceFile(path);
+    opened = file;
+    const walPath = `${await realpath(path)}-wal`;
+    const wal = (await disk.exists(walPath)) ? openSourceFile(walPath) : undefined;
+    return { path, file, wal, close: () => file.close().finally(() => wal?.close()) };
+  } catch (error) {
+    await opened?.close();
+    throw fileError(path, error);
+  }
+}
+
 /**
  * Verifies a copy of a database, and returns the path of a snapshot of it, which has no SHA-256. All files are written
  * in `scratch`, a new directory that the caller removes.
  *
  * @throws `data_dir_in_use`, `data_loss` or `disk`; the message names the database.
  */
-export async function convertDatabase(disk: Disk, database: string, scratch: string): Promise<string> {
+export async function convertDatabase(
+  disk: Disk,
+  database: StoppedDatabase,
+  scratch: string,
+): Promise<string> {
   const [copy, snapshot] = [`${scratch}/db`, `${scratch}/snapshot.db`];
   try {
     const state = await openCopy(disk, database, copy);
@@ -76,31 +104,29 @@ export async function convertDatabase(disk: Disk, database: string, scratch: str
     await disk.remove(copy);
     return snapshot;
   } catch (error) {
-    throw fileError(database, error);
+    throw fileError(database.path, error);
   }
 }
 
-async function openCopy(disk: Disk, database: string, copy: string): Promise<Backend> {
-  const rejectIfInUse = async () => {
-    if (!(await isWriteLocked(database))) return;
+async function openCopy(disk: Disk, { file, wal }: StoppedDatabase, copy: string): Promise<Backend> {
+  const rejectIfInUse = () => {
+    if (!isWriteLocked(file.descriptor)) return;
     throw new ConfetdError(
       'data_dir_in_use',
       'it is in use by another process: stop that, or back up the running member with `confetctl snapshot save FILE`',
     );
   };
-  async function* read(path: string): AsyncGenerator<Buffer> {
-    // A device or a pipe might never end.
-    if (!(await stat(path)).isFile()) throw new ConfetdError('disk', `${path} must be a regular file`);
-    await rejectIfInUse();
-    yield* disk.stream(path);
+  async function* read(source: SourceFile): AsyncGenerator<Buffer> {
+    rejectIfInUse();
+    const size = await source.size();
+    for (let at = 0; at < size; at += READ_BYTES) yield await source.read(at, READ_BYTES);
     // The member may have been started in the meantime.
-    await rejectIfInUse();
+    rejectIfInUse();
   }
   await disk.makeDirectory(copy);
-  if (await disk.exists(`${database}-wal`))
-    await writeFile(disk, `${copy}/${DATABASE_FILE}-wal`, read(`${database}-wal`));
+  if (wal !== undefined) await writeFile(disk, `${copy}/${DATABASE_FILE}-wal`, read(wal));
   try {
-    return await sqliteStateDeps(disk).importBackend(copy, read(database));
+    return await sqliteStateDeps(disk).importBackend(copy, read(file));
   } catch (cause) {
     if (codeOf(cause) !== 'data_loss') throw cause;
     throw new ConfetdError(

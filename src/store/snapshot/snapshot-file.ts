@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { ConfetdError, codeOf, messageOf, systemCode } from '../../lib/index.js';
-import { type Disk, type DiskFile, writeFile } from '../../lib/io/index.js';
+import { type Disk, type ReadOnlyDisk, type ReadOnlyFile, writeFile } from '../../lib/io/index.js';
 import { BoltReader } from './bbolt/reader.js';
 
 const DIGEST_BYTES = 32;
@@ -25,7 +25,7 @@ export interface SnapshotFile {
  * @throws `data_loss`, `not_found` or `disk`; the message names the file.
  */
 export async function openSnapshot(
-  disk: Disk,
+  disk: Pick<ReadOnlyDisk, 'open'>,
   path: string,
   digest: 'required' | 'optional' | 'ignored',
 ): Promise<SnapshotFile> {
@@ -57,7 +57,7 @@ export function fileError(path: string, error: unknown): ConfetdError {
   return new ConfetdError(code, `${path}: ${messageOf(error)}`, { cause: error });
 }
 
-async function checkDigest(file: DiskFile, bytes: number): Promise<void> {
+async function checkDigest(file: ReadOnlyFile, bytes: number): Promise<void> {
   const hash = createHash('sha256');
   for (let at = 0; at < bytes; at += READ_BYTES) {
     hash.update(await file.read(at, Math.min(READ_BYTES, bytes - at)));

@@ -1,5 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
+import { Page } from '../operations/lan.js';
+
+const backup = new Page('how-to/backup.md');
+/** Asks the renderer, which needs no certificate. */
+const CONFETCTL = 'confetctl --endpoints 127.0.0.1:2389';
 
 // The tests share the host, and each continues where the previous one left off.
 describe.skipIf(!canBootHosts())('confetd-setup, run repeatedly', () => {
@@ -42,5 +47,19 @@ describe.skipIf(!canBootHosts())('confetd-setup, run repeatedly', () => {
     await host.sh('systemctl start confetd-render');
     await expectUnchanged(setUp);
     await expectChanged(`systemctl stop confetd-render; ${setUp}`);
+  });
+
+  test('the store without privileges starts after a restore of its database, by either command', async () => {
+    await host.sh(`systemctl start confetd-render; ${CONFETCTL} put /a 1; systemctl stop confetd-render confetd-store
+      mkdir -m 700 /var/backups/confetd; ${backup.block('copy the database')}`);
+    const byHand = backup
+      .block('restore on each host')
+      .replace(/\S+\.db/, '/var/backups/confetd/database --skip-hash-check');
+    for (const restore of [byHand, backup.block('set up each host from the database')]) {
+      expect(await host.sh(restore)).toContain('Members: a=https://127.0.0.11:2380');
+      await host.sh('systemctl start confetd-store confetd-render');
+      expect(await host.sh(`${CONFETCTL} get --print-value-only /a`)).toBe('1\n');
+      await host.sh(`${CONFETCTL} put /a 2; systemctl stop confetd-render confetd-store`);
+    }
   });
 });

@@ -7,6 +7,8 @@ import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 const page = new Page('how-to/backup.md');
 const HOSTS = ['a', 'b', 'c'];
 const FILE = '/var/backups/confetd/2026-12-17.db';
+const DATABASE = '/var/backups/confetd/database';
+const RESTORE_DATABASE = page.block('restore on each host').replace(FILE, `${DATABASE} --skip-hash-check`);
 const hasEtcd = peers('etcd', 'etcdutl', 'etcdctl') && etcdVersion()?.startsWith('3.4.') === false;
 
 describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
@@ -66,13 +68,28 @@ describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST
     await lan.run('a', 'confetctl user add alice:secret');
     await lan.run('a', page.block('stop on each host'));
     await lan.run('a', 'rm -r /var/lib/confetd/member/wal');
-    await lan.follow('a', page, 'restore the database');
+    await lan.run('a', page.block('copy the database') + RESTORE_DATABASE);
     await lan.run('a', page.block('start on each host'));
     await lan.followUntilShown('a', page, 'check the keys');
     expect(await lan.run('a', 'confetctl user list')).toBe('alice\n');
     expect(await lan.run('a', `confetctl lease timetolive --keys ${lease}`)).toContain('/leased');
     await lan.expectOutput('a', 'confetctl status --local || true', /BLOCKED.*\n.*was restored/);
     await lan.follow('a', page, 'release on each host');
+  });
+
+  test('members that were restored from different data say so', async () => {
+    const hosts = ['a', 'b'];
+    await lan.cluster(hosts);
+    for (const host of hosts)
+      await lan.run(host, `confetctl put /app/a ${host}; confetctl snapshot save ${FILE}`);
+    await lan.runOnAll(hosts, page.block('stop on each host'));
+    await lan.runOnAll(hosts, page.block('restore on each host') + page.block('start on each host'));
+    for (const host of hosts)
+      await lan.expectOutput(
+        host,
+        'cat /var/log/confetd.log',
+        'the members were restored from different data',
+      );
   });
 
   test('settings with other members than the snapshot restore nothing, unless the list is given', async () => {

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { chown, cp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { Daemon, eventually, scratch, spawnConfetctl } from '../../support/daemon.js';
 
@@ -71,3 +71,35 @@ test('a lost log leads to the database, which is restored unless it is damaged o
   expect(await restore(dataDir, target)).toEqual(refused('format 999'));
   expect(await readdir(target)).toEqual([]);
 });
+
+test.skipIf(process.getuid?.() !== 0)(
+  "root restores into another account's directory as that account",
+  async () => {
+    const OTHER = 54_321;
+    const daemon = await start();
+    const snapshot = `${scratch()}/saved.db`;
+    await daemon.confetctl('snapshot', 'save', snapshot);
+    await daemon.confetctl('put', 'a', VALUE);
+    await daemon.stop();
+    const home = scratch();
+    await chown(home, OTHER, OTHER);
+
+    // Only root can read either source.
+    expect(await restore(snapshot, home, [])).toMatchObject({ code: 0 });
+    expect(await restore(daemon.dataDir, `${home}/new`)).toEqual(RESTORED);
+    expect(execFileSync('find', [home, '!', '-uid', String(OTHER)]).toString()).toBe('');
+
+    const ofRoot = scratch();
+    await symlink(`${daemon.dataDir}/member/snap/db/state.db`, `${home}/state.db`);
+    await symlink(snapshot, `${home}/saved.db`);
+    await symlink(ofRoot, `${home}/target`);
+    for (const [source, target] of [
+      [`${home}/state.db`, `${home}/other`],
+      [`${home}/saved.db`, ofRoot],
+      [snapshot, `${home}/target`],
+      [snapshot, `${home}/target/below`],
+    ] as const)
+      expect(await restore(source, target)).toEqual(refused("isn't followed"));
+    expect(await readdir(ofRoot)).toEqual([]);
+  },
+);

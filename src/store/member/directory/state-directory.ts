@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../../../lib/index.js';
+import { ConfetdError, isSameHistory, messageOf } from '../../../lib/index.js';
 import { type Disk, type Log, readFile, writeFile } from '../../../lib/io/index.js';
 import { ConfState } from '../../../proto/generated/raft.js';
 import { type Backend, CONF_STATE_ROW, readApplied, type Write } from '../../mvcc/index.js';
@@ -265,7 +265,9 @@ export class StateDirectory {
     if (index <= live.index) {
       throw new ConfetdError(
         'unavailable',
-        `the snapshot ends at entry ${index}, but the state here holds ${live.index}`,
+        isSameHistory(staged.term, live.term)
+          ? `the snapshot ends at entry ${index}, but the state here holds ${live.index}`
+          : 'the members were restored from different data: stop all of them, and restore each from the same snapshot, or from the same copy of a database',
       );
     }
     return staged;

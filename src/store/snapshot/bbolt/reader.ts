@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../../lib/index.js';
-import type { DiskFile } from '../../../lib/io/index.js';
+import type { ReadOnlyFile } from '../../../lib/io/index.js';
 import {
   BRANCH_PAGE,
   BUCKET_BYTES,
@@ -39,19 +39,19 @@ interface Element extends Pair {
  * terminates: an invalid tree fails with `data_loss`, naming the page.
  */
 export class BoltReader {
-  readonly #file: DiskFile;
+  readonly #file: ReadOnlyFile;
   readonly #meta: Meta;
   readonly #roots: ReadonlyMap<string, Buffer>;
   #window: { readonly start: number; readonly bytes: Buffer } = { start: 0, bytes: Buffer.alloc(0) };
 
-  private constructor(file: DiskFile, meta: Meta, roots: ReadonlyMap<string, Buffer>) {
+  private constructor(file: ReadOnlyFile, meta: Meta, roots: ReadonlyMap<string, Buffer>) {
     this.#file = file;
     this.#meta = meta;
     this.#roots = roots;
   }
 
   /** The database is the first `bytes` bytes of the file, which the caller must close. */
-  static async open(file: DiskFile, bytes: number): Promise<BoltReader> {
+  static async open(file: ReadOnlyFile, bytes: number): Promise<BoltReader> {
     const meta = await findMeta(file);
     if (meta === undefined) {
       throw new ConfetdError('data_loss', 'it is not a bbolt database: it has no valid meta page');
@@ -148,7 +148,7 @@ export class BoltReader {
  * The newer of the two valid meta pages. The position of the second one depends on the page size, which is stored in
  * the first.
  */
-async function findMeta(file: DiskFile): Promise<Meta | undefined> {
+async function findMeta(file: ReadOnlyFile): Promise<Meta | undefined> {
   const head = await file.read(0, 2 * MAX_PAGE_BYTES);
   let found = metaAt(head, 0, undefined);
   for (let pageBytes = MIN_PAGE_BYTES; pageBytes <= MAX_PAGE_BYTES; pageBytes *= 2) {

@@ -130,7 +130,7 @@ type RestoreFlags = FlagValues<typeof RESTORE_FLAGS>;
 export const snapshotRestore = command({
   synopsis: 'FILE --data-dir DIRECTORY [flags]',
   description:
-    'Restore each member from the same file, with the same --initial-cluster, and its own --name and --initial-advertise-peer-urls. Start it with the same flags.',
+    'Restore each member from the same file, with the same --initial-cluster, and its own --name and --initial-advertise-peer-urls. Start it with the same flags. In another account’s directory, root writes as that account.',
   flags: RESTORE_FLAGS,
   async run(invocation, flags) {
     const path = fileArgument(invocation);
