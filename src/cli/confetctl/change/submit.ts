@@ -98,7 +98,8 @@ export async function submitChange<Reviewed extends Proposal>(
 
     // Wait, and drain.
     try {
-      await checkDeletions(invocation, flags, stored);
+      // A drain of named servers judges such deletions itself, by the history of their keys.
+      if (flags.drain === '' || flags.drain === PREVIOUS) await checkDeletions(invocation, flags, stored);
       await wait(report, { ...stored, strict: flags.strict });
     } catch (error) {
       const outcome =
@@ -141,7 +142,8 @@ async function checkDeletions(
   { unmatched = [] }: RequestedChange,
 ): Promise<void> {
   if (unmatched.length === 0) return;
-  for (const key of unmatched) await deps.stderr(`warning: there is no key to delete at ${goQuote(key)}\n`);
+  for (const { key } of unmatched)
+    await deps.stderr(`warning: there is no key to delete at ${goQuote(key)}\n`);
   const { enforceContract } = await import('../wait/judge.js');
   enforceContract(['unmatched'], strictness, (clause) => `${clause}: check the name of the key`);
 }

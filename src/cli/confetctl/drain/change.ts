@@ -10,6 +10,7 @@ import { waitCommand } from '../wait/again.js';
 import { requestForChange } from '../wait/all-hosts.js';
 import type { ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.js';
 import { compareAddresses, limited, parseAddressList } from './addresses.js';
+import { examineGoneKeys } from './gone-keys.js';
 import { requestDrain } from './request.js';
 import { awaitDrain, nextSteps, whyUndrained } from './wait.js';
 
@@ -114,11 +115,13 @@ export async function prepareDrain(
       throw failure(
         `nothing is drained, because ${whyEmpty(replaced)}: name the server in ${waitCommand(invocation, { hosts, addresses: ['HOST:PORT'] })}`,
       );
+    const gone = given && (await examineGoneKeys(invocation, change, given));
     // The hosts need the keys of a range, to know which of their files the drain concerns.
-    const withKeys = { ...change, deleted: change.deleted ?? replaced.map(({ key }) => key) };
+    const deleted = change.deleted ?? [...replaced.map(({ key }) => key), ...(gone?.keys ?? [])];
+    const withKeys = { ...change, deleted };
     const request = { ...requestForChange(withKeys, hosts), addresses: [...addresses] };
     await withUndrained(replaced, change, () =>
-      awaitDrain(invocation, report, { fleet, request, change: withKeys, timeoutMs, strictness }),
+      awaitDrain(invocation, report, { fleet, request, change: withKeys, gone, timeoutMs, strictness }),
     );
   };
 }

@@ -16,6 +16,7 @@ import {
 import type { FleetWait } from '../wait/all-hosts.js';
 import { hostLines, hostsByMessage } from '../wait/host-lines.js';
 import { isDone, judgeWait } from '../wait/judge.js';
+import type { GoneKeys } from './gone-keys.js';
 import { describeHosts, type HostDrain, requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
 
@@ -34,11 +35,11 @@ const NEW_SERVER_DOWN =
 const WITHOUT_CHANGE =
   "`wait --drain` waits only until nginx and HAProxy don't use the address. It succeeds even if they never had it, or if another service still uses it.";
 
-type Drain = FleetWait & { readonly request: FleetRequest<'drain'> };
+type Drain = FleetWait & { readonly request: FleetRequest<'drain'>; readonly gone?: GoneKeys | undefined };
 
 /**
  * Has every host apply a change and drain servers, prints the result of each, and fails unless that is a success. An
- * error ends with the command that waits again: the previous values are gone, so repeating the change wouldn't.
+ * error ends with the command that waits again: the previous values are gone, so repeating the change may not.
  */
 export async function awaitDrain(invocation: Invocation, report: Report, drain: Drain): Promise<void> {
   const { fleet, request, confdir, timeoutMs, strictness } = drain;
@@ -80,13 +81,16 @@ export function nextSteps(
 async function judgeDrain(
   invocation: Invocation,
   report: Report,
-  { request, change, timeoutMs, strictness }: Drain,
+  { request, change, gone, timeoutMs, strictness }: Drain,
   replies: Replies<'drain'>,
 ): Promise<void> {
   const { addresses } = request;
   const results = describeHosts(replies);
   const problem = whyUndrained(replies, timeoutMs, { namesHosts: false });
-  const unverified = problem === undefined ? whyUnverified(replies, request) : [];
+  const unverified = [
+    ...(gone?.unverified ?? []),
+    ...(problem === undefined ? whyUnverified(replies, request, gone?.addresses) : []),
+  ];
   const printMore = async (): Promise<void> => {
     await report('', { addresses: [...addresses], unverified: [...unverified] });
     await printUncounted(invocation, replies);

@@ -8,6 +8,7 @@ import { MAX_WAIT_KEYS } from '../../../proto/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
 import { abbreviateList } from '../../progress.js';
 import { shortenPath } from '../files/paths.js';
+import type { RangeSelector } from '../invocation/arguments.js';
 import type { Report } from '../invocation/report.js';
 
 /** What a command has asked the store to do. */
@@ -19,8 +20,8 @@ export interface RequestedChange {
   readonly written: readonly Buffer[];
   /** Undefined if it deletes a range, whose keys only the store knows. */
   readonly deleted: readonly Buffer[] | undefined;
-  /** For each `del` that has found nothing to delete, its key or the start of its range. */
-  readonly unmatched?: readonly Buffer[];
+  /** The key or range of each `del` that has found nothing to delete. */
+  readonly unmatched?: readonly RangeSelector[];
   /** Set for a change with --drain that has no server to drain. As in a drain, its hooks are only warnings. */
   readonly skipsHooks?: boolean;
   /** Set by --strict, with which the hosts also judge the health of servers. */

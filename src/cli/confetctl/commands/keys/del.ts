@@ -67,7 +67,7 @@ export const del = command({
           revision,
           since: response.deleted > 0 ? revision : undefined,
           written: [],
-          unmatched: response.deleted === 0 ? [request.key] : [],
+          unmatched: response.deleted === 0 ? [request] : [],
           deleted: request.rangeEnd.length === 0 ? [request.key] : undefined,
         };
         return { change, text: printer.del(response), json: deleteRangeJson(response) };

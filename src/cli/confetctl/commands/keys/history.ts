@@ -19,7 +19,7 @@ import { maxDisplayWidth, padToWidth } from '../../../width.js';
 import { keyRange, onlyArgument, utf8 } from '../../invocation/arguments.js';
 import { command } from '../../invocation/command.js';
 import { type IsMasked, MASK, maskedSubtrees, masking, readHostResources } from '../../keys/masking.js';
-import { readHistory } from './read-history.js';
+import { readHistory } from '../../keys/read-history.js';
 
 /** The default limit without a key, with which the newest change stays on the screen. */
 const LATEST_CHANGES = 20;

@@ -7,8 +7,8 @@ import { withReport } from '../../invocation/report.js';
 import { storeConnection, suggest } from '../../invocation/suggestions.js';
 import { rangesUnder } from '../../keys/bulk.js';
 import { masking } from '../../keys/masking.js';
+import { readHistory } from '../../keys/read-history.js';
 import { changeLines, changeObjects, findMasked, historyLimit } from './history.js';
-import { readHistory } from './read-history.js';
 import { planRollback, readPrefixes } from './rollback-plan.js';
 
 const MAX_SHOWN_KEYS = 20;

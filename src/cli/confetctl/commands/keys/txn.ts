@@ -80,7 +80,7 @@ function changeOf(ops: readonly RequestOp[], { header, responses }: TxnResponse)
     revision,
     since: written.length > 0 || hasDeleted ? revision : undefined,
     written,
-    unmatched: deletions.filter((_, index) => counts[index] === 0).map(({ key }) => key),
+    unmatched: deletions.filter((_, index) => counts[index] === 0),
     deleted: deletions.some(({ rangeEnd }) => rangeEnd.length > 0)
       ? undefined
       : deletions.map(({ key }) => key),
