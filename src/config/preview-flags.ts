@@ -14,7 +14,6 @@ const OUTPUT = flag.string('output format: text, or json for one JSON document',
   synonyms: ['write-out'],
   valueSynonyms: new Map([['simple', 'text']]),
 });
-const RESOURCE = flag.string('only use this file of conf.d');
 const MOCK = flag.list(
   'YAML or JSON file of keys to render with, instead of a store; may be repeated, and the later one wins',
 );
@@ -52,7 +51,7 @@ export const RENDER_FLAGS = {
   'exit-code': flag.boolean('exit 2 if a file would change'),
   output: OUTPUT,
   ...daemonFlags('color', 'diff-context'),
-  resource: RESOURCE,
+  resource: flag.string('only use this file of conf.d'),
   ...CONFDIR_FLAGS,
   'state-dir': {
     ...stateDir,
@@ -64,21 +63,21 @@ export const RENDER_FLAGS = {
 
 export const VALIDATE_FLAGS = {
   mock: MOCK,
-  'sync-only': flag.boolean('with --mock: do not run the check commands'),
-  'skip-missing-programs': flag.boolean('with --mock: only warn if the program of a check is not installed'),
+  'sync-only': flag.boolean('do not run the check commands'),
+  'skip-missing-programs': flag.boolean('only warn if the program of a check is not installed'),
   'disposable-host': flag.boolean(
-    'with --mock: without a sandbox, write the files to their real destinations for the checks; only for a CI container',
+    'without a sandbox, write the files to their real destinations for the checks; only for a CI container',
   ),
   'check-dest': flag.boolean('also check that the directory of each dest exists on this host'),
   'check-backend': flag.boolean(
-    'also check that the backend responds and has keys for each resource, and that no file is blocked by missing keys',
+    'also render with the keys of the backend, run the check commands, and report missing keys',
   ),
   'state-dir': {
     ...stateDir,
     usage: 'with --check-backend: the renderer’s state directory, if it isn’t in its default place',
   },
   output: OUTPUT,
-  resource: RESOURCE,
+  resource: flag.string('only check this file; one outside conf.d replaces the resource with the same dest'),
   ...daemonFlags('check-cmd-timeout'),
   ...CONFDIR_FLAGS,
   ...CONNECTION_FLAGS,

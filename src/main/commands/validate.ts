@@ -8,14 +8,14 @@ import {
 } from '../../config/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
-import type { Snapshot } from '../../render/backends/index.js';
+import { combinedSubtrees, type Snapshot, type Source } from '../../render/backends/index.js';
 import type { Resource } from '../../render/confdir/index.js';
 import {
   checkBackendKeys,
-  checkMockOutput,
+  checkOutput,
+  type OutputCheck,
   Previewer,
   printValidationResult,
-  type ValidationRequest,
   validateConfdir,
 } from '../../render/preview/index.js';
 import { renderDeps } from '../adapters/render-deps.js';
@@ -30,10 +30,10 @@ const USAGE = `confetd validate checks conf.d and all templates and reports prob
 Usage:
   confetd validate [flags]              parse all files; check functions, partials, includes and literal keys
   confetd validate --mock FILE [flags]  also render with the keys in FILE, and run the check commands on the output
-  confetd validate --check-backend …    also read each resource's keys; without this flag, no store is used
+  confetd validate --check-backend …    the same with the keys of the backend; without this flag, no store is used
 
 The checks run in a sandbox that has all rendered files, or on copies if no sandbox is available. No service is reloaded, and no real file is changed unless you add --disposable-host.
-The exit code is 1 if there is an error or no resource, and with --strict also after a warning.
+The exit code is 1 if there is an error or no resource or hook, and with --strict also after a warning.
 `;
 
 type ValidateCommandLine = PreviewCommandLine<typeof VALIDATE_FLAGS>;
@@ -56,7 +56,7 @@ function validateCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promi
 export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.ProcessEnv): Promise<number> {
   const { flags, commandFlags, args } = commandLine;
   if (args.length > 0) {
-    const message = `unexpected argument ${JSON.stringify(args[0])}: use --resource to select a file of conf.d`;
+    const message = `unexpected argument ${JSON.stringify(args[0])}: use --resource to check one resource file`;
     throw new ConfetdError('usage', message);
   }
   const clock = new NodeClock();
@@ -65,53 +65,60 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
   const confdir = resolve(flags.confdir);
   const deps = { ...renderDeps(clock, log), env };
 
-  const checkBackend = async (resources: readonly Resource[]) => {
+  async function withBackend<T>(use: (source: Source, signal: AbortSignal) => Promise<T>): Promise<T> {
     const source = await openCommandSource(onetimeSourceSpec(await waitForSrvNodes(flags, log), env), env);
     const abort = new AbortController();
     const timeout = abortOnTimeout(abort, clock, flags.timeout);
     try {
-      const { signal } = abort;
+      return await use(source, abort.signal);
+    } finally {
+      timeout.cancel();
+      await source.close();
+    }
+  }
+
+  const checkBackend = (resources: readonly Resource[]) =>
+    withBackend((source, signal) => {
       const stateDirectory = findDaemonState(flags);
       const previewer =
         stateDirectory === undefined
           ? undefined
           : new Previewer({ deps, confdir, stateDirectory, source, strict: false, signal });
-      return await checkBackendKeys(source, resources, previewer, signal);
-    } finally {
-      timeout.cancel();
-      await source.close();
-    }
-  };
+      return checkBackendKeys(source, resources, previewer, signal);
+    });
 
-  const checkMock: ValidationRequest['checkMock'] = async (resources, rest) => {
-    const abort = new AbortController();
-    const removeSignalListeners = abortOnSignals(abort);
-    try {
-      const { signal } = abort;
-      const isHostDisposable = commandFlags['disposable-host'];
-      const { strict } = flags;
-      const previewer = new Previewer({
-        deps,
-        confdir,
-        strict,
-        emulatesRoot: true,
-        isHostDisposable,
-        signal,
-      });
-      const keys = await loadMockKeys(commandFlags.mock, signal);
-      const checked = await checkMockOutput(previewer, resources, {
-        path: commandFlags.mock.join(', '),
-        keys,
-        runsCheckCommands: !commandFlags['sync-only'],
-        skipsMissingPrograms: commandFlags['skip-missing-programs'],
-        ...rest,
-      });
-      signal.throwIfAborted();
-      return checked;
-    } finally {
-      removeSignalListeners();
-    }
-  };
+  /** `path` names the files of --mock; undefined for the backend. */
+  const outputCheck =
+    (path: string | undefined): OutputCheck =>
+    async (resources, rest) => {
+      const subtrees = combinedSubtrees([...resources, ...rest.others]);
+      const liveKeys =
+        path === undefined ? await withBackend((source, signal) => source.load(subtrees, signal)) : undefined;
+      const abort = new AbortController();
+      const removeSignalListeners = abortOnSignals(abort);
+      try {
+        const { signal } = abort;
+        const previewer = new Previewer({
+          deps,
+          confdir,
+          strict: flags.strict,
+          emulatesRoot: true,
+          isHostDisposable: commandFlags['disposable-host'],
+          signal,
+        });
+        const checked = await checkOutput(previewer, resources, {
+          path,
+          keys: liveKeys ?? (await loadMockKeys(commandFlags.mock, signal)),
+          runsCheckCommands: !commandFlags['sync-only'],
+          skipsMissingPrograms: commandFlags['skip-missing-programs'],
+          ...rest,
+        });
+        signal.throwIfAborted();
+        return checked;
+      } finally {
+        removeSignalListeners();
+      }
+    };
 
   const result = await validateConfdir({
     deps,
@@ -120,7 +127,10 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     resourceFile: commandFlags.resource || undefined,
     checksDests: commandFlags['check-dest'],
     checkBackend: commandFlags['check-backend'] ? checkBackend : undefined,
-    checkMock: commandFlags.mock.length === 0 ? undefined : checkMock,
+    outputChecks: [
+      ...(commandFlags.mock.length > 0 ? [outputCheck(commandFlags.mock.join(', '))] : []),
+      ...(commandFlags['check-backend'] ? [outputCheck(undefined)] : []),
+    ],
   });
   return printValidationResult(result, { json: commandFlags.output === 'json', strict: flags.strict })
     ? 0

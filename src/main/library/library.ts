@@ -91,7 +91,7 @@ export const validate: typeof api.validate = async (confdir, options = {}) => {
     resourceFile: undefined,
     checksDests: false,
     checkBackend: undefined,
-    checkMock: undefined,
+    outputChecks: [],
   });
   return problems.map(({ severity, file, line, column, message }) => ({
     severity,

@@ -28,6 +28,7 @@ export {
   isFatal,
   type LoadOptions,
   load,
+  loadWithFile,
   logProblems,
   requireDefinitions,
   reservedDirectories,

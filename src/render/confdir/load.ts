@@ -65,6 +65,39 @@ export async function load(confdir: string, options: LoadOptions = {}): Promise<
 }
 
 /**
+ * Like {@link load}, as if the file at an absolute `path` were in conf.d, whatever its name. If it isn't there already,
+ * its resources replace those that have the same destinations.
+ */
+export async function loadWithFile(
+  confdir: string,
+  path: string,
+  options: LoadOptions,
+): Promise<Configuration> {
+  const installed = await readFiles(confdir, options);
+  const reserved = reservedDirectories(confdir, options);
+  if ([...installed.files, ...installed.problems].some(({ file }) => file === path))
+    return withSupervisedCommand(await resolveConfiguration(installed, { reserved }), options.exec);
+
+  const { recipes } = await readCustomRecipes(confdir, []);
+  const added = await readFile(path, recipes, confdir, options);
+  const dests = new Set(added.file?.resources.map(({ dest }) => dest));
+  const others = installed.files.map((file) => ({
+    ...file,
+    resources: file.resources.filter(({ dest }) => !dests.has(dest)),
+  }));
+  const files = {
+    files: added.file === undefined ? others : [...others, added.file],
+    problems: [...installed.problems, ...added.problems],
+    isEmpty: false,
+  };
+  // As in a running daemon, a conflict with the other files is an error of the new one.
+  return withSupervisedCommand(
+    await resolveConfiguration(files, { reserved, previous: others }),
+    options.exec,
+  );
+}
+
+/**
  * The first half of {@link load}: parses each file separately, for {@link resolveConfiguration}. The recipes (service
  * definitions) in CONFDIR/services are among the files.
  */
@@ -87,15 +120,9 @@ export async function readFiles(
   const files: ConfdFile[] = [...custom.files];
   const problems: Problem[] = [...custom.problems, ...listing.problems];
   const drafts: Draft[] = [];
-  const env = options.env ?? givenEnvironment();
   for (const [index, name] of listing.files.entries()) {
     if (index % SLICE === SLICE - 1) await setImmediate();
-    const bytes = await readConfigFile(join(directory, name));
-    if (typeof bytes === 'string') {
-      problems.push(fileProblem(join(directory, name), bytes));
-      continue;
-    }
-    const result = parse(name, bytes, recipes, confdir, { ...options, env });
+    const result = await readFile(name, recipes, confdir, options);
     if (result.file !== undefined) files.push(result.file);
     problems.push(...result.problems);
     drafts.push(...(result.drafts ?? []));
@@ -123,6 +150,19 @@ export function parseSavedCopies(
   });
 }
 
+/** `name` is absolute, or relative to conf.d. */
+async function readFile(
+  name: string,
+  recipes: Recipes,
+  confdir: string,
+  options: LoadOptions,
+): Promise<ReturnType<typeof parse>> {
+  const path = resolve(confdir, 'conf.d', name);
+  const bytes = await readConfigFile(path);
+  if (typeof bytes === 'string') return { problems: [fileProblem(path, bytes)] };
+  return parse(name, bytes, recipes, confdir, { ...options, env: options.env ?? givenEnvironment() });
+}
+
 function parse(
   name: string,
   bytes: Buffer,
@@ -135,7 +175,7 @@ function parse(
   const context = {
     ...optionsContext(options),
     file,
-    name: name.slice(0, -'.toml'.length),
+    name: name.replace(/\.toml$/, ''),
     templates: resolve(confdir, 'templates'),
     env: recordingEnvironment(options.env, used),
     recipes,

@@ -31,8 +31,8 @@ export { serveSandbox } from './sandbox/helper.js';
 export { selectResources } from './selection.js';
 export {
   checkBackendKeys,
-  checkMockOutput,
+  checkOutput,
+  type OutputCheck,
   printValidationResult,
-  type ValidationRequest,
   validateConfdir,
 } from './validate-command.js';

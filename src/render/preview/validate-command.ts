@@ -1,7 +1,7 @@
 // The checks and the output of `confetd validate`. Its flags are in main/commands/validate.ts.
 
 import { existsSync } from 'node:fs';
-import { basename, dirname, isAbsolute, join } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { ConfetdError, type ErrorPosition, groupsOf, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/log/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
@@ -9,10 +9,12 @@ import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/
 import { type Finding, isFailure } from '../../success/index.js';
 import { cleanKey, combinedSubtrees, denialOf, type Snapshot, type Source } from '../backends/index.js';
 import {
+  type Configuration,
   fileProblem,
   formatProblem,
   type LoadOptions,
   load,
+  loadWithFile,
   type Problem,
   Recipes,
   type Resource,
@@ -40,27 +42,28 @@ export interface ValidationRequest {
   /** An absolute path. */
   readonly confdir: string;
   readonly loadOptions: LoadOptions;
-  /** The only file of conf.d to check, absolute or relative to conf.d; undefined for all files. */
+  /** The only file to check, relative to conf.d or else to the working directory; undefined for all files of conf.d. */
   readonly resourceFile: string | undefined;
   /** With --check-dest, the directories of the destinations must exist. */
   readonly checksDests: boolean;
   /** Runs {@link checkBackendKeys} on the backend; undefined to leave the backend alone. */
   readonly checkBackend: ((resources: readonly Resource[]) => Promise<readonly Problem[]>) | undefined;
-  /** Runs {@link checkMockOutput}; undefined to render nothing. */
-  readonly checkMock:
-    | ((
-        resources: readonly Resource[],
-        rest: Pick<MockData, 'others' | 'otherReaders'>,
-      ) => Promise<MockOutput>)
-    | undefined;
+  /** One for each set of keys to render with; empty to render nothing. */
+  readonly outputChecks: readonly OutputCheck[];
 }
+
+/** Runs {@link checkOutput} with a set of keys. */
+export type OutputCheck = (
+  resources: readonly Resource[],
+  rest: Required<Pick<RenderInput, 'others' | 'otherReaders'>>,
+) => Promise<CheckedOutput>;
 
 export interface CheckedFiles {
   readonly files: readonly FileDocument[];
   readonly problems: readonly ItemProblem[];
 }
 
-export interface MockOutput extends CheckedFiles {
+export interface CheckedOutput extends CheckedFiles {
   /** Where the renders have failed or reported a mistake. */
   readonly reportedAt: readonly ErrorPosition[];
 }
@@ -75,11 +78,13 @@ export interface ValidationResult extends CheckedFiles {
  * @throws `config` if `resourceFile` doesn't exist, and the errors of the optional checks.
  */
 export async function validateConfdir(request: ValidationRequest): Promise<ValidationResult> {
-  const { deps, confdir, checkBackend, checkMock } = request;
+  const { deps, confdir, checkBackend, outputChecks } = request;
   const onlyFile =
     request.resourceFile === undefined ? undefined : resolveResourceFile(confdir, request.resourceFile);
   const isSelected = (file: string): boolean => onlyFile === undefined || file === onlyFile;
-  const configuration = await load(confdir, request.loadOptions);
+  const configuration = await (onlyFile === undefined
+    ? load(confdir, request.loadOptions)
+    : loadWithFile(confdir, onlyFile, request.loadOptions));
   const resources = [...configuration.resources, ...(configuration.rejected ?? [])].filter(({ position }) =>
     isSelected(position.file),
   );
@@ -89,8 +94,10 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
     failed,
   } = await validateTemplates({ deps, confdir, resources, all: onlyFile === undefined });
   const confdirProblems =
-    onlyFile === undefined ? requireDefinitions(confdir, configuration) : configuration.problems;
-  let problems = [...confdirProblems.filter(({ file }) => isSelected(file)), ...templateProblems];
+    onlyFile === undefined
+      ? requireDefinitions(confdir, configuration)
+      : problemsOfFile(onlyFile, configuration);
+  let problems = [...confdirProblems, ...templateProblems];
   problems.push(...resources.flatMap(checkUnitReload));
   if (request.checksDests)
     for (const resource of resources) problems.push(...(await checkDestDirectory(resource, deps.files)));
@@ -98,21 +105,28 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
   const invalid = resources.filter((resource) => failed.has(resource));
   const valid = resources.filter((resource) => !failed.has(resource));
   const files = invalid.map((resource) => unrenderedFile(resource, 'failed', templateProblems));
-  if (checkMock === undefined) {
+  if (outputChecks.length === 0) {
     files.push(...valid.map((resource) => unrenderedFile(resource, 'ok', templateProblems)));
   } else {
     const others = configuration.resources.filter(({ position }) => !isSelected(position.file));
     const isComplete = problems.every(({ severity }) => severity !== 'error');
-    const rendered = await checkMock(valid, {
-      others,
-      // What has an error may read any key.
-      otherReaders: isComplete ? [...others, ...configuration.hooks] : [{ subtrees: [''] }],
-    });
-    files.push(...rendered.files);
+    // What has an error may read any key.
+    const otherReaders = isComplete ? [...others, ...configuration.hooks] : [{ subtrees: [''] }];
+    const outputs: CheckedOutput[] = [];
+    for (const check of outputChecks) outputs.push(await check(valid, { others, otherReaders }));
+    // A file that was rendered with several sets of keys is listed once, with its failure if it has one.
+    const versions = groupsOf(
+      outputs.flatMap((output) => output.files),
+      ({ dest }) => dest,
+    );
+    files.push(...versions.map((all) => all.find(({ status }) => status === 'failed') ?? all[0]));
     // What a render has reported needs no warning as well.
-    const places = new Set(rendered.reportedAt.map(placeOf));
+    const places = new Set(outputs.flatMap(({ reportedAt }) => reportedAt.map(placeOf)));
     problems = problems.filter((problem) => problem.severity === 'error' || !places.has(placeOf(problem)));
-    problems.push(...rendered.problems);
+    for (const output of outputs) {
+      const known = new Set(problems.map(formatProblem));
+      problems.push(...output.problems.filter((problem) => !known.has(formatProblem(problem))));
+    }
   }
   return { templates, files, problems };
 }
@@ -123,9 +137,23 @@ function placeOf({ file, line, column }: ErrorPosition): string {
 }
 
 function resolveResourceFile(confdir: string, name: string): string {
-  const path = isAbsolute(name) ? name : join(confdir, 'conf.d', name);
-  if (existsSync(path)) return path;
-  throw new ConfetdError('config', `resource file not found: ${path}`);
+  const paths = [...new Set([resolve(confdir, 'conf.d', name), resolve(name)])];
+  const path = paths.find((one) => existsSync(one));
+  if (path !== undefined) return path;
+  throw new ConfetdError('config', `resource file not found: ${paths.join(' or ')}`);
+}
+
+/** The problems of one file, with an error if it defines nothing. */
+function problemsOfFile(path: string, { resources, hooks, problems }: Configuration): readonly Problem[] {
+  const own = problems.filter(({ file }) => file === path);
+  const isDefined = [...resources, ...hooks].some(({ position }) => position.file === path);
+  if (isDefined || own.some(({ severity }) => severity === 'error')) return own;
+  return [
+    fileProblem(
+      path,
+      'there is no resource or hook to check: --resource takes a file with a [template] or a [[hook]]',
+    ),
+  ];
 }
 
 /** Returns an error if the directory of the destination is missing and won't be created. */
@@ -209,9 +237,9 @@ export async function checkBackendKeys(
   return [...problems, ...losses.problems.filter(({ severity }) => severity === 'error')];
 }
 
-export interface MockData {
-  /** The files that have the keys, for messages. */
-  readonly path: string;
+export interface RenderInput {
+  /** The files that have the keys, which are then judged as a change; undefined for the keys of the backend. */
+  readonly path: string | undefined;
   readonly keys: Snapshot;
   readonly runsCheckCommands: boolean;
   /** With --skip-missing-programs, a check whose program isn't installed causes a warning instead of an error. */
@@ -222,25 +250,29 @@ export interface MockData {
   readonly otherReaders?: readonly Pick<Resource, 'subtrees'>[];
 }
 
-/** Renders the resources with mock keys, ignoring the files on disk, and checks the output. */
-export async function checkMockOutput(
+/** Renders the resources with the given keys, ignoring the files on disk, and checks the output. */
+export async function checkOutput(
   previewer: Previewer,
   resources: readonly Resource[],
-  mock: MockData,
-): Promise<MockOutput> {
-  const { path, keys } = mock;
+  input: RenderInput,
+): Promise<CheckedOutput> {
+  const { path, keys } = input;
+  // The keys of the backend are no change, so as in a daemon, a value that is skipped is only a warning.
+  const skipped = path === undefined ? 'warning' : severityOf('skipped');
   const preview = await previewer.at(keys, resources);
   const rendered = await preview.render(() => true, { disk: false, ignoreGroups: true });
   const files: FileDocument[] = [];
   // The only warnings of a `for_each` are about keys that it skips.
   const problems = preview.problems.map((problem) =>
-    problem.severity === 'warning' ? { ...problem, severity: severityOf('skipped') } : problem,
+    problem.severity === 'warning' ? { ...problem, severity: skipped } : problem,
   );
-  const verdicts = mock.runsCheckCommands ? await runChecks(previewer, rendered, mock) : undefined;
+  const verdicts = input.runsCheckCommands ? await runChecks(previewer, rendered, input) : undefined;
   const reported = new Set<Verdict>();
   for (const file of rendered) {
     const verdict = verdicts?.get(file.resource.dest);
-    const fileProblems = renderedFileProblems(file).map((problem) => namingItem(problem, file.resource));
+    const fileProblems = renderedFileProblems(file, skipped).map((problem) =>
+      namingItem(problem, file.resource),
+    );
     // A failed command is reported with the file that has caused it. If that is unknown, no item is named.
     const cause = verdict?.result === 'failed' ? verdict.cause : file.resource;
     const checkProblems = verdictProblems(cause ?? file.resource, verdict).map((problem) =>
@@ -260,12 +292,12 @@ export async function checkMockOutput(
   const namesWithItems = new Set(rendered.map(({ resource }) => resource.item?.of));
   for (const { forEach, name, position } of resources) {
     if (forEach === undefined || namesWithItems.has(name)) continue;
-    const message = `${path} has no item for for_each = ${JSON.stringify(forEach.glob)}: nothing was rendered`;
+    const message = `${path ?? 'the backend'} has no item for for_each = ${JSON.stringify(forEach.glob)}: nothing was rendered`;
     problems.push({ severity: 'warning', ...position, message });
   }
   const names = keys.pairs.map(({ key }) => cleanKey(key));
-  const unread = namesOutside(mock.otherReaders ?? [], unreadNames(names, rendered));
-  if (unread.length > 0 && problems.every(({ severity }) => severity !== 'error')) {
+  const unread = namesOutside(input.otherReaders ?? [], unreadNames(names, rendered));
+  if (path !== undefined && unread.length > 0 && problems.every(({ severity }) => severity !== 'error')) {
     const named = truncatedList(
       unread.map((name) => goQuote(name)),
       MAX_UNREAD_NAMES,
@@ -284,7 +316,10 @@ function severityOf(finding: Finding): Problem['severity'] {
   return isFailure(finding, {}) ? 'error' : 'warning';
 }
 
-function renderedFileProblems({ resource, blocked, failure, warnings }: PreviewFile): readonly Problem[] {
+function renderedFileProblems(
+  { resource, blocked, failure, warnings }: PreviewFile,
+  skipped: Problem['severity'],
+): readonly Problem[] {
   const { dest, position } = resource;
   const problems: Problem[] = [];
   // The caller names the item, for all kinds of problems.
@@ -294,7 +329,7 @@ function renderedFileProblems({ resource, blocked, failure, warnings }: PreviewF
   else if (blocked !== undefined)
     problems.push({ severity: severityOf('failed'), ...position, message: describeReason(blocked, dest) });
   for (const { code, message } of warnings) {
-    const severity = severityOf(code === 'KeysSkipped' ? 'skipped' : 'warning');
+    const severity = code === 'KeysSkipped' ? skipped : severityOf('warning');
     problems.push({ severity, ...position, message: `${dest}: ${message}` });
   }
   return problems;
@@ -303,7 +338,7 @@ function renderedFileProblems({ resource, blocked, failure, warnings }: PreviewF
 async function runChecks(
   previewer: Previewer,
   rendered: readonly PreviewFile[],
-  { keys, others = [], skipsMissingPrograms = false }: MockData,
+  { keys, others = [], skipsMissingPrograms = false }: RenderInput,
 ): Promise<ReadonlyMap<string, Verdict>> {
   const context = await (await previewer.at(keys, others)).render(() => true, {
     disk: false,

@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Result } from '../../support/child.js';
-import { eventually, runConfetd, scratch, spawnConfetd } from '../../support/daemon.js';
+import { eventually, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 import { ADD_SLASH, DUPLICATE_IN_LINE, OUTSIDE_KEYS, UNKNOWN_TEMPLATE } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 import { confdir } from './confdir.js';
@@ -17,6 +17,54 @@ describe('confetd validate', () => {
   test('a valid directory: prints what was checked, and exits 0', async () => {
     const { code, stdout, stderr } = await validate(confdir());
     expect([code, stdout, stderr]).toEqual([0, '2 files from 2 templates: no problems\n', '']);
+  });
+
+  test('--resource reads a file of any name, in place of the resource with the same dest', async () => {
+    const directory = confdir({ 'conf.d/a.toml': resource('app.hbs'), 'templates/bad.hbs': '{{upcase 1}}' });
+    const check = async (name: string, text: string, from = directory) => {
+      writeFiles(directory, { [name]: text });
+      const { code, stdout } = await validate(from, '--strict', '--resource', join(directory, name));
+      return `${stdout.replaceAll(`${directory}/`, '')}exit ${code}`;
+    };
+    for (const name of ['tmp/source', 'tmp/.source.toml', 'conf.d/a.toml.new']) {
+      expect(await check(name, '[templat')).toMatch(new RegExp(`^${name}:1:\\d+: error: .*exit 1$`, 's'));
+      expect(await check(name, resource('app.hbs'))).toBe('1 file from 1 template: no problems\nexit 0');
+    }
+    expect(await check('source', resource('bad.hbs'))).toMatch(/unknown function upcase.*exit 1$/s);
+    expect(
+      await check('source', resource('app.hbs').replace('[template]', '[[template]]').repeat(2)),
+    ).toMatch(/error.*exit 1$/s);
+    expect(await check('source', '# nothing')).toMatch(/error: there is no resource or hook.*exit 1$/s);
+    expect((await validate(directory, '--resource', 'source')).code).toBe(1);
+    const hook = '[[hook]]\nkeys = ["/a"]\ncommand = "true"\n';
+    expect(await check('source', hook)).toMatch(/exit 0$/);
+    // The first file of a host that has no conf.d yet.
+    expect(await check('source', hook, scratch())).toMatch(/exit 0$/);
+    // A file that is installed replaces nothing.
+    expect(await check('conf.d/b.toml', resource('app.hbs'))).toMatch(/error.*exit 1$/s);
+  });
+
+  test('--check-backend renders with the keys of the backend, and runs the checks', async () => {
+    const directory = scratch();
+    writeFiles(directory, {
+      'conf.d/a.toml': resource('a.hbs', 'keys = ["/web"]\ncheck_cmd = "grep -q 80 {{.src}}"'),
+      'templates/a.hbs': '{{#each (validGets "/web/*" "port")}}{{value}}{{/each}}',
+      'keys.yaml': 'web:\n  a: 80\n',
+    });
+    const check = async (env: Record<string, string>, ...flags: readonly string[]) => {
+      const args = ['validate', 'env', '--confdir', '.', '--check-backend', ...flags];
+      const { code, stdout } = await runConfetd(args, { cwd: directory, env });
+      return `${stdout}exit ${code}`;
+    };
+    expect(await check({ WEB_A: '80' }, '--strict')).toBe('1 file from 1 template: no problems\nexit 0');
+    for (const flags of [[], ['--mock', 'keys.yaml']])
+      expect(await check({ WEB_A: '81' }, ...flags)).toMatch(
+        /error: .*\n1 file from 1 template: 1 error.*exit 1$/s,
+      );
+    expect(await check({ WEB_A: '81' }, '--sync-only')).toMatch(/exit 0$/);
+    // Somebody else's invalid value doesn't stop a new template.
+    expect(await check({ WEB_A: '80', WEB_B: 'x' })).toMatch(/0 errors, 1 warning\nexit 0$/);
+    expect(existsSync(join(directory, 'a.hbs.out'))).toBe(false);
   });
 
   test('suggests a service in place of systemctl reload', async () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { REASONS } from '../../../../src/render/model/reasons/table.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
 import type { Sandbox } from '../../../../src/render/preview/sandbox/types.js';
-import { abridgeItems, checkMockOutput } from '../../../../src/render/preview/validate-command.js';
+import { abridgeItems, checkOutput } from '../../../../src/render/preview/validate-command.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 /** Validates 300 sites, whose verify command finds an error in one of them. */
@@ -17,7 +17,7 @@ async function validate(template: string) {
   ];
   const { signal } = new AbortController();
   const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
-  const { problems } = await checkMockOutput(
+  const { problems } = await checkOutput(
     new Previewer({ deps, confdir: '/c', strict: false, signal, sandbox }),
     [resource('site', { dest: '/out/{{name}}', subtrees: [''], forEach, verifyCmd: 'verify' })],
     { path: 'keys.yaml', keys: await source.load(), runsCheckCommands: true },
