@@ -6,13 +6,16 @@ import type { HostSummary } from './summary.js';
 
 /** What a host's three records say about its files and hooks. */
 export interface HostReport {
-  readonly summary: Pick<HostSummary, 'state' | 'revision' | 'files' | 'hooks' | 'problems' | 'warnings'>;
+  readonly summary: Pick<
+    HostSummary,
+    'state' | 'revision' | 'files' | 'hooks' | 'problems' | 'warnings' | 'awaitsItems'
+  >;
   readonly details: HostDetails;
   readonly resources: HostResources;
 }
 
 /** The state and the revision come from the same status, so that the state is true of the revision. */
-export function buildReport(status: ReportedStatus): HostReport {
+export function buildReport(status: ReportedStatus, fileCount = status.resources.length): HostReport {
   const { resources: files, hooks, skippedKeys, filesKnown, sourceError, changedRevision } = status;
   const details = buildDetails(status);
   const states = [
@@ -29,11 +32,12 @@ export function buildReport(status: ReportedStatus): HostReport {
       state: STATES.find((state) => states.includes(state)) ?? 'up_to_date',
       // The store may have been restored while the renderer couldn't follow it.
       revision: sourceError === '' ? changedRevision : 0,
-      files: files.length,
+      files: fileCount,
       hooks: hooks.length,
       problems: Object.values(details.counts).reduce((sum, count) => sum + count),
       // A `for_each` that skips keys has no file to warn about.
       warnings: warnings === 0 && skippedKeys.length > 0 ? 1 : warnings,
+      ...(fileCount === 0 && status.declared.length > 0 && { awaitsItems: true }),
     },
     details,
     resources: buildResources(status),
@@ -43,9 +47,9 @@ export function buildReport(status: ReportedStatus): HostReport {
 /** Gives the same report as the whole status, because a report only counts the files that the brief status leaves out. */
 export function buildReportFromBrief(status: BriefStatus): HostReport {
   const { notableFiles, unlistedPending = 0, fileCount } = status;
-  const { summary, details, resources } = buildReport({ ...status, resources: notableFiles });
+  const { summary, details, resources } = buildReport({ ...status, resources: notableFiles }, fileCount);
   return {
-    summary: { ...summary, files: fileCount, problems: summary.problems + unlistedPending },
+    summary: { ...summary, problems: summary.problems + unlistedPending },
     details: { ...details, counts: { ...details.counts, pending: details.counts.pending + unlistedPending } },
     resources,
   };

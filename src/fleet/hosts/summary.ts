@@ -14,6 +14,8 @@ export const HostSummarySchema = v.object({
   hooks: CountSchema,
   problems: CountSchema,
   warnings: CountSchema,
+  /** It has no file, but a `for_each` that a new key would give one. */
+  awaitsItems: v.optional(v.boolean()),
   /** The version of confetd. */
   version: v.string(),
   /** Of the conf.d and the templates that it has loaded; '' until it has. */

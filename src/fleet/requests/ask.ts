@@ -69,7 +69,7 @@ const MAX_LEASE_SECONDS = 365 * 24 * 3_600;
 /**
  * Sends a request to the hosts that its pattern selects, and collects their answers until each has answered or is
  * offline, or until the timeout. Hosts that start meanwhile count too. A drain also waits for those that are stopped or
- * offline, because their load balancers may still run. See also `awaitsAllMembers`.
+ * offline, because their load balancers may still run. `counted.ts` has the rules.
  * @throws `failed_precondition` if the request or its revision is lost, as after a restore; the store's error if the
  * request can't be written.
  */
@@ -136,13 +136,12 @@ interface Copy {
 class Collector<Kind extends RequestKind> {
   readonly #kind: Kind;
   readonly #request: OpenRequest;
+  readonly #content: FleetRequest<Kind>;
   readonly #isSelected: (host: string) => boolean;
   readonly #deps: AskDeps;
   readonly #done = new AbortController();
   #changed = new AbortController();
-  readonly #copies: Readonly<
-    Record<'request' | 'answers' | 'alive' | 'summaries', Copy> & { members?: Copy }
-  >;
+  readonly #copies: Readonly<Record<'request' | 'answers' | 'alive' | 'summaries' | 'members', Copy>>;
   /** Every host that has been seen, and since when it has been stopped or offline, by Clock.monotonicMs(). */
   readonly #offlineSince = new Map<string, number | undefined>();
   /** The hosts whose records have shown them running. */
@@ -153,6 +152,7 @@ class Collector<Kind extends RequestKind> {
   constructor(kind: Kind, request: OpenRequest, content: FleetRequest<Kind>, deps: AskDeps) {
     this.#kind = kind;
     this.#request = request;
+    this.#content = content;
     this.#isSelected = hostMatcher(content.hosts);
     this.#deps = deps;
     this.#copies = {
@@ -160,7 +160,7 @@ class Collector<Kind extends RequestKind> {
       answers: this.#follow(withPrefix(answerPrefix(request.revision))),
       alive: this.#follow(withPrefix(ALIVE_PREFIX)),
       summaries: this.#follow(withPrefix(HOSTS_PREFIX)),
-      ...(awaitsAllMembers(kind, content) && { members: this.#follow(withPrefix(MEMBERS_PREFIX)) }),
+      members: this.#follow(withPrefix(MEMBERS_PREFIX)),
     };
   }
 
@@ -238,9 +238,13 @@ class Collector<Kind extends RequestKind> {
     const { answers, alive, summaries, members: required } = this.#copies;
     const { revision, lease } = this.#request;
     const nowMs = this.#deps.clock.monotonicMs();
-    const list = listHosts(
-      [alive, summaries, required].flatMap((copy) => [...(copy?.entries.values() ?? [])]),
+    // A member whose report has expired is a host only for a request that waits for all members.
+    const records = [...required.entries.values()].filter(
+      ({ key }) =>
+        awaitsAllMembers(this.#kind, this.#content) ||
+        summaries.entries.has(HOSTS_PREFIX + key.slice(MEMBERS_PREFIX.length)),
     );
+    const list = listHosts([...alive.entries.values(), ...summaries.entries.values(), ...records]);
     const hosts = new Map(list.hosts.map((host) => [host.name, host]));
     for (const { name, presence } of list.hosts) if (presence === 'running') this.#started.add(name);
     for (const { value } of alive.entries.values()) if (value !== '') this.#claimIds.add(value);
@@ -275,7 +279,7 @@ class Collector<Kind extends RequestKind> {
       const host: Host | undefined = isUnlisted
         ? { name, presence: 'running', summary: undefined }
         : hosts.get(name);
-      const why = host?.isRequired ? undefined : host && whyUncounted(host, this.#kind, removed);
+      const why = host && whyUncounted(host, this.#kind, this.#content, removed);
       if (!this.#isSelected(name)) uncounted.push({ name, why: 'excluded' });
       else if (answer !== undefined && !pending.has(name)) answered.push({ name, answer });
       else if (host === undefined) uncounted.push({ name, why: seen.has(name) ? 'removed' : 'unreported' });

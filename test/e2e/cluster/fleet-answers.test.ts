@@ -64,7 +64,7 @@ async function startHosts(
 async function addAbsentHosts(hosts: readonly FakeHost[]): Promise<void> {
   const { ID: lease } = await client.leaseGrant({ TTL: 600 });
   stops.push(() => client.leaseRevoke(lease));
-  for (const [key, value] of hosts.flatMap((host) => [...fakeKeys(host)]))
+  for (const [key, value] of hosts.flatMap((host) => [...fakeKeys({ files: ['/lb'], ...host })]))
     if (value !== undefined) await client.put({ key: Buffer.from(key), value: Buffer.from(value), lease });
 }
 
@@ -182,7 +182,7 @@ test('a cause is told once, with its next step, before the hosts that it holds b
 test('an offline host fails a wait, and the commands that leave it out or forget it work as printed', async () => {
   await startHosts({ a: DONE });
   const { ID: lease } = await client.leaseGrant({ TTL: 600 });
-  const summary = { state: 'up_to_date', revision: 0, version: '1', digest: 'd' };
+  const summary = { state: 'up_to_date', revision: 0, files: 1, version: '1', digest: 'd' };
   await client.put({
     key: Buffer.from('/_confetd/hosts/-b[1]'),
     value: Buffer.from(JSON.stringify(summary)),

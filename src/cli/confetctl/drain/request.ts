@@ -8,6 +8,7 @@ import { abbreviateList, formatElapsed } from '../../progress.js';
 import { ask, type KnownFleet, NO_ANSWER_TEXT } from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
 import { storeConnection, suggest } from '../invocation/suggestions.js';
+import { EarlyFailures } from '../wait/early-failures.js';
 import { hostsByMessage } from '../wait/host-lines.js';
 import { describeAnswer, type HostResult } from '../wait/report.js';
 
@@ -47,7 +48,9 @@ export async function requestDrain(
   };
   const warned = new Set<string>();
   const warnOfDownBackends = downBackendWarner(invocation, request);
+  const failures = new EarlyFailures(invocation);
   const onProgress = (replies: Replies<'drain'>): void => {
+    failures.onResults(describeAnswers(replies));
     warnOfDownBackends(replies);
     for (const [failure, same] of groupBy([...replies.pending], ([, answer]) => answer.failure)) {
       if (failure === undefined || warned.has(failure)) continue;
@@ -68,6 +71,7 @@ export async function requestDrain(
   );
   const replies = await ask(invocation, fleet, 'drain', request, { ...limits, onProgress }).finally(() => {
     pause?.cancel();
+    failures.close();
     progress.done();
   });
   warnOfDownBackends(replies);
@@ -121,15 +125,18 @@ function rollbackAdvice(
 /** The result of each host that counts, by name. */
 export function describeHosts(replies: Replies<'drain'>): readonly HostDrain[] {
   const { compare } = new Intl.Collator('en', { numeric: true });
-  return [
-    ...replies.answered.map(({ name, answer }) => ({
-      name,
-      state: answer.state,
-      message: messageOf(answer),
-      answer: answer.applied,
-    })),
-    ...replies.silent.map((host) => describeSilence(host, replies)),
-  ].sort((a, b) => compare(a.name, b.name));
+  return [...describeAnswers(replies), ...replies.silent.map((host) => describeSilence(host, replies))].sort(
+    (a, b) => compare(a.name, b.name),
+  );
+}
+
+function describeAnswers({ answered }: Replies<'drain'>): readonly HostDrain[] {
+  return answered.map(({ name, answer }) => ({
+    name,
+    state: answer.state,
+    message: messageOf(answer),
+    answer: answer.applied,
+  }));
 }
 
 function messageOf({ state, reason = '', applied, downBackends }: FleetAnswer<'drain'>): string {

@@ -247,11 +247,13 @@ export async function sendRequest<Kind extends RequestKind>(
   kind: Kind,
   request: FleetRequest<Kind>,
   timeoutMs: number,
+  onReplies?: (replies: Replies<Kind>) => void,
 ): Promise<Replies<Kind>> {
   const progress = invocation.progress();
   let awaited: readonly string[] = [];
-  const onProgress = ({ silent }: Replies<Kind>): void => {
-    awaited = silent.map(({ name }) => name);
+  const onProgress = (replies: Replies<Kind>): void => {
+    awaited = replies.silent.map(({ name }) => name);
+    onReplies?.(replies);
   };
   progress.show(
     (elapsedMs) => `waiting for ${abbreviateList(awaited) || 'the hosts'} for ${formatElapsed(elapsedMs)}`,
@@ -266,6 +268,7 @@ export const NO_ANSWER_TEXT = 'no answer: it is still working, is suspended, or 
 const UNCOUNTED_TEXT = {
   stopped: 'their confetd is stopped',
   removed: 'they have left or expired, or were removed',
+  empty: 'they are stopped or offline, and have no file or hook',
   unreported: 'they are members that don’t report',
   excluded: '--hosts leaves them out',
 };

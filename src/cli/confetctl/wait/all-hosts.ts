@@ -19,6 +19,7 @@ import {
 import type { Invocation } from '../invocation/command.js';
 import { absentHostsAdvice, waitForOthersCommand } from './again.js';
 import { type RequestedChange, waitRequestOf } from './change.js';
+import { EarlyFailures } from './early-failures.js';
 import { hostLines } from './host-lines.js';
 import { describeAnswer, type HostResult, type WaitResult } from './report.js';
 
@@ -48,8 +49,16 @@ export function requestForChange(change: RequestedChange, hosts: string): FleetR
 
 /** Has every host wait for its files and hooks, and returns the result of each. */
 export async function awaitHosts(invocation: Invocation, wait: FleetWait): Promise<WaitResult> {
-  const replies = await sendRequest(invocation, wait.fleet, 'wait', wait.request, wait.timeoutMs);
+  const { fleet, request, timeoutMs } = wait;
+  const failures = new EarlyFailures(invocation);
+  const replies = await sendRequest(invocation, fleet, 'wait', request, timeoutMs, (soFar) =>
+    failures.onResults(describeAnswers(soFar)),
+  ).finally(() => failures.close());
   return await describeReplies(invocation, wait, withPendingAnswers(replies));
+}
+
+function describeAnswers({ answered }: Replies<'wait'>): readonly HostResult[] {
+  return answered.map(({ name, answer }) => ({ name, ...describeAnswer(answer) }));
 }
 
 /** A host with a pending answer has applied the change, and its findings say that a server isn't up. */
@@ -75,7 +84,7 @@ async function describeReplies(
   const late = await readLateHosts(client, silent).catch(() => undefined);
   const { compare } = new Intl.Collator('en', { numeric: true });
   const hosts = [
-    ...answered.map(({ name, answer }) => ({ name, ...describeAnswer(answer) })),
+    ...describeAnswers(replies),
     ...silent.map((host) => ({ name: host.name, ...describeSilence(host, late?.get(host.name), request) })),
   ].sort((a, b) => compare(a.name, b.name));
   const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;

@@ -25,7 +25,14 @@ async function fleet() {
     const leases = new ProcessLeases({ pid: 1, host: 9_000 + hosts.push(host), isRunning: () => false }, 0);
     const [alive, records] = [leases.next(), leases.next()];
     for (const ID of [alive, records]) await clock.until(member.leaseGrant({ ID, TTL: 36_000 }));
-    const summary = { state: 'up_to_date', revision: 1, version: '1', digest: 'd', member: memberId };
+    const summary = {
+      state: 'up_to_date',
+      revision: 1,
+      version: '1',
+      digest: 'd',
+      hooks: 1,
+      member: memberId,
+    };
     await clock.until(member.put(put(`/_confetd/alive/${name}`, 'id', alive)));
     await clock.until(member.put(put(`/_confetd/hosts/${name}`, JSON.stringify(summary), records)));
     const none = async () => undefined;

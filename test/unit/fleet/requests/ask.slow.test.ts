@@ -32,7 +32,7 @@ async function fleet() {
     const [alive, records] = [leases.next(), leases.next()];
     for (const ID of [alive, records]) await clock.until(member.leaseGrant({ ID, TTL: 3_600 }));
     const report = (stopped: boolean) => {
-      const summary = { state: 'up_to_date', revision: 1, version: '1', digest: 'd', stopped };
+      const summary = { state: 'up_to_date', revision: 1, version: '1', digest: 'd', files: 1, stopped };
       return clock.until(member.put(put(`/_confetd/hosts/${name}`, JSON.stringify(summary), records)));
     };
     await clock.until(member.put(put(`/_confetd/alive/${name}`, 'id', alive)));

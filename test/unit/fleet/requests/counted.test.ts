@@ -3,7 +3,7 @@ import { type Host, listHosts } from '../../../../src/fleet/hosts/list.js';
 import { removedMembers } from '../../../../src/fleet/hosts/members.js';
 import { whyUncounted } from '../../../../src/fleet/requests/counted.js';
 
-const SUMMARY = { state: 'up_to_date', revision: 1, version: '1', digest: 'd' };
+const SUMMARY = { state: 'up_to_date', revision: 1, files: 1, version: '1', digest: 'd' };
 const MEMBERS = [
   { ID: 0xan, name: 'lb1' },
   { ID: 0xcn, name: 'lb3' },
@@ -33,14 +33,14 @@ test.each([
   ]);
   const removed = removedMembers([...hosts, LB3], MEMBERS);
   expect(
-    hosts.map((host) => [whyUncounted(host, 'wait', removed), whyUncounted(host, 'drain', removed)]),
+    hosts.map((host) => [whyUncounted(host, 'wait', {}, removed), whyUncounted(host, 'drain', {}, removed)]),
   ).toEqual([[expected, undefined]]);
 });
 
 test('after a move to etcd, a former member counts although its report still has the old ID', () => {
   const former: Host = { name: 'lb2', presence: 'running', summary: undefined, member: 'b' };
   const removed = removedMembers([former], [{ ID: 0xen, name: 'etcd1' }]);
-  expect([whyUncounted(former, 'control', removed), whyUncounted(former, 'wait', removed)]).toEqual([
+  expect([whyUncounted(former, 'control', {}, removed), whyUncounted(former, 'wait', {}, removed)]).toEqual([
     undefined,
     undefined,
   ]);
@@ -62,3 +62,26 @@ test.each([
   );
   expect(ignored).toEqual([]);
 });
+
+test.each([
+  ['is offline', {}, [], 'empty'],
+  ['is stopped', { stopped: true }, [], 'empty'],
+  ['runs', {}, ['alive'], undefined],
+  ['has managed files as a member', {}, ['members'], undefined],
+  ['has a hook', { hooks: 1 }, [], undefined],
+  ['has a for_each without items', { awaitsItems: true }, [], undefined],
+  ["couldn't load its conf.d", { state: 'failed' }, [], undefined],
+  ["hadn't loaded its conf.d yet", { state: 'pending' }, [], undefined],
+  ["has a report that can't be read", { state: 'other' }, [], undefined],
+])(
+  'whether waits, drains and hooks count a host without files that %s',
+  (_what, fields, records, expected) => {
+    const value = JSON.stringify({ ...SUMMARY, files: 0, ...fields });
+    const [host] = listHosts(
+      ['hosts', ...records].map((kind) => ({ key: `/_confetd/${kind}/c`, value, lease: 1n, modRevision: 5 })),
+    ).hosts;
+    for (const kind of ['wait', 'drain', 'files'] as const)
+      expect(host === undefined ? 'unlisted' : whyUncounted(host, kind, { strict: true }, [])).toBe(expected);
+    expect(host && whyUncounted(host, 'control', {}, [])).not.toBe('empty');
+  },
+);
