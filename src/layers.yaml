@@ -97,7 +97,7 @@ layers:
     - index.ts
     - evaluator.ts lookup-poller.ts
     - file/
-    - key-guard.ts lookup-guard.ts pauses.ts snapshot.ts validate.ts
+    - key-guard.ts lookup-guard.ts pauses.ts snapshot.ts source-outage.ts validate.ts
     - near-miss.ts
     - lists.ts
     - definitions/ certificates/

@@ -1,3 +1,4 @@
+import { mapConcurrently } from '../../lib/index.js';
 import { isMissingOrReverted, LookupPoller, type ManagedFile, scan, usesDns } from '../desired/index.js';
 import { editOf } from '../reconcile/index.js';
 import { currentRange, type DaemonParts } from './parts.js';
@@ -17,7 +18,7 @@ const DNS_INTERVAL_MS = 30_000;
 /** A resync is early by up to this part of the interval, so that hosts that started together don't resync together. */
 const JITTER = 0.1;
 
-type Task = 'scan' | 'dns' | 'poll' | 'recheck';
+type Task = 'scan' | 'dns' | 'poll' | 'recheck' | 'outage';
 
 /** Looks for the changes that nothing reports: edits by hand, crashes of services, and new results of lookups. */
 export class PeriodicWork {
@@ -26,6 +27,8 @@ export class PeriodicWork {
   readonly #resyncIntervalMs: number;
   readonly #lookups: LookupPoller;
   readonly #running = new Map<Task, Promise<unknown>>();
+  /** The files that are blocked by an edit from an outage. They are polled like those with `on_drift = "report"`. */
+  readonly #outageEdits = new Set<ManagedFile>();
   #lookupsChangedAt = 0;
 
   /** A `resyncIntervalMs` of 0 disables resyncs, and the scans between them. */
@@ -52,6 +55,22 @@ export class PeriodicWork {
   start(): void {
     this.#scheduleResync();
     this.#scheduleScan();
+    this.closeOutage();
+  }
+
+  /** Closes an outage of the source as soon as that is back, and the files are known. See `SourceOutage`. */
+  closeOutage(): void {
+    const { feed, loader, outage, timers } = this.#parts;
+    if (!outage.isOpen) return;
+    timers.set('outage', POLL_INTERVAL_MS, () => this.closeOutage());
+    if (feed.state.fields.sourceState === 'connected' && feed.loaded && loader.isCurrent)
+      this.#runUnlessRunning('outage', () => outage.closeAfter(() => this.#keepOutageEdits()));
+  }
+
+  onReconciled(files: readonly ManagedFile[]): void {
+    for (const file of files) if (isBlockedByOutageEdit(file)) this.#outageEdits.add(file);
+    this.#scheduleDns(files);
+    this.schedulePoll();
   }
 
   /** Has every file rendered, and compared with its destination. */
@@ -66,12 +85,12 @@ export class PeriodicWork {
   }
 
   /** Starts the timer if one of these files looks up a name, unless resyncs repeat the lookups often enough. */
-  scheduleDns(files: readonly ManagedFile[]): void {
+  #scheduleDns(files: readonly ManagedFile[]): void {
     const { controller, timers } = this.#parts;
     if (this.#resyncIntervalMs > 0 && this.#resyncIntervalMs <= DNS_INTERVAL_MS) return;
     if (timers.isSet('dns') || !files.some(usesDns)) return;
     timers.set('dns', DNS_INTERVAL_MS, () => {
-      this.scheduleDns([...controller.files]);
+      this.#scheduleDns([...controller.files]);
       this.#runUnlessRunning('dns', () => this.#lookups.pollDns());
     });
   }
@@ -80,12 +99,15 @@ export class PeriodicWork {
   schedulePoll(): void {
     const { controller, timers } = this.#parts;
     const { files, polledGroups } = controller;
-    if (files.reportingDrift.size + polledGroups.size === 0 || timers.isSet('poll')) return;
+    if (timers.isSet('poll')) return;
+    for (const file of this.#outageEdits)
+      if (!files.has(file) || !isBlockedByOutageEdit(file)) this.#outageEdits.delete(file);
+    if (files.reportingDrift.size + this.#outageEdits.size + polledGroups.size === 0) return;
     timers.set('poll', POLL_INTERVAL_MS, () => {
       this.schedulePoll();
       this.#runUnlessRunning('poll', () =>
         Promise.all([
-          this.#pollEdits([...files.reportingDrift]),
+          this.#pollEdits([...files.reportingDrift, ...this.#outageEdits]),
           this.#services.checkHealth().then(() => controller.poll()),
         ]),
       );
@@ -129,6 +151,17 @@ export class PeriodicWork {
     this.#parts.progress.onPending();
   }
 
+  async #keepOutageEdits(): Promise<void> {
+    const { controller } = this.#parts;
+    const files = [...controller.files];
+    // The first reconcile of a file reports a record that can't be read.
+    await mapConcurrently(files, SCAN_SLICE, ({ record }) => record.load().catch(() => undefined));
+    await scan(files, this.#parts);
+    const edited = files.filter(({ hasOutageEdit }) => hasOutageEdit);
+    await mapConcurrently(edited, SCAN_SLICE, async (file) => controller.groupOf(file)?.keepOutageEdit(file));
+    await this.#pollEdits(edited);
+  }
+
   /** Scans files for edits, and reconciles those that call for it. */
   async #pollEdits(files: readonly ManagedFile[]): Promise<void> {
     const { clock, controller, mirror } = this.#parts;
@@ -149,9 +182,16 @@ export class PeriodicWork {
     if (file.resource.onDrift === 'report')
       return result === undefined ? edit !== undefined : result.code === 'Modified' && edit === undefined;
     if (file.destination.isOverdue) return false;
+    // The reconcile runs the service's check with each new content, and notices an edit that was undone.
+    if (isBlockedByOutageEdit(file) || (result === undefined && file.hasOutageEdit))
+      return file.drift.onScanned(file.destination.disk?.stat) || result === undefined || !file.hasOutageEdit;
     // A file that is paused, blocked or failed has no content that may be written.
     const isRepaired = result === undefined && edit !== undefined && isMissingOrReverted(file);
     reporter.onScanned(file, edit, isRepaired);
     return isRepaired;
   }
+}
+
+function isBlockedByOutageEdit({ reason }: ManagedFile): boolean {
+  return reason?.code === 'Modified' && reason.isOfOutage === true;
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../lib/io/index.js';
 import { TimerQueue } from '../reconcile/index.js';
 
-const KEYS = { resync: {}, scan: {}, poll: {}, dns: {}, templates: {}, pauses: {}, keys: {} };
+const KEYS = { resync: {}, scan: {}, poll: {}, dns: {}, templates: {}, pauses: {}, keys: {}, outage: {} };
 type Name = keyof typeof KEYS;
 
 /** The timers of a daemon's renderer, apart from those of its reload groups. Each has at most one task. */

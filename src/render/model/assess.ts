@@ -206,7 +206,7 @@ function reasonOfFile(file: FileFacts, question: Question): Reason | undefined {
   return isCounted ? present : (reloadFailure ?? edit);
 }
 
-/** Whether `on_drift = "report"` keeps an edit that has come after the service had loaded the caller's own change. */
+/** Whether an edit stays, and has come after the service had loaded the caller's own change. */
 function isKeptEditAfterLoad({ edit, loadedRevision }: FileFacts, question: Question): boolean {
   if (edit?.code !== 'Modified' || edit.awaitsRepair === true || loadedRevision === undefined) return false;
   if (question.about !== 'change') return question.about === 'run';

@@ -61,6 +61,7 @@ export async function evaluateAll(
   snapshot: KeySnapshot,
   managedFiles: Pick<GroupFiles, 'hasApplied'>,
   { clock, evaluator, locks, writer, listener, index, policy }: EvaluateDeps,
+  failsCheck: (file: ManagedFile) => Promise<boolean>,
 ): Promise<Evaluated> {
   const all: Evaluated = {
     keys: snapshot.keys,
@@ -136,6 +137,7 @@ export async function evaluateAll(
       snapshot,
       hasKeyChange: dirty.cause !== undefined,
       acquire: () => takeOver(file, { locks, writer }),
+      failsCheck: () => failsCheck(file),
     });
     all.updates.push(...evaluation.updates);
     if (evaluation.observed !== undefined) all.observed.add(file);

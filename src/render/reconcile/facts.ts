@@ -60,6 +60,7 @@ export function factsOfService(
 export function editOf({
   resource: { dest, absent, onDrift },
   record,
+  hasOutageEdit,
   destination: { last, isOverdue },
 }: ManagedFile): Reason | undefined {
   if (absent || record.value.applied === undefined) return undefined;
@@ -76,7 +77,9 @@ export function editOf({
   if (attributes.length === 0 && !hasOtherContent) return undefined;
   const content = exists ? `${dest} has other content than it should` : `${dest} doesn't exist`;
   const differences = hasOtherContent ? [...attributes, content] : attributes;
-  return { code: 'Modified', detail: differences.join(', '), awaitsRepair: onDrift === 'repair' };
+  const detail = differences.join(', ');
+  if (hasOutageEdit) return { code: 'Modified', detail, isOfOutage: true };
+  return { code: 'Modified', detail, awaitsRepair: onDrift === 'repair' };
 }
 
 /** The checks that haven't examined the file in place. */

@@ -37,13 +37,7 @@ async function createHost() {
     [NGINX.file]: NGINX.config(
       `server { listen 127.0.0.1:${nginx.port}; add_header x-says $pid; return 200; }\ninclude enabled/*;`,
     ),
-    ...resourceFiles(
-      directory,
-      'shop',
-      `upstream shop { ${servers} }\n`,
-      ['/web'],
-      `${nginx.setting}\non_drift = "report"`,
-    ),
+    ...resourceFiles(directory, 'shop', `upstream shop { ${servers} }\n`, ['/web'], nginx.setting),
     ...resourceFiles(
       directory,
       'blog',

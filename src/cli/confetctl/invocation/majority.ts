@@ -13,6 +13,7 @@ const MAX_ENDPOINTS = 7;
 export const MAJORITY_ADVICE = [
   'Start confetd on the missing members, and check that their peer ports can be reached.',
   'Until then, no key can be changed, and all files stay as they are. If the members are lost, see docs/how-to/recover.md.',
+  "You can edit a file by hand. The next change of its keys overwrites the edit, unless you run `confetctl pause FILE` on the file's host.",
 ];
 
 const LOGIN_ADVICE =

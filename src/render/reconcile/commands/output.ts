@@ -59,3 +59,11 @@ export function skippedProgram(
 ): string | undefined {
   return run?.ok === true && run.exit?.type === 'notFound' ? run.exit.program : undefined;
 }
+
+/** The exit code of a shell. */
+const COMMAND_NOT_FOUND = 127;
+
+/** Whether a check has run to its end. Any other failure says nothing about the files. */
+export function hasJudged(exit: Exit): boolean {
+  return exit.type === 'exited' && exit.code !== COMMAND_NOT_FOUND;
+}
