@@ -62,6 +62,23 @@ async function treeWithDaemons(suite: Suite): Promise<string> {
   return cached(`${base}-daemons-${digest([readFileSync(script)])}`, `${script} '${base}' "$1"`);
 }
 
+/** Returns a script for {@link cached} that stores what `commands` change in /mnt/root, which has the files of `tree`. */
+const layerScript = (tree: string, commands: string): string =>
+  `mount -t tmpfs tmpfs /mnt; mkdir /mnt/upper /mnt/work /mnt/root
+    mount -t overlay overlay -o 'lowerdir=${tree},upperdir=/mnt/upper,workdir=/mnt/work' /mnt/root
+    ${commands}
+    cp -a /mnt/upper/. "$1"; touch "$1"`;
+
+/** Returns a layer for `tree` with more of Debian's packages. */
+function layerWith(tree: string, packages: readonly string[]): Promise<string> {
+  const commands = `mount --bind /dev /mnt/root/dev; mount -t proc proc /mnt/root/proc
+    for file in /etc/hosts /etc/resolv.conf; do touch /mnt/root$file; mount --bind $file /mnt/root$file; done
+    chroot /mnt/root apt-get update
+    DEBIAN_FRONTEND=noninteractive chroot /mnt/root apt-get install -y --no-install-recommends ${packages.join(' ')}
+    chroot /mnt/root apt-get clean`;
+  return cached(`${tree}-with-${digest([commands])}`, layerScript(tree, commands));
+}
+
 /**
  * Returns a layer for `tree` with the files that installing the package adds or changes. Hosts mount the current
  * executable over the package's, so that a change of the code needs no new layer.
@@ -70,12 +87,11 @@ async function packageLayer(tree: string): Promise<string> {
   const inputs = digestOfFiles(await checkedOut('packaging'));
   const directory = join(dirname(tree), 'packages', `${basename(tree)}-${inputs}`);
   if (existsSync(directory)) return directory;
+  const install =
+    'cp "$deb" /mnt/root/confetd.deb; chroot /mnt/root dpkg --install /confetd.deb; rm /mnt/root/confetd.deb';
   const script = `find '${dirname(directory)}' -mindepth 1 -maxdepth 1 -type d -mtime +1 -exec rm -r {} +
     deb=$(realpath '${await debianPackage()}')
-    mount -t tmpfs tmpfs /mnt; mkdir /mnt/upper /mnt/work /mnt/root
-    mount -t overlay overlay -o 'lowerdir=${tree},upperdir=/mnt/upper,workdir=/mnt/work' /mnt/root
-    cp "$deb" /mnt/root/confetd.deb; chroot /mnt/root dpkg --install /confetd.deb; rm /mnt/root/confetd.deb
-    cp -a /mnt/upper/. "$1"; touch "$1"`;
+    ${layerScript(tree, install)}`;
   return cached(directory, script);
 }
 
@@ -162,6 +178,8 @@ export interface HostOptions {
   readonly suite?: Suite;
   /** Has the daemons of all recipes installed and disabled, with their clients. Too slow to build for CI. */
   readonly allDaemons?: boolean;
+  /** More of Debian's packages. Their daemons are enabled. */
+  readonly packages?: readonly string[];
   /** Boots with the package installed and confetd running, which is much faster than {@link BootedHost.install}. */
   readonly preinstalled?: boolean;
   /** Directories of this machine that the host can read, by their paths in the host. */
@@ -183,9 +201,10 @@ export class BootedHost {
 
   /** Resolves when the boot has finished. Unless it is `preinstalled`, confetd is missing: see {@link install}. */
   static async boot(options: HostOptions = {}): Promise<BootedHost> {
-    const { name = 'host', suite = 'trixie', allDaemons, preinstalled, link } = options;
+    const { name = 'host', suite = 'trixie', allDaemons, packages, preinstalled, link } = options;
     const base = await (allDaemons ? treeWithDaemons(suite) : baseTree(suite));
-    const tree = preinstalled ? `${await packageLayer(base)}:${base}` : base;
+    let tree = packages ? `${await layerWith(base, packages)}:${base}` : base;
+    if (preinstalled) tree = `${await packageLayer(base)}:${tree}`;
     const mounts = preinstalled
       ? [`--bind-ro=${await testedExecutable()}:/usr/bin/confetd`]
       : [`--bind-ro=${await debianPackage()}:/opt/confetd.deb`];
@@ -220,8 +239,8 @@ export class BootedHost {
     return this.sh('apt-get install -y /opt/confetd.deb 2>&1');
   }
 
-  /** Runs a script with `bash -e` as root in /root. Rejects only if it takes longer than two minutes. */
-  run(script: string, input?: string): Promise<Result> {
+  /** Runs a script with `bash -e` as root in /root. Rejects only after `timeoutMs`, by default two minutes. */
+  run(script: string, input?: string, timeoutMs = COMMAND_TIMEOUT_MS): Promise<Result> {
     // systemd and journald regard a process as one of the host only if it is in the host's cgroup.
     const enter = 'mkdir -p "$0" && echo $$ >"$0/cgroup.procs" && exec "$@"';
     const command = [
@@ -241,7 +260,7 @@ export class BootedHost {
       ...['bash', '-ec', script],
     ];
     return run('sh', ['-c', enter, join(this.#cgroup, 'payload/test.scope'), ...command], {
-      timeoutMs: COMMAND_TIMEOUT_MS,
+      timeoutMs,
       ...(input !== undefined && { input }),
     });
   }

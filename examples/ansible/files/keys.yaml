@@ -1,0 +1,2 @@
+haproxy:
+  timeout: 30s
