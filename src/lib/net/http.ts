@@ -140,8 +140,8 @@ export class HttpTransport {
       return outgoing;
     }
     if (!isSecure) {
-      const forwarded = { ...headers, ...proxyAuthorization(proxy), Host: url.host };
-      return createRequest(proxy, { ...options, headers: forwarded, path: url.href, agent: false });
+      const forwarded = { ...headers, Host: url.host };
+      return proxyRequest(proxy, forwarded, { ...options, path: url.href });
     }
     const socket = await openTunnel(proxy, url, { ...tls, signal });
     const host = withoutBrackets(url.hostname);
@@ -269,22 +269,31 @@ function exchange(
 /** Opens a tunnel through the proxy to the URL's host (RFC 9110, section 9.3.6). */
 async function openTunnel(proxy: URL, url: URL, options: RequestOptions): Promise<Socket> {
   const target = `${url.hostname}:${url.port || 443}`;
-  const headers = { ...proxyAuthorization(proxy), Host: target };
   // Node.js would check the certificate of an https:// proxy for the name in the Host header.
   const servername = serverName(withoutBrackets(proxy.hostname));
-  const request = createRequest(proxy, {
-    ...options,
-    method: 'CONNECT',
-    path: target,
-    headers,
-    servername,
-    agent: false,
-  });
+  const request = proxyRequest(
+    proxy,
+    { Host: target },
+    { ...options, method: 'CONNECT', path: target, servername },
+  );
   // Node.js reports each response to CONNECT with this event, whatever its status.
   const [{ statusCode }, socket] = (await once(request.end(), 'connect')) as [IncomingMessage, Socket];
   if (statusCode === 200) return socket;
   socket.destroy();
   throw new Error(`the proxy refused a connection to ${target} with status ${statusCode}`);
+}
+
+function proxyRequest(
+  proxy: URL,
+  headers: Readonly<Record<string, string>>,
+  options: RequestOptions,
+): ClientRequest {
+  // Node.js would send the credentials of a URL as `Authorization`, which a proxy passes on to the server.
+  return createRequest(new URL(proxy.origin), {
+    ...options,
+    headers: { ...headers, ...proxyAuthorization(proxy) },
+    agent: false,
+  });
 }
 
 function proxyAuthorization({ username, password }: URL): Readonly<Record<string, string>> {

@@ -100,6 +100,25 @@ test('an HTTP proxy gets the whole URL, and is asked for a tunnel for https', as
   expect(seen.at(-1)).toEqual(['CONNECT', 'far.example:443']);
 });
 
+test('the password of a proxy is only in the header for the proxy', async () => {
+  const seen: http.IncomingHttpHeaders[] = [];
+  const proxy = await serve(({ headers }, response) => {
+    seen.push(headers);
+    response.end();
+  });
+  servers[0]?.on('connect', ({ headers }, socket) => {
+    seen.push(headers);
+    socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
+  });
+  proxy.username = 'me';
+  proxy.password = 'x';
+  await httpClient(proxy)(get(new URL('http://far.example/')), forever);
+  await expect(httpClient(proxy)(get(new URL('https://far.example/')), forever)).rejects.toThrow('403');
+  const login = `Basic ${btoa('me:x')}`;
+  const names = seen.map((headers) => Object.keys(headers).filter((name) => headers[name] === login));
+  expect(names).toEqual([['proxy-authorization'], ['proxy-authorization']]);
+});
+
 test('a request for the headers alone follows no redirect and reads no body', async () => {
   const url = await serve((request, response) => {
     if (request.url === '/') response.writeHead(302, { Location: 'http://127.0.0.1:1/' }).end();
