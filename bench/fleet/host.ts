@@ -16,6 +16,7 @@ import { stateName } from '../../src/proto/index.js';
 import { EtcdV3Source } from '../../src/render/backends/etcdv3/source.js';
 import { Renderer } from '../../src/render/daemon.js';
 import { HookSet } from '../../src/render/hooks/hook-set.js';
+import { Prng } from '../../src/store/raft/prng.js';
 import { briefOf } from '../../test/support/brief-status.js';
 import { judgedWait } from '../../test/support/judged-wait.js';
 import { hook } from '../../test/unit/render/hooks/rig.js';
@@ -81,7 +82,7 @@ export class SimulatedHost {
     const client = new HostClient(endpoint, () => this.heartbeats++);
     this.client = client;
     const api = this.#withoutRenewals(clientApi(client));
-    const leases = new ProcessLeases({ pid: 1, host: index + 1, isRunning: () => true }, 0);
+    const leases = new ProcessLeases({ pid: 1, host: index + 1, isRunning: () => true }, new Prng(1));
     const base = { api, leases, clock, random };
     const deps = { ...base, session: new Session(base) };
     const common = { name: () => name, store: new HostStore(deps), clock, log };

@@ -114,7 +114,7 @@ export class FleetStore {
 
 function fleetDeps(api: FleetApi, clock: Clock, log: Log): FleetDeps {
   const random = new NodeRandom();
-  const leases = new ProcessLeases(currentProcess(), random.uint32());
+  const leases = new ProcessLeases(currentProcess(), random);
   const deps = { api, leases, clock, random, log };
   return { ...deps, session: new Session(deps) };
 }

@@ -12,7 +12,7 @@ import {
   MEMBERS_PREFIX,
   RESOURCES_PREFIX,
 } from '../keys.js';
-import { OnDemandLease } from '../leases/lease.js';
+import { grantAnonymous, OnDemandLease } from '../leases/lease.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { hasLease, notPutAfter } from '../records/compares.js';
 import { readKey } from '../records/single-key.js';
@@ -55,7 +55,7 @@ export class RecordWriter {
 
   constructor(deps: RecordWriterDeps) {
     this.#deps = deps;
-    this.#lease = new OnDemandLease(Math.ceil(deps.ttlMs / 1_000), deps);
+    this.#lease = new OnDemandLease(Math.ceil(deps.ttlMs / 1_000), deps, grantAnonymous);
   }
 
   /** Whether the store has records under the host's present name, as far as is known. */

@@ -1,3 +1,4 @@
+import { codeOf } from '../../lib/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
 import type { FleetApi } from '../api.js';
 import type { ProcessLeases } from './process-leases.js';
@@ -37,16 +38,40 @@ export async function renewUntilLost(
 
 interface LeaseDeps {
   readonly api: Pick<FleetApi, 'leaseGrant' | 'leaseKeepAlive' | 'leaseRevoke'>;
-  readonly leases: Pick<ProcessLeases, 'next'>;
+  readonly leases: Pick<ProcessLeases, 'next' | 'unpredictable'>;
 }
+
+/** Grants a lease, and returns its ID. */
+type Grant = (ttlSeconds: number, deps: LeaseDeps) => Promise<bigint>;
+
+/** Grants a lease whose holder no other process has to know. */
+export const grantAnonymous: Grant = async (ttlSeconds, { api, leases }) => {
+  const id = leases.unpredictable();
+  await api.leaseGrant({ ID: id, TTL: ttlSeconds });
+  return id;
+};
+
+/** Grants a lease whose ID names this process. Every user can predict and take such IDs; the lease is then anonymous. */
+export const grantNamed: Grant = async (ttlSeconds, deps) => {
+  const id = deps.leases.next();
+  try {
+    await deps.api.leaseGrant({ ID: id, TTL: ttlSeconds });
+    return id;
+  } catch (error) {
+    if (codeOf(error) !== 'failed_precondition') throw error;
+    return await grantAnonymous(ttlSeconds, deps);
+  }
+};
 
 /** A lease that is granted when a key needs it, and again, with a new ID, after it has been lost. */
 export class OnDemandLease {
   readonly #ttlSeconds: number;
   readonly #deps: LeaseDeps;
+  readonly #grant: Grant;
   #id: bigint | undefined;
 
-  constructor(ttlSeconds: number, deps: LeaseDeps) {
+  constructor(ttlSeconds: number, deps: LeaseDeps, grant = grantNamed) {
+    this.#grant = grant;
     this.#ttlSeconds = ttlSeconds;
     this.#deps = deps;
   }
@@ -58,11 +83,8 @@ export class OnDemandLease {
 
   /** Returns the ID, after granting a lease if there is none. */
   async acquire(): Promise<bigint> {
-    if (this.#id !== undefined) return this.#id;
-    const id = this.#deps.leases.next();
-    await this.#deps.api.leaseGrant({ ID: id, TTL: this.#ttlSeconds });
-    this.#id = id;
-    return id;
+    this.#id ??= await this.#grant(this.#ttlSeconds, this.#deps);
+    return this.#id;
   }
 
   /** Renews the lease, if there is one. Returns whether there still is. */

@@ -1,12 +1,14 @@
-import { createHash } from 'node:crypto';
+import { createHash, createHmac } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { systemCode } from '../../lib/index.js';
+import type { Random } from '../../lib/io/index.js';
 
 /** PID_MAX_LIMIT of Linux is 2^22. */
 const PID_BITS = 22n;
 const COUNTER_BITS = 17n;
 const HOST_BYTES = 3;
+const SIGNATURE_BITS = 32n;
 
 const PID_MASK = (1n << PID_BITS) - 1n;
 const COUNTER_MASK = (1n << COUNTER_BITS) - 1n;
@@ -26,12 +28,16 @@ export interface ProcessIdentity {
  */
 export class ProcessLeases {
   readonly #process: ProcessIdentity;
+  readonly #random: Random;
+  readonly #secret: string;
   #counter: bigint;
 
-  /** `initialCounter` should be random, so that a later process with the same PID generates different IDs. */
-  constructor(process: ProcessIdentity, initialCounter: number) {
+  constructor(process: ProcessIdentity, random: Random) {
     this.#process = process;
-    this.#counter = BigInt(initialCounter);
+    this.#random = random;
+    // A later process with the same PID has to generate different IDs.
+    this.#counter = BigInt(random.uint32());
+    this.#secret = [process.host, process.pid, ...Array.from({ length: 4 }, () => random.uint32())].join();
   }
 
   /** Returns a new ID, which is positive. */
@@ -41,12 +47,26 @@ export class ProcessLeases {
     return (((BigInt(host) << PID_BITS) | (BigInt(pid) & PID_MASK)) << COUNTER_BITS) | this.#counter;
   }
 
+  /**
+   * Returns a positive ID that nobody can predict, and so nobody can take first. It consists of a random number and its
+   * signature, by which only this process recognizes it. After a crash, its keys therefore stay until it expires.
+   */
+  unpredictable(): bigint {
+    return this.#signed(BigInt(this.#random.uint32() >>> 1 || 1));
+  }
+
   /** Describes the holder of a lease; undefined if it is this process, or one that has exited. */
   holder(lease: bigint): string | undefined {
     const { host, pid, isRunning } = this.#process;
+    if (lease === this.#signed(lease >> SIGNATURE_BITS)) return undefined;
     if (lease >> (PID_BITS + COUNTER_BITS) !== BigInt(host)) return 'another host or program';
     const holder = Number((lease >> COUNTER_BITS) & PID_MASK);
     return holder === pid || !isRunning(holder) ? undefined : `process ${holder} on this host`;
+  }
+
+  #signed(number: bigint): bigint {
+    const signature = createHmac('sha256', this.#secret).update(String(number)).digest().readUInt32BE();
+    return (number << SIGNATURE_BITS) | BigInt(signature);
   }
 }
 

@@ -3,7 +3,7 @@ import { bytesOf, truncated, withoutVolatile } from '../../lib/text/index.js';
 import { putOp } from '../../proto/index.js';
 import type { Entry, FleetApi } from '../api.js';
 import { listSyncKey } from '../keys.js';
-import { OnDemandLease } from '../leases/lease.js';
+import { grantAnonymous, OnDemandLease } from '../leases/lease.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { CLAIM_TTL_MS } from './claim.js';
 import {
@@ -47,7 +47,7 @@ export class ListSyncReporter {
     this.#listSync = listSync;
     this.#deps = deps;
     this.#processLease = new OnDemandLease(CLAIM_TTL_MS / 1_000, deps);
-    this.#currentLease = new OnDemandLease(STALE_AFTER_MS / 1_000, deps);
+    this.#currentLease = new OnDemandLease(STALE_AFTER_MS / 1_000, deps, grantAnonymous);
   }
 
   /** Resolves after the first attempt to publish. Never rejects. */

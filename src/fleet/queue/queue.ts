@@ -4,6 +4,7 @@ import type { KeyValue } from '../../proto/generated/etcd_kv.js';
 import { RangeRequest, type ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { deleteOp, putOp, rangeOp } from '../../proto/index.js';
 import { type ByteRange, singleKey, toEntry } from '../api.js';
+import { grantNamed } from '../leases/lease.js';
 import { hasLease, notPutAfter } from '../records/compares.js';
 import { IgnoredRecord, NO_LEASE_REASON } from '../records/parse.js';
 import { aheadOf, slotKey, slotsOf, waitingKey } from './keys.js';
@@ -147,15 +148,15 @@ class QueueEntry {
 
   /** Exchanges the key for a free slot, unless another entry has got ahead or has been admitted since `revision`. */
   async #claim(held: readonly KeyValue[], revision: number): Promise<Slot | undefined> {
-    const { api, leases, clock } = this.#deps;
+    const { api, clock } = this.#deps;
     const { prefix, value, slotTtlSeconds } = this.#request;
     const heldKeys = new Set(held.map((slot) => slot.key.toString()));
     let index = 0;
     while (heldKeys.has(slotKey(prefix, index))) index++;
     const key = slotKey(prefix, index);
-    const lease = leases.next();
-    const slot = { key, lease, grantedAtMs: clock.monotonicMs(), release: () => this.#revoke(lease) };
-    await api.leaseGrant({ ID: lease, TTL: slotTtlSeconds });
+    const grantedAtMs = clock.monotonicMs();
+    const lease = await grantNamed(slotTtlSeconds, this.#deps);
+    const slot = { key, lease, grantedAtMs, release: () => this.#revoke(lease) };
     try {
       const { succeeded } = await api.txn({
         compare: [

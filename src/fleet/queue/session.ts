@@ -7,7 +7,7 @@ import { follow } from '../records/follow.js';
 
 export interface SessionDeps {
   readonly api: FleetApi;
-  readonly leases: Pick<ProcessLeases, 'next'>;
+  readonly leases: Pick<ProcessLeases, 'next' | 'unpredictable'>;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -50,7 +50,7 @@ export class Session {
     if (this.closed.aborted) throw new ConfetdError('unavailable', 'confetd is shutting down');
     if (this.#current?.lease.ended.aborted !== false) {
       const abort = new AbortController();
-      const lease = { id: this.#deps.leases.next(), ended: abort.signal, end: () => abort.abort() };
+      const lease = { id: this.#deps.leases.unpredictable(), ended: abort.signal, end: () => abort.abort() };
       this.#current = { lease, granted: this.#grant(lease) };
     }
     const { lease, granted } = this.#current;

@@ -39,7 +39,7 @@ async function startHosts(
   drains: Readonly<Record<string, FleetAnswer<'drain'>>> = {},
 ): Promise<void> {
   for (const [name, answer] of Object.entries(answers)) {
-    const leases = new ProcessLeases({ pid: 1, host: ++hostCount, isRunning: () => false }, 0);
+    const leases = new ProcessLeases({ pid: 1, host: ++hostCount, isRunning: () => false }, new Prng(1));
     const lease = leases.next();
     await client.leaseGrant({ ID: lease, TTL: 600 });
     await client.put({ key: Buffer.from(`/_confetd/alive/${name}`), lease });

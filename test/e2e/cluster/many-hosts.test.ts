@@ -24,7 +24,8 @@ const STEP_MS = 100;
 
 const names = Array.from({ length: HOSTS }, (_, at) => `web${at + 1}`);
 const files = Array.from({ length: FILES }, (_, at) => `f${at + 1}`);
-const createLeases = (host: number) => new ProcessLeases({ pid: 1, host, isRunning: () => false }, 0);
+const createLeases = (host: number) =>
+  new ProcessLeases({ pid: 1, host, isRunning: () => false }, new Prng(1));
 
 let daemon: Daemon;
 let client: Client;

@@ -142,7 +142,7 @@ export class RenderingHost {
     this.#trace(`starts, incarnation ${this.#incarnations}, with ${this.file ?? 'no file'}`);
     const leases = new ProcessLeases(
       { pid: this.#incarnations, host: number, isRunning: () => false },
-      this.#prng.uint32(),
+      this.#prng,
     );
     const ports = { api, leases, clock: process, random: this.#prng, log: this.#log() };
     const session = new Session(ports);

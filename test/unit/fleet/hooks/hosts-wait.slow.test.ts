@@ -5,6 +5,7 @@ import { Responder } from '../../../../src/fleet/requests/responder.js';
 import { silentLog, sleep } from '../../../../src/lib/io/index.js';
 import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import type { HookFiles } from '../../../../src/render/hooks/index.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { HistorySource, Host, hook } from '../../render/hooks/rig.js';
 import { put } from '../../store/member/single-member.js';
 import { queueDeps } from '../queue/support.js';
@@ -22,7 +23,10 @@ async function fleet() {
   const hosts: Host[] = [];
   async function start(name: string, memberId?: string) {
     const host = await new Host(source, new Map(), name).set(PURGE);
-    const leases = new ProcessLeases({ pid: 1, host: 9_000 + hosts.push(host), isRunning: () => false }, 0);
+    const leases = new ProcessLeases(
+      { pid: 1, host: 9_000 + hosts.push(host), isRunning: () => false },
+      new Prng(1),
+    );
     const [alive, records] = [leases.next(), leases.next()];
     for (const ID of [alive, records]) await clock.until(member.leaseGrant({ ID, TTL: 36_000 }));
     const summary = {

@@ -59,7 +59,7 @@ function start(name: string, { ttlMs = 3_600_000, machine, memberId, status, api
           unlistedPending: renderer.unlistedPending,
         };
       },
-      leases: new ProcessLeases({ pid, host: machine ?? 100 + pid, isRunning: () => false }, 0),
+      leases: new ProcessLeases({ pid, host: machine ?? 100 + pid, isRunning: () => false }, new Prng(1)),
       clock: store.clock,
       random: new Prng(pid),
       log: {

@@ -7,7 +7,7 @@ test('a lease is kept through an outage, and replaced after a loss', async () =>
   const clock = new VirtualClock();
   const api = new SimulatedStore(clock);
   let lastId = 0n;
-  const lease = new OnDemandLease(10, { api, leases: { next: () => ++lastId } });
+  const lease = new OnDemandLease(10, { api, leases: { next: () => ++lastId, unpredictable: () => -1n } });
   expect(await clock.until(lease.acquire())).toBe(1n);
   api.condition = 'no quorum';
   await expect(clock.until(lease.renew())).rejects.toMatchObject({ code: 'deadline_exceeded' });

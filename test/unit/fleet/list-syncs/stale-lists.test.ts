@@ -4,6 +4,7 @@ import { keyLease } from '../../../../src/fleet/list-syncs/key-lease.js';
 import { forgetFollowed } from '../../../../src/fleet/list-syncs/records.js';
 import { ListSyncReporter } from '../../../../src/fleet/list-syncs/reporter.js';
 import { StaleLists } from '../../../../src/fleet/list-syncs/stale-lists.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
 
@@ -28,7 +29,7 @@ async function setup() {
   async function listSync(problem?: string, lease = 0n) {
     const state = { problem };
     const connection = store.connect();
-    const leases = new ProcessLeases({ host: ++host, pid: 1, isRunning: () => true }, 0);
+    const leases = new ProcessLeases({ host: ++host, pid: 1, isRunning: () => true }, new Prng(1));
     const reporter = new ListSyncReporter(
       { by: `ci@lb${host}`, prefix: '/web', prunes: true },
       { api: connection.api, leases, clock, keyLease: lease, problem: () => state.problem },

@@ -7,7 +7,7 @@ import { Prng } from '../../../../src/store/raft/prng.js';
 
 /** What a process needs to wait in queues. Each process must have another `id`. */
 export function queueDeps(api: FleetApi, clock: Clock, id: number): QueueDeps {
-  const leases = new ProcessLeases({ pid: 1, host: id + 1, isRunning: () => true }, 0);
+  const leases = new ProcessLeases({ pid: 1, host: id + 1, isRunning: () => true }, new Prng(1));
   const deps = { api, clock, leases, random: new Prng(id + 1) };
   return { ...deps, session: new Session(deps) };
 }

@@ -30,7 +30,7 @@ beforeEach(() => {
 let starts = 0;
 function leasesOf(pid: number, host = 7): ProcessLeases {
   starts++;
-  return new ProcessLeases({ pid, host, isRunning: (other) => running.has(other) }, starts * 1_000);
+  return new ProcessLeases({ pid, host, isRunning: (other) => running.has(other) }, new Prng(starts));
 }
 
 function register(

@@ -8,6 +8,7 @@ import { ConfetdError } from '../../../../src/lib/errors.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { logTo } from '../../../../src/lib/io/log.js';
 import { DeleteRangeRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { STORE_AT_REVISION } from '../../../support/messages.js';
 import { bytes, put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
@@ -28,7 +29,7 @@ async function fleet() {
     wait: Handler<'wait'> = async () => DONE,
     drain: Handlers['drain'] = async () => undefined,
   ) {
-    const leases = new ProcessLeases({ pid: 1, host: ++count, isRunning: () => false }, 0);
+    const leases = new ProcessLeases({ pid: 1, host: ++count, isRunning: () => false }, new Prng(1));
     const [alive, records] = [leases.next(), leases.next()];
     for (const ID of [alive, records]) await clock.until(member.leaseGrant({ ID, TTL: 3_600 }));
     const report = (stopped: boolean) => {

@@ -21,7 +21,7 @@ export interface Process {
 }
 
 export function coordinator(api: FleetApi, clock: Clock, { name, host, pid = 1, log = silentLog }: Process) {
-  const leases = new ProcessLeases({ pid, host, isRunning: () => false }, 0);
+  const leases = new ProcessLeases({ pid, host, isRunning: () => false }, new Prng(1));
   const deps = { api, clock, leases, random: new Prng(host), log };
   const session = new Session(deps);
   return { leases, session, slots: new SlotCoordinator(() => name, { ...deps, session }) };

@@ -83,7 +83,7 @@ export const register = command({
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
         api: clientApi(client),
-        leases: new ProcessLeases(services.process, deps.random.uint32()),
+        leases: new ProcessLeases(services.process, deps.random),
         clock: deps.clock,
         random: deps.random,
         onChange: (state) => log.onChange(state),

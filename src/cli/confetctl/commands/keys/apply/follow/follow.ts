@@ -60,7 +60,7 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
   const log = followLog(deps);
   const api = clientApi(client);
   const lease = keyLease(api, prefix, ttl, log.warn);
-  const leases = new ProcessLeases(services.process, deps.random.uint32());
+  const leases = new ProcessLeases(services.process, deps.random);
   const by = `${await deps.account()}@${services.hostname}`;
   const claim = new PrefixClaim(api, leases, prefix, by);
   const source = new ListSource(settings.flags, { clock, run: services.run, log, onChange });
