@@ -71,6 +71,7 @@ export { Histogram } from './histogram.js';
 export { isWithin } from './is-within.js';
 export {
   isInRange,
+  MAX_NAME_LENGTH,
   RESERVED,
   RESERVED_DIRECTORY,
   SHARED_KEYS_HEADER,

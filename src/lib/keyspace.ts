@@ -4,6 +4,12 @@ import { type ByteString, FROM_KEY_END, type KeyRange, prefixEnd } from './bytes
 export const RESERVED_DIRECTORY = '/_confetd/';
 export const RESERVED: KeyRange = { key: RESERVED_DIRECTORY, end: prefixEnd(RESERVED_DIRECTORY) };
 
+/**
+ * Templates don't see a longer key, because the work for a key grows with its length times its depth. Every key of the
+ * built-in store is shorter, but other backends have no such limit.
+ */
+export const MAX_NAME_LENGTH = 2_000;
+
 /** The exclusive end of a range; undefined if it has no end. */
 function limitOf({ key, end }: KeyRange): ByteString | undefined {
   if (end === '') return `${key}\0`;

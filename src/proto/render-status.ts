@@ -1,5 +1,6 @@
 // The names of states and reasons, which confetctl, the hosts' reports, the metrics and the web page have in common.
 
+import { MAX_NAME_LENGTH } from '../lib/index.js';
 import { TRIGGER_TEXT } from '../lib/text/index.js';
 import {
   RenderReconcile_Trigger,
@@ -9,8 +10,20 @@ import {
   Status_State,
 } from './generated/render.js';
 
-/** The maximum number of `keys` in a `RenderWaitRequest`. */
-export const MAX_WAIT_KEYS = 1_000;
+const MAX_WAIT_KEYS = 1_000;
+/** A third of the server's default limit for a request. */
+const MAX_WAIT_BYTES = 500_000;
+
+export const WAIT_LIMITS = `at most ${MAX_WAIT_KEYS} keys, of ${MAX_NAME_LENGTH} bytes each and ${MAX_WAIT_BYTES} in all`;
+
+/** Whether a wait may list these keys. For a larger change, it names only the revisions. */
+export function fitsInWait(keys: readonly (string | Uint8Array)[]): boolean {
+  return (
+    keys.length <= MAX_WAIT_KEYS &&
+    keys.every(({ length }) => length <= MAX_NAME_LENGTH) &&
+    keys.reduce((sum, { length }) => sum + length, 0) <= MAX_WAIT_BYTES
+  );
+}
 
 /** See {@link FileSelection}. A host's report describes no more files than this. */
 export const MAX_LISTED_PENDING = 20;

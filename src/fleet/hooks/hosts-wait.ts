@@ -4,7 +4,7 @@ import { type Backoff, backoffMs, isBug, messageOf } from '../../lib/index.js';
 import { type Log, logUnexpected, sleep, type Timer } from '../../lib/io/index.js';
 import { bytesOf, printableLine, truncated } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
-import { MAX_WAIT_KEYS, putOp } from '../../proto/index.js';
+import { fitsInWait, putOp } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
 import type { AwaitedHosts, HookCoordinator, HostsQuestion, HostsVerdict } from '../../render/hooks/index.js';
 import { keysMeantForUnloadable } from '../../success/index.js';
@@ -257,5 +257,5 @@ function keysAwaitingRepair(
 
 /** A request without keys stands for all keys that its revisions have changed. */
 function fitsInRequest(keys: readonly string[]): boolean {
-  return keys.length <= MAX_WAIT_KEYS && Buffer.byteLength(JSON.stringify(keys)) <= MAX_KEY_BYTES;
+  return fitsInWait(keys) && Buffer.byteLength(JSON.stringify(keys)) <= MAX_KEY_BYTES;
 }

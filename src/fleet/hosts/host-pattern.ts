@@ -1,6 +1,10 @@
 import { compileGlob } from '../../lib/index.js';
 
 const MAX_PATTERN_LENGTH = 10_000;
+/** A glob with special characters becomes a regular expression, whose cost grows faster than its number of stars. */
+const MAX_SPECIAL_CHARACTERS = 256;
+const MAX_GLOB_LENGTH = 512;
+const MAX_STARS_PER_GLOB = 10;
 const MAX_READABLE_GLOBS = 10;
 
 /** The name that a host was given, without the suffix that it has while that name is taken: `web` for `web~2`. */
@@ -30,8 +34,18 @@ export function hostMatcher(pattern: string): (host: string) => boolean {
   };
 }
 
+function isWithinLimits(pattern: string): boolean {
+  return (
+    pattern.length <= MAX_PATTERN_LENGTH &&
+    (pattern.match(/[*?[\\]/g)?.length ?? 0) <= MAX_SPECIAL_CHARACTERS &&
+    globsOf(pattern).every(
+      (glob) => glob.length <= MAX_GLOB_LENGTH && glob.split('*').length - 1 <= MAX_STARS_PER_GLOB,
+    )
+  );
+}
+
 export function isHostPattern(pattern: string): boolean {
-  if (pattern.length > MAX_PATTERN_LENGTH) return false;
+  if (!isWithinLimits(pattern)) return false;
   try {
     hostMatcher(pattern);
     return true;
@@ -88,7 +102,7 @@ export function withoutHosts(
   const excluding = narrow(globsOf(pattern).filter(isNeeded));
   const isLong = excluding.length > Math.max(MAX_READABLE_GLOBS, others.length);
   const result = (isLong ? narrow([patternFor(others)]) : excluding).join();
-  return result.length > MAX_PATTERN_LENGTH ? undefined : result;
+  return isWithinLimits(result) ? result : undefined;
 }
 
 /** Widens a pattern, so that a glob such as `web~2` selects all hosts that were given the name `web`. */

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { MAX_NAME_LENGTH } from '../../lib/index.js';
 import { parseJson, printableLine, truncated } from '../../lib/text/index.js';
 import type { Entry } from '../api.js';
 
@@ -14,7 +15,7 @@ export class IgnoredRecord {
 
   /** The warning for an operator. The key may contain control characters. */
   get message(): string {
-    return `${this.key} is ignored: ${this.reason}`;
+    return `${truncated(this.key, MAX_NAME_LENGTH)} is ignored: ${this.reason}`;
   }
 }
 

@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../lib/index.js';
 import { type Clock, type Random, sleep } from '../../lib/io/index.js';
-import { bytesOf } from '../../lib/text/index.js';
+import { bytesOf, printableLine } from '../../lib/text/index.js';
 import type { RenderHostResponse } from '../../proto/generated/render.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.js';
@@ -16,6 +16,7 @@ import {
   type FleetRequest,
   isCurrentAnswer,
   isPending,
+  RefusalSchema,
   type RequestKind,
   SCHEMAS,
 } from './records.js';
@@ -70,8 +71,8 @@ const MAX_LEASE_SECONDS = 365 * 24 * 3_600;
  * Sends a request to the hosts that its pattern selects, and collects their answers until each has answered or is
  * offline, or until the timeout. Hosts that start meanwhile count too. A drain also waits for those that are stopped or
  * offline, because their load balancers may still run. `counted.ts` has the rules.
- * @throws `failed_precondition` if the request or its revision is lost, as after a restore; the store's error if the
- * request can't be written.
+ * @throws `failed_precondition` if the request or its revision is lost, as after a restore; `invalid_argument` if
+ * a host refuses the request; the store's error if it can't be written.
  */
 export async function askHosts<Kind extends RequestKind>(
   kind: Kind,
@@ -88,7 +89,11 @@ export async function askHosts<Kind extends RequestKind>(
   const revision = (await api.txn({ compare: [], success: [put], failure: [] })).header?.revision ?? 0;
   const open = { key, revision, lease };
   const isPossible = !('revision' in request && (request.revision ?? 0) >= revision);
-  const replies = isPossible ? await new Collector(kind, open, request, deps).run(options) : undefined;
+  const collecting = isPossible ? new Collector(kind, open, request, deps).run(options) : undefined;
+  const replies = await collecting?.catch(async (error: unknown) => {
+    await withdraw(api, open);
+    throw error;
+  });
   const wasOpen = await withdraw(api, open);
   if (!isPossible)
     throw new ConfetdError(
@@ -231,7 +236,15 @@ class Collector<Kind extends RequestKind> {
     if (entry === undefined) return undefined;
     if (entry.lease !== lease) return new IgnoredRecord(entry.key, 'it belongs to another request');
     if (!isCurrentAnswer(entry, alive.entries.get(ALIVE_PREFIX + host))) return undefined;
-    return parseRecord(SCHEMAS[this.#kind].answer, entry);
+    const answer = parseRecord(SCHEMAS[this.#kind].answer, entry);
+    const isRefusal =
+      answer instanceof IgnoredRecord && !(parseRecord(RefusalSchema, entry) instanceof IgnoredRecord);
+    if (!isRefusal) return answer;
+    if (!this.#isSelected(host)) return undefined;
+    throw new ConfetdError(
+      'invalid_argument',
+      `${printableLine(host)} has refused the request as malformed or too large: shorten the arguments, or use the same version of confetd everywhere`,
+    );
   }
 
   #replies({ members, starting = [], removed = [] }: AskOptions<Kind>): Replies<Kind> {

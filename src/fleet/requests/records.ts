@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { parseServerAddress } from '../../lib/index.js';
 import type { PossibleReads } from '../../proto/generated/render.js';
-import { MAX_WAIT_KEYS } from '../../proto/index.js';
+import { fitsInWait } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
 import type { KeyReads } from '../../render/hooks/index.js';
 import { FINDINGS } from '../../success/index.js';
@@ -25,6 +25,9 @@ export function isCurrentAnswer(
 /** Selects the hosts that are to answer; see `hostMatcher`. */
 const HostsSchema = v.optional(v.pipe(v.string(), v.check(isHostPattern)), '');
 
+/** As long as a path can be on Linux. */
+const ShortTextSchema = v.pipe(v.string(), v.maxLength(4_096));
+
 const WaitRequestSchema = v.object({
   hosts: HostsSchema,
   /** The last revision to wait for; by default, that of the request. */
@@ -32,13 +35,16 @@ const WaitRequestSchema = v.object({
   /** As in `RenderWaitRequest`. Without it, the wait concerns all files and hooks. */
   change: v.optional(
     v.object({
-      keys: v.pipe(v.array(v.string()), v.maxLength(MAX_WAIT_KEYS)),
+      keys: v.pipe(
+        v.array(v.string()),
+        v.check((keys) => fitsInWait(keys)),
+      ),
       since: RevisionSchema,
       skipsHooks: v.optional(v.boolean()),
     }),
   ),
   /** A host answers only when it has loaded the conf.d and the templates that have this digest. */
-  digest: v.optional(v.string()),
+  digest: v.optional(ShortTextSchema),
   /** The servers that the `change` has put into service have to be up, and a drain has to leave each backend one that is. */
   strict: v.optional(v.boolean()),
 });
@@ -107,7 +113,7 @@ const ControlRequestSchema = v.object({
   hosts: HostsSchema,
   action: v.picklist(['pause', 'resume', 'retry', 'accept']),
   /** The command's FILE or HOOK, as given and as an absolute path. Without a target, the action is for all of them. */
-  target: v.optional(v.object({ argument: v.string(), path: v.string() })),
+  target: v.optional(v.object({ argument: ShortTextSchema, path: ShortTextSchema })),
   /** As in `RenderPauseRequest`. */
   forMs: v.optional(v.pipe(v.number(), v.finite(), v.minValue(0))),
   by: v.optional(AuthorSchema),
@@ -148,6 +154,10 @@ const DrainAnswerSchema = v.object({
   /** The outcome of the wait, once there is one. */
   applied: v.optional(WaitAnswerSchema),
 });
+
+/** The answer to a request of any kind that doesn't match its schema. */
+export const RefusalSchema = v.object({ state: v.literal('refused') });
+export type Refusal = v.InferOutput<typeof RefusalSchema>;
 
 /** Whether an answer only says what the host waits for. It replaces that with others until it has a result. */
 export function isPending(answer: { readonly state: string }): boolean {

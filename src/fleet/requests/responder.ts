@@ -15,6 +15,7 @@ import {
   type FleetRequest,
   isCurrentAnswer,
   isPending,
+  type Refusal,
   type RequestKind,
   SCHEMAS,
 } from './records.js';
@@ -59,7 +60,7 @@ export interface ResponderDeps {
 const MAX_RUNNING = 256;
 const RETRY_BACKOFF: Backoff = { initialMs: 100, maxMs: 1_000 };
 /** The states of the answers to waits and drains that imply no problem of a file or a hook. */
-const SUCCESSES: readonly string[] = ['up_to_date', 'drained', 'unconcerned'];
+const SUCCESSES: readonly string[] = ['up_to_date', 'drained', 'unconcerned', 'refused'];
 
 /** A version of a request's key that this host is answering, has answered, or ignores. */
 interface Task {
@@ -124,7 +125,7 @@ export class Responder {
       return;
     }
     const isSelected = hostMatcher(request.hosts);
-    let answer: FleetAnswer<RequestKind> | undefined;
+    let answer: FleetAnswer<RequestKind> | Refusal | undefined;
     let isBegun = false;
     let answeredAs = '';
     /** Returns whether the answer is stored. */
@@ -171,7 +172,10 @@ export class Responder {
     if (kind === undefined) return new IgnoredRecord(entry.key, 'it is of another version of confetd');
     if (entry.lease === 0n) return new IgnoredRecord(entry.key, NO_LEASE_REASON);
     const request = parseRecord(SCHEMAS[kind].request, entry);
-    if (request instanceof IgnoredRecord) return request;
+    if (request instanceof IgnoredRecord) {
+      this.#deps.log.warn({}, printableLine(request.message));
+      return { kind, hosts: '', handle: () => Promise.resolve<Refusal>({ state: 'refused' }) };
+    }
     const handler = this.#handlers[kind] as ProgressHandler<RequestKind>;
     return {
       kind,

@@ -1,5 +1,5 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
-import { assert, RESERVED_DIRECTORY } from '../../lib/index.js';
+import { assert, MAX_NAME_LENGTH, RESERVED_DIRECTORY } from '../../lib/index.js';
 import { compareBytes, hasSurrogates } from '../../lib/text/index.js';
 import type { ChangeBatch, LayerKeys, Pair, Snapshot, Subtree } from './source.js';
 import { cleanKey, inSubtrees, keyOfChange } from './subtree.js';
@@ -16,8 +16,8 @@ export interface Children {
 /**
  * An in-memory copy of a source's key-value pairs at one revision, ordered by key (UTF-16 code units). Names are clean
  * in the sense of Go's path.Clean: a key such as `/a//b` or `/a/` appears as `/a/b` or `/a`, unless a key with exactly
- * that name exists. Of several such keys the first in order is visible. confetd's own keys are left out, and so are
- * keys with a segment `..`.
+ * that name exists. Of several such keys the first in order is visible. {@link isHiddenKey} says which
+ * keys are left out.
  */
 export class Mirror {
   #pairs = buildTree([]);
@@ -356,10 +356,16 @@ const NODE_SIZE = 64;
 const AFTER_SLASH = '0';
 
 /**
- * Hides confetd's own keys, and keys with `..`: a template that joins such a name to a path would leave its directory.
+ * Hides confetd's own keys, very long ones, and keys with `..`: a template that joins such a name to a path would leave
+ * its directory.
  */
 export function isHiddenKey(name: string): boolean {
-  return name.startsWith(RESERVED_DIRECTORY) || name.includes('/../') || name.endsWith('/..');
+  return (
+    name.length > MAX_NAME_LENGTH ||
+    name.startsWith(RESERVED_DIRECTORY) ||
+    name.includes('/../') ||
+    name.endsWith('/..')
+  );
 }
 
 /** Sorts pairs that are in the mirror's order by the bytes of their names. The two differ only for surrogates. */

@@ -1,4 +1,4 @@
-import { cleanKey, inSubtrees, textPrefix } from '../backends/index.js';
+import { cleanKey, textPrefix } from '../backends/index.js';
 import type { AwaitedChange, KeysChanged, Mark, Range } from '../desired/index.js';
 
 /** Bounds on the entries that are remembered, and on the sum of their keys and marks. */
@@ -93,18 +93,18 @@ function overlap(a: Range, b: Range): boolean {
   return Math.max(a.from, b.from) <= Math.min(a.to, b.to);
 }
 
-/** Returns a test of whether a subtree has one of the names, whose cost doesn't depend on their number. */
+/** Returns a test of whether a subtree has one of the names. It is a binary search, so a name's depth costs nothing. */
 function subtreeTest(names: ReadonlySet<string>): (subtree: string) => boolean {
-  const paths = new Set<string>(names.size === 0 ? [] : ['']);
-  for (const name of names)
-    for (
-      let end = name.length;
-      end > 0 && !paths.has(name.slice(0, end));
-      end = name.lastIndexOf('/', end - 1)
-    )
-      paths.add(name.slice(0, end));
-  return (subtree) =>
-    textPrefix(subtree) === undefined
-      ? paths.has(subtree)
-      : [...names].some((name) => inSubtrees([subtree], name));
+  let sorted: readonly string[] | undefined;
+  const hasPrefix = (prefix: string): boolean => {
+    sorted ??= [...names].sort();
+    let [low, high] = [0, sorted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((sorted[middle] as string) < prefix) low = middle + 1;
+      else high = middle;
+    }
+    return sorted[low]?.startsWith(prefix) ?? false;
+  };
+  return (subtree) => names.has(subtree) || hasPrefix(textPrefix(subtree) ?? `${subtree}/`);
 }

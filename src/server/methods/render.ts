@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, etcdError, RESERVED_DIRECTORY } from '../../lib/index.js';
+import { ConfetdError, codeOf, etcdError, MAX_NAME_LENGTH, RESERVED_DIRECTORY } from '../../lib/index.js';
 import { accountName } from '../../lib/linux/index.js';
 import { byteText } from '../../lib/text/index.js';
 import {
@@ -7,7 +7,7 @@ import {
   RenderStatusResponse,
   type RenderWaitRequest,
 } from '../../proto/generated/render.js';
-import { type BriefStatus, MAX_WAIT_KEYS } from '../../proto/index.js';
+import { type BriefStatus, fitsInWait, WAIT_LIMITS } from '../../proto/index.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
 import { maySee, type Viewer, viewerOf, WHOLE_HOST } from '../authorization/visibility.js';
 import { joinProblems, type OwnProblems } from '../problems/list.js';
@@ -187,7 +187,9 @@ export function renderMethods(
       permission: 'user',
       run: async ({ key, value }, principal, caller) => {
         if (!authorizer.mayWrite(principal, [key])) throw etcdError('permissionDenied');
-        const rejections = await render.validate(byteText(key), byteText(value));
+        const name = byteText(key);
+        // No template sees a longer key, so none rejects its value.
+        const rejections = name.length > MAX_NAME_LENGTH ? [] : await render.validate(name, byteText(value));
         if (rejections.length === 0) return { rejections: [] };
         const [viewer, { files }] = await Promise.all([identify(principal, caller), render.origins()]);
         // A type is a part of its template, and may be computed from whatever that reads.
@@ -254,13 +256,12 @@ async function authorOf({ user }: Principal, caller: Caller): Promise<string> {
 
 function checkWait({ revision, timeoutMs, since, keys }: RenderWaitRequest): void {
   checkNotNegative('revision, since and timeout_ms', revision, since, timeoutMs);
-  if (keys.length > MAX_WAIT_KEYS)
-    throw new ConfetdError('invalid_argument', `confetd: a wait has at most ${MAX_WAIT_KEYS} keys`);
+  if (!fitsInWait(keys)) throw new ConfetdError('invalid_argument', `confetd: a wait has ${WAIT_LIMITS}`);
 }
 
 function checkPreview({ keys, revision }: RenderPreviewRequest): void {
   checkNotNegative('revision', revision);
-  if (keys.length === 0 || keys.some(({ key }) => key.length === 0)) throw etcdError('emptyKey');
+  checkNames(keys);
   if (keys.length > MAX_PREVIEW_KEYS)
     throw new ConfetdError('invalid_argument', `confetd: a preview has at most ${MAX_PREVIEW_KEYS} keys`);
 }
@@ -268,7 +269,16 @@ function checkPreview({ keys, revision }: RenderPreviewRequest): void {
 /** The number of keys is bounded by the size of a request only. */
 function checkProposal({ keys, revision }: RenderPreviewRequest): void {
   if (revision !== 0) throw new ConfetdError('invalid_argument', 'confetd: a check takes no revision');
+  checkNames(keys);
+}
+
+function checkNames(keys: RenderPreviewRequest['keys']): void {
   if (keys.length === 0 || keys.some(({ key }) => key.length === 0)) throw etcdError('emptyKey');
+  if (keys.some(({ key }) => key.length > MAX_NAME_LENGTH))
+    throw new ConfetdError(
+      'invalid_argument',
+      `confetd: templates don't see a key of more than ${MAX_NAME_LENGTH} bytes: use a shorter one`,
+    );
 }
 
 /** Returns the subtrees that a hook or a file's template may read; none if there is no such hook or file. */

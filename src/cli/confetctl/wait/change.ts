@@ -4,7 +4,7 @@ import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
 import type { RenderWaitRequest } from '../../../proto/generated/render.js';
-import { MAX_WAIT_KEYS } from '../../../proto/index.js';
+import { fitsInWait } from '../../../proto/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
 import { abbreviateList } from '../../progress.js';
 import { shortenPath } from '../files/paths.js';
@@ -44,9 +44,6 @@ export interface PlannedChange {
   readonly readPrevious: ReadPrevious;
 }
 
-/** A third of the server's default limit for a request. */
-const MAX_KEY_BYTES = 500_000;
-
 /** Describes a change to a renderer. Without keys, it has to remember what the revisions have changed. */
 export function waitRequestOf({
   revision,
@@ -55,10 +52,8 @@ export function waitRequestOf({
   deleted,
 }: RequestedChange): Pick<RenderWaitRequest, 'keys' | 'since'> {
   const keys = deleted === undefined ? [] : [...written, ...deleted];
-  const fits =
-    keys.length <= MAX_WAIT_KEYS && keys.reduce((sum, { length }) => sum + length, 0) <= MAX_KEY_BYTES;
   // Keys that already had their values may have got them at any revision.
-  return fits ? { keys, since: since ?? revision + 1 } : { keys: [], since: since ?? 1 };
+  return fitsInWait(keys) ? { keys, since: since ?? revision + 1 } : { keys: [], since: since ?? 1 };
 }
 
 /** The names under which templates see keys. */

@@ -2,6 +2,7 @@ import type { ChangedKey } from '../../../proto/generated/render.js';
 import {
   type ChangeBatch,
   cleanKey,
+  isHiddenKey,
   keyOfChange,
   type Mirror,
   revisionOfChange,
@@ -41,9 +42,9 @@ export function namesByRevision(
   if (from === to) return undefined;
   const found = new Map<number, Set<string>>();
   for (const change of changes) {
-    const [key, modRevision] = [keyOfChange(change), revisionOfChange(change)];
+    const [name, modRevision] = [cleanKey(keyOfChange(change)), revisionOfChange(change)];
     if (modRevision < from || modRevision > to) return undefined;
-    found.set(modRevision, (found.get(modRevision) ?? new Set()).add(cleanKey(key)));
+    if (!isHiddenKey(name)) found.set(modRevision, (found.get(modRevision) ?? new Set()).add(name));
   }
   return found;
 }

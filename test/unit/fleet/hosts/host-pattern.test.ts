@@ -47,3 +47,10 @@ test.each<[string, string[], string[], string | undefined]>([
 ])('leaving hosts out of the pattern %j, case %#', (pattern, unwanted, others, expected) => {
   expect(withoutHosts(pattern, unwanted, others)).toBe(expected);
 });
+
+test('a pattern that would be expensive to compile is invalid, but a long list of names is not', () => {
+  const list = (count: number, suffix: string) =>
+    Array.from({ length: count }, (_, at) => `w${at}${suffix}`).join();
+  expect(['*?'.repeat(100), `?${'a'.repeat(9_000)}`, list(1_000, '?')].filter(isHostPattern)).toEqual([]);
+  expect([list(1_000, ''), list(100, '-*.*')].every(isHostPattern)).toBe(true);
+});

@@ -266,6 +266,22 @@ test('copied and malformed records are ignored with a warning', async () => {
   ]);
 });
 
+test.each<[string, Partial<FleetRequest<'wait'>>]>([
+  ['a deep key', { change: { since: 1, keys: ['/a'.repeat(200_000)] } }],
+  ['too many bytes', { change: { since: 1, keys: Array(1_000).fill('a'.repeat(501)) } }],
+  ['a long digest', { digest: 'a'.repeat(5_000) }],
+])(
+  'a request with %s is refused with an answer, and the largest valid one is not',
+  async (_name, request) => {
+    const { clock, start, ask, keys } = await fleet();
+    await start('a');
+    await expect(clock.until(ask(request))).rejects.toThrow('a has refused the request');
+    expect(await keys('/_confetd/requests/')).toEqual([]);
+    const change = { since: 1, keys: Array(250).fill('/a'.repeat(1_000)) };
+    expect(names(await clock.until(ask({ change })))).toEqual(['a up_to_date']);
+  },
+);
+
 test('checking the permission writes nothing', async () => {
   const { clock, member, waiter } = await fleet();
   const { revision } = member;

@@ -239,3 +239,10 @@ describe('Mirror.pairsIn', () => {
     );
   });
 });
+
+test('a very long key is hidden, but not the longest one of the built-in store', () => {
+  const [longest, deep] = ['a'.repeat(1_900), '/a'.repeat(200_000)];
+  const mirror = new Mirror({ origin: 'o', revision: 1, pairs: [pair(deep), pair(longest)] });
+  expect(mirror.apply({ revision: 2, committedAtMs: 0, changes: [put(`${deep}/b`)] }).size).toBe(0);
+  expect(mirror.withPrefix('').map(({ key }) => key.length)).toEqual([1_901]);
+});

@@ -6,6 +6,7 @@ import {
   FileCheck_Result,
   RenderPreviewResponse,
   RenderStatusResponse,
+  RenderWaitRequest,
   RenderWaitResponse,
   RenderWhyResponse,
   ResourceStatus,
@@ -299,6 +300,17 @@ describe('in a cluster with users', () => {
     expect(() => methods.preview(preview(), as('root'))).toThrow('key is not provided');
     expect(() => methods.preview(preview(''), as('root'))).toThrow('key is not provided');
     expect(() => methods.preview(preview(...Array(129).fill('/a')), as('root'))).toThrow('at most 128 keys');
+  });
+
+  test('no call passes an oversized key to the renderer', async () => {
+    const key = Buffer.from(`/web${'/a'.repeat(1_000)}`);
+    const proposal = { keys: [{ key, value: undefined }], revision: 0 };
+    const wait = (keys: Buffer[]) => methods.wait(RenderWaitRequest.fromPartial({ keys }), as('web'));
+    expect(() => wait([key])).toThrow('2000 bytes each');
+    expect(() => wait(Array(1_000).fill(key.subarray(0, 501)))).toThrow('500000 in all');
+    expect(() => methods.preview(proposal, as('web'))).toThrow('more than 2000 bytes');
+    await expect(async () => methods.check(proposal, as('web'))).rejects.toThrow('more than 2000 bytes');
+    expect(await methods.validate({ key, value: Buffer.from('x') }, as('web'))).toEqual({ rejections: [] });
   });
 
   test('a check requires permission to write exactly its keys, however many, and covers readable files only', async () => {
