@@ -72,6 +72,7 @@ export { isWithin } from './is-within.js';
 export {
   isInRange,
   MAX_NAME_LENGTH,
+  REPORTS_PERMISSION,
   RESERVED,
   RESERVED_DIRECTORY,
   SHARED_KEYS_HEADER,

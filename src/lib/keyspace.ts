@@ -2,6 +2,9 @@ import { type ByteString, FROM_KEY_END, type KeyRange, prefixEnd } from './bytes
 
 /** The keys with this prefix are reserved for confetd. Templates and hooks don't see them. */
 export const RESERVED_DIRECTORY = '/_confetd/';
+
+/** Ends a sentence such as "this is shown only to …". */
+export const REPORTS_PERMISSION = `a user who may read the hosts' reports, which root can allow with: confetctl role grant-permission ROLE read ${RESERVED_DIRECTORY} --prefix`;
 export const RESERVED: KeyRange = { key: RESERVED_DIRECTORY, end: prefixEnd(RESERVED_DIRECTORY) };
 
 /**

@@ -7,10 +7,11 @@ import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from
 import { hostMatcher } from '../hosts/host-pattern.js';
 import { type Host, listHosts } from '../hosts/list.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
+import { hasPermissions } from '../permissions.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, parseRecord } from '../records/parse.js';
 import { awaitsAllMembers, type Uncounted, whyUncounted } from './counted.js';
-import { answerPrefix, requestPrefix } from './keys.js';
+import { answerPrefix, drainSummaryPrefix, FULL_ANSWERS_PREFIX, requestPrefix } from './keys.js';
 import {
   type FleetAnswer,
   type FleetRequest,
@@ -54,6 +55,8 @@ export interface Replies<Kind extends RequestKind> {
   readonly ignored: readonly IgnoredRecord[];
   /** Why the store couldn't be read at the timeout, if so. The rest is then what was last seen. */
   readonly outage: unknown;
+  /** Set if the user may read only the summaries of the answers. */
+  readonly isSummarized?: true;
 }
 
 /** How long a host is waited for that may be starting or restarting, or has just lost its lease. */
@@ -81,13 +84,20 @@ export async function askHosts<Kind extends RequestKind>(
   deps: AskDeps,
 ): Promise<Replies<Kind>> {
   const { api } = deps;
+  const isSummarized =
+    kind === 'drain' && !(await hasPermissions(api, { read: [FULL_ANSWERS_PREFIX], readwrite: [] }));
   const ttl = Math.min(Math.ceil(options.timeoutMs / 1_000) + LEASE_MARGIN_SECONDS, MAX_LEASE_SECONDS);
   const lease = randomLease(deps.random);
   await api.leaseGrant({ ID: lease, TTL: ttl });
   const key = requestPrefix(kind) + lease.toString(16);
   const put = putOp({ key: bytesOf(key), value: bytesOf(JSON.stringify(request)), lease });
   const revision = (await api.txn({ compare: [], success: [put], failure: [] })).header?.revision ?? 0;
-  const open = { key, revision, lease };
+  const open = {
+    key,
+    revision,
+    lease,
+    answers: (isSummarized ? drainSummaryPrefix : answerPrefix)(revision),
+  };
   const isPossible = !('revision' in request && (request.revision ?? 0) >= revision);
   const collecting = isPossible ? new Collector(kind, open, request, deps).run(options) : undefined;
   const replies = await collecting?.catch(async (error: unknown) => {
@@ -107,13 +117,15 @@ export async function askHosts<Kind extends RequestKind>(
       'failed_precondition',
       `${key} is gone, so the hosts can't answer: the store was restored, or somebody deleted it`,
     );
-  return replies;
+  return isSummarized ? { ...replies, isSummarized } : replies;
 }
 
 interface OpenRequest {
   readonly key: string;
   readonly revision: number;
   readonly lease: bigint;
+  /** The prefix of the answers that the user may read. */
+  readonly answers: string;
 }
 
 function randomLease(random: Random): bigint {
@@ -162,7 +174,7 @@ class Collector<Kind extends RequestKind> {
     this.#deps = deps;
     this.#copies = {
       request: this.#follow(singleKey(request.key)),
-      answers: this.#follow(withPrefix(answerPrefix(request.revision))),
+      answers: this.#follow(withPrefix(request.answers)),
       alive: this.#follow(withPrefix(ALIVE_PREFIX)),
       summaries: this.#follow(withPrefix(HOSTS_PREFIX)),
       members: this.#follow(withPrefix(MEMBERS_PREFIX)),
@@ -231,8 +243,8 @@ class Collector<Kind extends RequestKind> {
 
   #answerOf(host: string): FleetAnswer<Kind> | IgnoredRecord | undefined {
     const { answers, alive } = this.#copies;
-    const { revision, lease } = this.#request;
-    const entry = answers.entries.get(answerPrefix(revision) + host);
+    const { lease, answers: prefix } = this.#request;
+    const entry = answers.entries.get(prefix + host);
     if (entry === undefined) return undefined;
     if (entry.lease !== lease) return new IgnoredRecord(entry.key, 'it belongs to another request');
     if (!isCurrentAnswer(entry, alive.entries.get(ALIVE_PREFIX + host))) return undefined;
@@ -249,7 +261,7 @@ class Collector<Kind extends RequestKind> {
 
   #replies({ members, starting = [], removed = [] }: AskOptions<Kind>): Replies<Kind> {
     const { answers, alive, summaries, members: required } = this.#copies;
-    const { revision, lease } = this.#request;
+    const { revision, lease, answers: prefix } = this.#request;
     const nowMs = this.#deps.clock.monotonicMs();
     // A member whose report has expired is a host only for a request that waits for all members.
     const records = [...required.entries.values()].filter(
@@ -276,7 +288,6 @@ class Collector<Kind extends RequestKind> {
     const pending = new Map<string, FleetAnswer<Kind>>();
     const uncounted: Replies<Kind>['uncounted'][number][] = [];
     const ignored = [...list.ignored];
-    const prefix = answerPrefix(revision);
     // The answer of a host that has just started may arrive before its other records.
     const answering = [...answers.entries.values()].flatMap((one) =>
       one.lease === lease ? one.key.slice(prefix.length) : [],

@@ -9,7 +9,8 @@ import type { ProcessLeases } from '../leases/process-leases.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import { readKey } from '../records/single-key.js';
-import { answerPrefix, REQUESTS_PREFIX, requestPrefix } from './keys.js';
+import { summarizeDrain } from './drain-summary.js';
+import { answerPrefix, drainSummaryPrefix, REQUESTS_PREFIX, requestPrefix } from './keys.js';
 import {
   type FleetAnswer,
   type FleetRequest,
@@ -134,13 +135,13 @@ export class Responder {
       if (!isBegun && (await this.#hasAnswered(request.kind, entry, host))) return true;
       isBegun = true;
       const progress = async (pending: object): Promise<void> => {
-        await this.#write(entry, host, pending).catch(() => undefined);
+        await this.#write(request.kind, entry, host, pending).catch(() => undefined);
       };
       answer ??= await request.handle(signal, progress);
       if (answer === undefined || signal.aborted) return false;
       if (request.kind === 'wait' || request.kind === 'drain')
         await flushReport?.(!SUCCESSES.includes(answer.state));
-      return await this.#write(entry, host, answer);
+      return await this.#write(request.kind, entry, host, answer);
     };
     for (let attempt = 0; !signal.aborted; attempt++) {
       const host = name() || soleName?.() || '';
@@ -186,22 +187,27 @@ export class Responder {
   }
 
   /** Returns false unless the request is still open, and this process still owns the host's name. */
-  async #write({ key, lease, modRevision }: Entry, host: string, answer: object): Promise<boolean> {
+  async #write(
+    kind: RequestKind,
+    { key, lease, modRevision }: Entry,
+    host: string,
+    answer: object,
+  ): Promise<boolean> {
     const { api, leases, soleName } = this.#deps;
     const alive = await readKey(this.#deps.api, ALIVE_PREFIX + host);
     const ownsName = alive === undefined ? host === soleName?.() : leases.holder(alive.lease) === undefined;
     if (!ownsName) return false;
-    const put = {
-      key: bytesOf(answerPrefix(modRevision) + host),
-      value: bytesOf(JSON.stringify(answer)),
-      lease,
-    };
+    const put = (prefix: string, value: object) =>
+      putOp({ key: bytesOf(prefix + host), value: bytesOf(JSON.stringify(value)), lease });
+    const success = [put(answerPrefix(modRevision), answer)];
+    if (kind === 'drain')
+      success.push(put(drainSummaryPrefix(modRevision), summarizeDrain(answer as FleetAnswer<'drain'>)));
     const { succeeded } = await api.txn({
       compare: [
         modifiedAt(bytesOf(key), modRevision),
         modifiedAt(bytesOf(ALIVE_PREFIX + host), alive?.modRevision ?? 0),
       ],
-      success: [putOp(put)],
+      success,
       failure: [],
     });
     return succeeded;

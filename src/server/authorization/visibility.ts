@@ -1,3 +1,4 @@
+import { RESERVED_DIRECTORY } from '../../lib/index.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
 import { isPageToken } from './page-token.js';
 import { isRootOrOwnAccount, type RenderRules } from './render-rules.js';
@@ -26,9 +27,17 @@ export interface ContentOrigin {
 /** Stands for conf.d, the templates and whatever else belongs to no single file. */
 export const WHOLE_HOST: ContentOrigin = { subtrees: [''] };
 
+/**
+ * The subtree of the hosts' reports. A server that only registers itself may read and write a file's keys, but not the
+ * reports. So permission to read these is also required for a file's text, and to control its updates.
+ */
+export const REPORTS: readonly string[] = [RESERVED_DIRECTORY.slice(0, -1)];
+
 export type Part =
   /** That it exists, its state and its counters. */
   | 'status'
+  /** Text that quotes no file: the output of a hook, or why a type in a template rejects a value. */
+  | 'message'
   /** Text that may quote it: errors, and the output of commands and services. */
   | 'quote'
   /** The keys, variables and lookups that it depends on. */
@@ -45,12 +54,14 @@ export function maySee(viewer: Viewer, part: Part, { subtrees, isPrivate = false
   switch (part) {
     case 'status':
       return viewer.mayRead(WHOLE_HOST.subtrees) || viewer.mayRead(subtrees);
-    case 'quote':
+    case 'message':
       return maySee(viewer, 'status', { subtrees }) && (!isPrivate || isUser || isOperator);
+    case 'quote':
+      return maySee(viewer, 'message', { subtrees, isPrivate }) && viewer.mayRead(REPORTS);
     case 'dependencies':
       return viewer.mayRead(subtrees);
     case 'text':
-      return viewer.mayRead(subtrees) && (isUser || (hasPageToken && !isPrivate));
+      return viewer.mayRead(subtrees) && viewer.mayRead(REPORTS) && (isUser || (hasPageToken && !isPrivate));
     case 'secrets':
       return false;
   }

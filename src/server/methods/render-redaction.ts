@@ -1,4 +1,5 @@
 // Removes from the renderer's responses what `maySee` denies to their caller.
+import { REPORTS_PERMISSION } from '../../lib/index.js';
 import {
   type CommandStatus,
   FileText,
@@ -18,7 +19,7 @@ import {
 } from '../../proto/generated/render.js';
 import { isHalt, problemsOfStatus } from '../../proto/index.js';
 import { caveatOf, isWarning, sortedBySeverity } from '../../success/index.js';
-import { type ContentOrigin, maySee, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
+import { type ContentOrigin, maySee, REPORTS, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { Explanation, FileOrigins } from './render-control.js';
 
 // A reason may quote keys, files and the output of commands in any of its fields. So for a caller who may not see those,
@@ -30,10 +31,16 @@ const PRIVATE_OUTPUT =
   '[redacted: it may contain secrets of its host, so only root on that host, or a user, sees the output]';
 const SHARED =
   '[redacted, because it may quote a file that is hidden from this user: ask a user who may read all keys]';
+const NEEDS_REPORTS = `[redacted: it is shown only to ${REPORTS_PERMISSION}]`;
 const HIDDEN_LIST = 'a list is stale, at a prefix that this user may not read';
 const HIDDEN_ITEM_ERROR = 'the items of a for_each would have an error, which this user may not see';
 /** Permission for a file's keys covers only what was made from them, not whatever else is found at its path. */
 const FOREIGN: ContentOrigin = { ...WHOLE_HOST, isPrivate: true };
+
+/** What replaces a text: `note`, unless the viewer is a user who may see no quotes at all. */
+function noteFor(viewer: Viewer, note: string): string {
+  return viewer.isUser && !viewer.mayRead(REPORTS) ? NEEDS_REPORTS : note;
+}
 
 /** What health checks and metrics, which need no user, may know of a file or a hook: its state and the codes. */
 export function redactStatus(status: Status, message: string): Status {
@@ -184,13 +191,13 @@ export class Redactor {
   /** What replaces a text that may quote this file; undefined if the text is shown. */
   #quoteNote(dest: string): string | undefined {
     if (maySee(this.#viewer, 'quote', this.#originOf(dest))) return undefined;
-    return this.#viewer.isUser ? SHARED : PRIVATE;
+    return noteFor(this.#viewer, this.#viewer.isUser ? SHARED : PRIVATE);
   }
 
   /** The same for what commands and services say, which may also quote the other files that they read. */
   #outputNote(dest: string): string | undefined {
     const isShared = this.#originOf(dest).groups.some((name) => this.#quotableGroups.get(name) === false);
-    return isShared ? SHARED : this.#quoteNote(dest);
+    return isShared ? noteFor(this.#viewer, SHARED) : this.#quoteNote(dest);
   }
 
   #reason(reason: Reason, dest: string): Reason {
@@ -233,7 +240,7 @@ export class Redactor {
 
   /** A command may print anything of its host. */
   #hook(hook: HookStatus): HookStatus {
-    const isShown = maySee(this.#viewer, 'quote', { subtrees: hook.subtrees, isPrivate: true });
+    const isShown = maySee(this.#viewer, 'message', { subtrees: hook.subtrees, isPrivate: true });
     return isShown || hook.lastOutput === '' ? hook : { ...hook, lastOutput: PRIVATE_OUTPUT };
   }
 
@@ -309,6 +316,7 @@ function redactService(service: ServiceStatus | undefined, note: string | undefi
  * `CheckRequest.mayRead`.
  */
 export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): RenderPreviewResponse {
+  const note = noteFor(viewer, PRIVATE);
   const files = preview.files
     .filter((file) => maySee(viewer, 'status', file))
     .map((file) => {
@@ -317,16 +325,16 @@ export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): R
       if (maySee(viewer, 'quote', origin)) return shown;
       return {
         ...shown,
-        problem: file.problem && Reason.fromPartial({ message: PRIVATE }),
+        problem: file.problem && Reason.fromPartial({ message: note }),
         skipped:
           file.skipped &&
           Reason.fromPartial({
             code: file.skipped.code,
-            message: `${file.skipped.summary}: ${PRIVATE}`,
+            message: `${file.skipped.summary}: ${note}`,
           }),
-        warnings: file.warnings.map(() => PRIVATE),
-        note: file.note && PRIVATE,
-        check: file.check && { ...file.check, detail: file.check.detail && PRIVATE },
+        warnings: file.warnings.map(() => note),
+        note: file.note && note,
+        check: file.check && { ...file.check, detail: file.check.detail && note },
       };
     });
   const showsErrors = preview.errors.length === 0 || maySee(viewer, 'quote', WHOLE_HOST);

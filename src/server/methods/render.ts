@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, etcdError, MAX_NAME_LENGTH, RESERVED_DIRECTORY } from '../../lib/index.js';
+import { ConfetdError, codeOf, etcdError, MAX_NAME_LENGTH, REPORTS_PERMISSION } from '../../lib/index.js';
 import { accountName } from '../../lib/linux/index.js';
 import { byteText } from '../../lib/text/index.js';
 import {
@@ -9,7 +9,7 @@ import {
 } from '../../proto/generated/render.js';
 import { type BriefStatus, fitsInWait, WAIT_LIMITS } from '../../proto/index.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
-import { maySee, type Viewer, viewerOf, WHOLE_HOST } from '../authorization/visibility.js';
+import { maySee, REPORTS, type Viewer, viewerOf, WHOLE_HOST } from '../authorization/visibility.js';
 import { joinProblems, type OwnProblems } from '../problems/list.js';
 import { publicProblems } from '../problems/reasons.js';
 import type { ServiceMethods } from './method.js';
@@ -27,12 +27,14 @@ const DEFAULT_WAIT_MS = 60 * 1000;
 const REVEAL_DENIED =
   "confetd: --reveal is for root and the daemon's own account, with a user who may read all keys: run the command on the host of the file, without a proxy";
 
+const CONTROL_DENIED = `confetd: permission denied: pause, resume, retry and accept are only for ${REPORTS_PERMISSION}`;
+
 export type RenderMethods = ServiceMethods<typeof RenderService>;
 
 /**
  * The Render service. Access to a file follows access to its keys: a user who may read them may see what is rendered
- * from them, and a user who may write them may also pause the file. Responses omit all other files, except for the
- * names of those that a change affects. The same goes for hooks. `maySee` has the rules.
+ * from them, and a user who may write them may also pause the file. Both also require access to `REPORTS`. Responses
+ * omit all other files, except for the names of those that a change affects. The same goes for hooks. `maySee` has the rules.
  */
 export function renderMethods(
   render: RenderControl,
@@ -49,6 +51,8 @@ export function renderMethods(
   const authorizedDest = async (principal: Principal, request: { readonly dest: string }) => {
     const dest = request.dest || undefined;
     if (authorizer.allows(principal, [''], 'write')) return dest;
+    if (!authorizer.allows(principal, REPORTS, 'read'))
+      throw new ConfetdError('permission_denied', CONTROL_DENIED);
     const subtrees = dest === undefined ? [] : await fileSubtrees(render, dest);
     if (!authorizer.allows(principal, subtrees, 'write')) throw etcdError('permissionDenied');
     return dest;
@@ -76,7 +80,7 @@ export function renderMethods(
         if (!records) return await render.host();
         return await render.host(async () => {
           const viewer = await identify(principal, caller);
-          if (!viewer.mayRead([RESERVED_DIRECTORY.slice(0, -1)])) throw etcdError('permissionDenied');
+          if (!viewer.mayRead(REPORTS)) throw etcdError('permissionDenied');
           // A user gets what the store would show. A report without the hidden files could be falsely up to date.
           const status = await render.status();
           return viewer.isUser || seesAllQuotes(viewer) ? status : (await redactorFor(viewer)).status(status);
@@ -195,7 +199,7 @@ export function renderMethods(
         // A type is a part of its template, and may be computed from whatever that reads.
         const shown = rejections.filter(({ dest, newFile }) => {
           const origin = newFile ?? files.get(dest);
-          return origin !== undefined && maySee(viewer, 'quote', origin);
+          return origin !== undefined && maySee(viewer, 'message', origin);
         });
         return { rejections: shown.slice(0, MAX_REJECTIONS) };
       },
@@ -236,7 +240,7 @@ export function renderMethods(
         const response = await render.check({
           keys,
           requester: { user: principal.user, address: caller.address, account: await caller.account?.() },
-          mayRead: (files) => files.map((subtrees) => maySee(viewer, 'quote', { subtrees })),
+          mayRead: (files) => files.map((subtrees) => maySee(viewer, 'status', { subtrees })),
         });
         return redactPreview(viewer, response);
       },

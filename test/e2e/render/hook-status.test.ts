@@ -159,6 +159,7 @@ sleep 0.1; echo "$input" >> log
     expect(stdout).toContain('1 hook not shown');
     expect(stdout).not.toContain('secret#1');
     expect(await get('/readyz/render')).toEqual({ status: 503, text: expect.not.stringContaining('poison') });
+    await root('role', 'grant-permission', 'app', 'read', '--prefix', '/_confetd/');
     expect((await ann('accept', 'notify#1')).stderr).toContain('permission denied');
     await root('role', 'grant-permission', 'app', 'readwrite', '--prefix', '/h');
     expect(await ann('accept', 'notify#1')).toMatchObject({

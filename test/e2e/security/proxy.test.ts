@@ -109,6 +109,7 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
       ...['user add root:pw', 'role add root', 'user grant-role root root'],
       ...['user add a --no-password', 'user grant-role a root'],
       ...['role add web', 'role grant-permission web readwrite /web/ --prefix'],
+      'role grant-permission web read /_confetd/ --prefix',
       ...['user add alice:pw', 'user grant-role alice web', 'auth enable'],
     ])
       await asHost(line);

@@ -104,6 +104,49 @@ describe.each(eachStore())('on $name', (kind) => {
       expect(await as('ci', `put ${key} 1`)).toMatch(/permission denied/);
   });
 
+  test.skipIf(!peers('nginx'))('--register controls no file, and sees no text of one', async () => {
+    const { endpoint, as } = await balancerWithUsers(kind);
+    for (const line of [
+      'role add r --register /web/',
+      'role add ci --deploy /web/',
+      'user add ci:pw',
+      'user grant-role ci ci',
+    ])
+      await as('root', line);
+    const grant = 'role grant-permission ROLE read /_confetd/ --prefix';
+    const file = (await as('root', 'status --local -w json')).match(/"dest":"([^"]+)"/)?.[1];
+    for (const action of ['pause', 'resume', 'retry', 'accept']) {
+      expect(await as('u', `${action} ${file}`)).toMatch(new RegExp(`${grant}.*exit 1$`, 's'));
+      expect(await as('ci', `${action} ${file}`)).toMatch(/exit 0$/);
+    }
+    const check = 'put --check --dry-run /web/b 127.0.0.1:2';
+    expect(await as('ci', check)).toContain('upstream web');
+    const checked = await as('u', check);
+    expect(checked).toContain(grant);
+    expect(checked).not.toContain('upstream web');
+
+    // nginx quotes the parameter that it rejects.
+    const server = register(endpoint, '/web/a', '127.0.0.1:1');
+    await server.printedOnStderr('registered');
+    await as('root', 'wait --local');
+    expect(await as('root', 'apply - --no-check --wait', '/web/c: 127.0.0.1:3 hunter2')).toMatch(/exit 1$/);
+    expect(await as('ci', 'wait --drain 127.0.0.1:7 --revision 1')).toMatch(/invalid parameter.*exit 1$/s);
+    for (const line of [
+      'status --local',
+      `why --local ${file} -w json`,
+      'wait --drain 127.0.0.1:7 --revision 1',
+    ]) {
+      const shown = await as('u', line);
+      expect(shown, line).toContain('check failed');
+      expect(shown, line).toContain('grant-permission');
+      expect(shown, line).not.toMatch(/invalid\s+parameter/);
+    }
+    server.signal('SIGTERM');
+    const { stderr } = await server.result;
+    expect(stderr).toContain(grant);
+    expect(stderr).not.toContain('hunter2');
+  });
+
   test('creating a role can be repeated, and takes no permission away', async () => {
     const { as } = await storeWithUsers(kind);
     await as('root', 'role grant-permission r write /_confetd/ --prefix');

@@ -312,6 +312,7 @@ command = "cat; exit 3"
       ['user', 'add', 'narrow:pw'],
       ['role', 'add', 'narrow'],
       ['role', 'grant-permission', 'narrow', '--prefix', 'readwrite', '/secret'],
+      ['role', 'grant-permission', 'narrow', '--prefix', 'read', '/_confetd/'],
       ['user', 'grant-role', 'narrow', 'narrow'],
       ['auth', 'enable'],
     ])

@@ -23,6 +23,7 @@ test('no method shows a user the output of a command that also reads a file of o
     'role add app',
     'user grant-role ann app',
     'role grant-permission app readwrite --prefix /a',
+    'role grant-permission app read --prefix /_confetd/',
     'auth enable',
   ])
     expect((await daemon.confetctl(...command.split(' '))).code).toBe(0);

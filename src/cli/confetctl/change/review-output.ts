@@ -1,3 +1,4 @@
+import { REPORTS_PERMISSION } from '../../../lib/index.js';
 import {
   type Colors,
   colored,
@@ -112,7 +113,7 @@ function fileLines(
   const difference = sensitive
     ? '(no diff is shown: the file is sensitive, by its setting, its mode, its directory or its backend)'
     : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
-      ? `(no diff is shown: that requires a user${diffIsForeign ? ' who may read all keys' : ''}, or root on the host of the file)`
+      ? `(no diff is shown: that requires root on the host of the file, or ${diffIsForeign ? 'a user who may read all keys' : REPORTS_PERMISSION})`
       : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, '');
   const remarks = [
     problem?.message ?? '',

@@ -9,10 +9,9 @@ import type { HostFlags } from '../hosts/flags.js';
 import { NO_HOSTS } from '../hosts/reports.js';
 import { type KnownFleet, prepareRequest, selectHosts, whyUnmatched } from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
-import { absentHostsAdvice } from '../wait/again.js';
 import { requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
-import { whyUndrained } from './wait.js';
+import { drainAdvice, whyUndrained } from './wait.js';
 
 /** Timeout for the renderers to apply the removal; their reloads may be rate-limited. */
 const RENDER_TIMEOUT_MS = 15_000;
@@ -122,7 +121,7 @@ async function tryToDrain(
   const request = { hosts: fleet.pattern, ...removal, addresses: [...addresses], stopsAnyway: true };
   const replies = await requestDrain(invocation, fleet, request, { timeoutMs, signal });
   const reason = whyUndrained(replies, timeoutMs) ?? whyUnmatched(fleet);
-  if (reason !== undefined) return notDrained(reason, absentHostsAdvice(invocation, replies));
+  if (reason !== undefined) return notDrained(reason, drainAdvice(invocation, replies));
   const [unverified] = whyUnverified(replies, request);
   return unverified === undefined ? undefined : [unverified];
 }

@@ -1,5 +1,5 @@
 import type { FleetRequest, Replies } from '../../../fleet/index.js';
-import { formatDuration, messageOf } from '../../../lib/index.js';
+import { formatDuration, messageOf, REPORTS_PERMISSION } from '../../../lib/index.js';
 import { plural, printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
@@ -58,6 +58,15 @@ export async function awaitDrain(invocation: Invocation, report: Report, drain: 
   }
 }
 
+/** Says who can see more of the answers to a drain that has failed, and what to do about absent hosts. */
+export function drainAdvice(invocation: Invocation, replies: Replies<'drain'>): readonly string[] {
+  const hasSummaries = replies.isSummarized && replies.answered.length + replies.pending.size > 0;
+  return [
+    ...(hasSummaries ? [`The hosts' whole messages are shown only to ${REPORTS_PERMISSION}`] : []),
+    ...absentHostsAdvice(invocation, replies),
+  ];
+}
+
 /** The last lines of the error of a drain. `replies` is undefined if the hosts couldn't be asked. */
 export function nextSteps(
   invocation: Invocation,
@@ -71,7 +80,7 @@ export function nextSteps(
   const hosts = (replies && leaveOut(drain.hosts, replies, unconcerned)) ?? drain.hosts;
   const others = replies && waitForOthersCommand(invocation, drain, replies, unconcerned);
   return [
-    ...(replies === undefined ? [] : absentHostsAdvice(invocation, replies)),
+    ...(replies === undefined ? [] : drainAdvice(invocation, replies)),
     ...(drain.change === undefined ? [] : [WITHOUT_CHANGE]),
     `To wait again, run: ${waitCommand(invocation, { ...drain, hosts })}`,
     ...(others === undefined ? [] : [`If no stopped or offline host gets requests, run instead: ${others}`]),

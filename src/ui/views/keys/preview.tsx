@@ -1,5 +1,6 @@
 import { mayReadElsewhere } from '../../../fleet/index.js';
 import type { ByteString } from '../../../lib/index.js';
+import { REPORTS_PERMISSION } from '../../../lib/index.js';
 import { decodeUtf8, displayOutput } from '../../api/bytes.js';
 import { toNumber } from '../../api/gateway.js';
 import type { KeyWrite } from '../../api/kv.js';
@@ -18,8 +19,7 @@ import { type AsyncResult, useAsync } from '../hooks.js';
 import { MaskedDiff } from '../masked.js';
 
 /** Explanations for a diff that is withheld. */
-export const PRIVATE_DIFF_NOTICE =
-  'Not shown: the file may contain secrets of its host, such as passwords or variables. Sign in to see it.';
+export const PRIVATE_DIFF_NOTICE = `Not shown: the file may contain secrets of its host, such as passwords or variables. Sign in as ${REPORTS_PERMISSION}`;
 
 export const SENSITIVE_DIFF_NOTICE =
   'Not shown: the file is sensitive. On its host, root can see its last change with confetctl why --reveal.';

@@ -207,6 +207,7 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
       ['role', 'add', 'web'],
       ['role', 'grant-permission', 'web', 'read', '/web', '--prefix'],
       ['role', 'grant-permission', 'web', 'read', '/env', '--prefix'],
+      ['role', 'grant-permission', 'web', 'read', '/_confetd/', '--prefix'],
       ['user', 'add', 'web:pass'],
       ['user', 'grant-role', 'web', 'web'],
       ['auth', 'enable'],

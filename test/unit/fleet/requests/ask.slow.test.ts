@@ -90,7 +90,7 @@ test('ends with the last answer, and leaves no record', async () => {
   const startMs = clock.monotonicMs();
   expect(names(await clock.until(ask()))).toEqual(['a up_to_date', 'b failed']);
   expect(clock.monotonicMs() - startMs).toBeLessThan(3_500);
-  expect([...(await keys('/_confetd/requests/')), ...(await keys('/_confetd/answers/'))]).toEqual([]);
+  expect([...(await keys('/_confetd/requests/')), ...(await keys('/_confetd/full-answers/'))]).toEqual([]);
 });
 
 test('sends no more requests for a long wait than for a short one', async () => {
@@ -255,10 +255,10 @@ test('copied and malformed records are ignored with a warning', async () => {
   await clock.until(member.put(put('/_confetd/requests/wait/bad', '{"hosts":"["}', 7n)));
   await clock.until(member.put(put('/_confetd/requests/newer/1', '{}', 7n)));
   await clock.until(member.put(put('/_confetd/alive/ghost', 'id')));
-  await clock.until(member.put(put(`/_confetd/answers/${member.revision + 2}/a`, JSON.stringify(DONE))));
+  await clock.until(member.put(put(`/_confetd/full-answers/${member.revision + 2}/a`, JSON.stringify(DONE))));
   const replies = await clock.until(ask());
   expect(names(replies)).toEqual(['a silent, running']);
-  expect(replies.ignored.map(({ key }) => key.split('/')[2])).toEqual(['alive', 'answers']);
+  expect(replies.ignored.map(({ key }) => key.split('/')[2])).toEqual(['alive', 'full-answers']);
   expect(warnings).toEqual([
     expect.stringContaining('copy is ignored: it has no lease'),
     expect.stringContaining('bad is ignored: it is malformed'),

@@ -31,7 +31,7 @@ test('a public status keeps its state and codes, but no text of a reason or a wa
 describe('for a user who may read only /web', () => {
   const redactor = new Redactor(
     {
-      mayRead: (subtrees) => subtrees.every((one) => one.startsWith('/web')),
+      mayRead: (subtrees) => subtrees.every((one) => one.startsWith('/web') || one === '/_confetd'),
       isUser: true,
       isOperator: false,
       hasPageToken: false,
@@ -181,7 +181,7 @@ test('a user learns the prefix and the cause only of the stale lists whose keys 
 
 test('a user sees of a halt what it sees of the files in that rollout', () => {
   const viewer = {
-    mayRead: ([subtree]: readonly string[]) => subtree === '/web',
+    mayRead: ([subtree]: readonly string[]) => subtree === '/web' || subtree === '/_confetd',
     isUser: true,
     isOperator: false,
     hasPageToken: false,

@@ -111,7 +111,8 @@ describe('in a cluster with users', () => {
   beforeEach(() => {
     member = new FakeMember();
     member.authRules.set('root', []);
-    member.authRules.set('web', ['/web/']);
+    member.authRules.set('web', ['/web/', '/_confetd/']);
+    member.authRules.set('server', ['/web/', '/_confetd/answers/']);
     methods = renderMethods(
       render,
       memberRenderAuthorizer(new MemberGate(member, new NodeClock(), 1_000), member),
@@ -260,6 +261,10 @@ describe('in a cluster with users', () => {
       expect(await shown(control(false, [['/web']]), member, as('web'))).toEqual([true, true, true]);
     });
 
+    test('any file, to a user who may not read the reports', async () => {
+      expect(await shown(control(false, [['/web']]), member, as('server'))).toEqual([false, false, false]);
+    });
+
     test('what a template reads on the host, except to a user or to root on that host', async () => {
       const [served, open] = [control(true, [['/web']]), new FakeMember()];
       expect(await shown(served, open, ANONYMOUS_CALLER)).toEqual([false, false, false]);
@@ -278,6 +283,22 @@ describe('in a cluster with users', () => {
       for (const dest of ['/etc/db', '/etc/unknown', ''])
         await expect(method({ dest }, as('web')), dest).rejects.toThrow(DENIED);
     }
+  });
+
+  test('a user who may not read the reports controls no file, and sees no text', async () => {
+    const grant = 'role grant-permission ROLE read /_confetd/ --prefix';
+    for (const method of [methods.pause, methods.resume, methods.accept, methods.retry])
+      await expect(method({ dest: '/etc/web', forMs: 0 }, as('server'))).rejects.toThrow(grant);
+    const request = { keys: [{ key: Buffer.from('/web/a'), value: undefined }], revision: 0 };
+    expect((await methods.preview(request, as('server'))).files).toMatchObject([{ diff: '' }]);
+    expect((await methods.check(request, as('server'))).files).toMatchObject([
+      { diff: '', check: { result: FileCheck_Result.FAILED, detail: expect.stringContaining(grant) } },
+    ]);
+    const { rejections } = await methods.validate(
+      { key: Buffer.from('/web/a'), value: Buffer.from('x') },
+      as('server'),
+    );
+    expect(rejections).toHaveLength(2);
   });
 
   test('users pause the files whose keys they may write', async () => {
@@ -406,7 +427,7 @@ describe('in a cluster with users', () => {
   });
 
   test('access to keys without a leading slash gives no access to a file', async () => {
-    member.authRules.set('other', ['web']);
+    member.authRules.set('other', ['web', '/_confetd/']);
     expect((await methods.status({}, as('other'))).resources).toEqual([]);
     await expect(methods.pause({ dest: '/etc/web', forMs: 0 }, as('other'))).rejects.toThrow(DENIED);
   });
