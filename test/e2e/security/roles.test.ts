@@ -119,9 +119,9 @@ describe.each(eachStore())('on $name', (kind) => {
       expect(await as('u', `${action} ${file}`)).toMatch(new RegExp(`${grant}.*exit 1$`, 's'));
       expect(await as('ci', `${action} ${file}`)).toMatch(/exit 0$/);
     }
-    const check = 'put --check --dry-run /web/b 127.0.0.1:2';
-    expect(await as('ci', check)).toContain('upstream web');
-    const checked = await as('u', check);
+    const check = (user: string) => as(user, 'apply - --dry-run', '/web/b: 127.0.0.1:2');
+    expect(await check('ci')).toContain('upstream web');
+    const checked = await check('u');
     expect(checked).toContain(grant);
     expect(checked).not.toContain('upstream web');
 
@@ -129,13 +129,13 @@ describe.each(eachStore())('on $name', (kind) => {
     const server = register(endpoint, '/web/a', '127.0.0.1:1');
     await server.printedOnStderr('registered');
     await as('root', 'wait --local');
-    expect(await as('root', 'apply - --no-check --wait', '/web/c: 127.0.0.1:3 hunter2')).toMatch(/exit 1$/);
-    expect(await as('ci', 'wait --drain 127.0.0.1:7 --revision 1')).toMatch(/invalid parameter.*exit 1$/s);
-    for (const line of [
-      'status --local',
-      `why --local ${file} -w json`,
-      'wait --drain 127.0.0.1:7 --revision 1',
-    ]) {
+    expect(await as('root', 'apply - --check=false --wait', '/web/c: 127.0.0.1:3 hunter2')).toMatch(
+      /exit 1$/,
+    );
+    const { header } = JSON.parse((await as('root', 'get /web/c -w json')).replace(/exit 0$/, ''));
+    const drain = `wait ${header.revision} --drain=127.0.0.1:7`;
+    expect(await as('ci', drain)).toMatch(/invalid parameter.*exit 1$/s);
+    for (const line of ['status --local', `why --local ${file} -w json`, drain]) {
       const shown = await as('u', line);
       expect(shown, line).toContain('check failed');
       expect(shown, line).toContain('grant-permission');

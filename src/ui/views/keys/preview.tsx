@@ -19,7 +19,7 @@ import { type AsyncResult, useAsync } from '../hooks.js';
 import { MaskedDiff } from '../masked.js';
 
 /** Explanations for a diff that is withheld. */
-export const PRIVATE_DIFF_NOTICE = `Not shown: the file may contain secrets of its host, such as passwords or variables. Sign in as ${REPORTS_PERMISSION}`;
+export const PRIVATE_DIFF_NOTICE = `Not shown: the file may contain secrets of its host, such as passwords or variables. Sign in to see it, as ${REPORTS_PERMISSION}`;
 
 export const SENSITIVE_DIFF_NOTICE =
   'Not shown: the file is sensitive. On its host, root can see its last change with confetctl why --reveal.';
