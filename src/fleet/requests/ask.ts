@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../lib/index.js';
+import { ConfetdError, lacksPermission } from '../../lib/index.js';
 import { type Clock, type Random, sleep } from '../../lib/io/index.js';
 import { bytesOf, printableLine } from '../../lib/text/index.js';
 import type { RenderHostResponse } from '../../proto/generated/render.js';
@@ -7,9 +7,9 @@ import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from
 import { hostMatcher } from '../hosts/host-pattern.js';
 import { type Host, listHosts } from '../hosts/list.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
-import { hasPermissions } from '../permissions.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, parseRecord } from '../records/parse.js';
+import { readKey } from '../records/single-key.js';
 import { awaitsAllMembers, type Uncounted, whyUncounted } from './counted.js';
 import { answerPrefix, drainSummaryPrefix, FULL_ANSWERS_PREFIX, requestPrefix } from './keys.js';
 import {
@@ -84,8 +84,7 @@ export async function askHosts<Kind extends RequestKind>(
   deps: AskDeps,
 ): Promise<Replies<Kind>> {
   const { api } = deps;
-  const isSummarized =
-    kind === 'drain' && !(await hasPermissions(api, { read: [FULL_ANSWERS_PREFIX], readwrite: [] }));
+  const isSummarized = kind === 'drain' && !(await mayReadFullAnswers(api));
   const ttl = Math.min(Math.ceil(options.timeoutMs / 1_000) + LEASE_MARGIN_SECONDS, MAX_LEASE_SECONDS);
   const lease = randomLease(deps.random);
   await api.leaseGrant({ ID: lease, TTL: ttl });
@@ -130,6 +129,16 @@ interface OpenRequest {
 
 function randomLease(random: Random): bigint {
   return (BigInt(random.uint32() >>> 1) << 32n) | BigInt(random.uint32()) | 1n;
+}
+
+async function mayReadFullAnswers(api: FleetApi): Promise<boolean> {
+  try {
+    await readKey(api, FULL_ANSWERS_PREFIX);
+    return true;
+  } catch (error) {
+    if (lacksPermission(error)) return false;
+    throw error;
+  }
 }
 
 /** Deletes a request. Returns whether it still existed, or undefined if the store doesn't say. */

@@ -41,7 +41,8 @@ async function start(template: string, existing?: { readonly text: string; reado
   const enableUsers = async () => {
     await post('auth/role/add', { name: 'web' });
     const perm = { permType: 'READWRITE', key: btoa('/web'), range_end: btoa('/web0') };
-    await post('auth/role/grant', { name: 'web', perm });
+    const reports = { permType: 'READ', key: btoa('/_confetd/'), range_end: btoa('/_confetd0') };
+    for (const one of [perm, reports]) await post('auth/role/grant', { name: 'web', perm: one });
     for (const name of ['root', 'web']) {
       await post('auth/user/add', { name, password: 'pass' });
       await post('auth/user/grant', { user: name, role: name });
