@@ -1,6 +1,5 @@
 import { mayReadElsewhere } from '../../../fleet/index.js';
-import type { ByteString } from '../../../lib/index.js';
-import { REPORTS_PERMISSION } from '../../../lib/index.js';
+import { type ByteString, REPORTS_PERMISSION } from '../../../lib/index.js';
 import { decodeUtf8, displayOutput } from '../../api/bytes.js';
 import { toNumber } from '../../api/gateway.js';
 import type { KeyWrite } from '../../api/kv.js';
