@@ -97,10 +97,11 @@ export {
 export { ListSyncReporter } from './list-syncs/reporter.js';
 export { StaleLists } from './list-syncs/stale-lists.js';
 export {
-  DEPLOY_PERMISSIONS,
-  DRAIN_PERMISSIONS,
+  ASKING_READS,
+  deployPermissions,
   type FleetPermissions,
   hasPermissions,
+  registerPermissions,
 } from './permissions.js';
 export { IgnoredRecord, parseRecord } from './records/parse.js';
 export type { HealthCheck } from './registration/health.js';
@@ -110,7 +111,7 @@ export { describeFailedRemoval, describeRegistration, roleAdvice } from './regis
 export { type AskOptions, askHosts, GRACE_MS, type Replies } from './requests/ask.js';
 export { applyControl, type Control, type Controls } from './requests/control.js';
 export { ControlAnswerSchema } from './requests/control-answer.js';
-export { answerPrefix, requestPrefix } from './requests/keys.js';
+export { answerPrefix, requestPrefix, SHARED_SCOPE, scopePrefix } from './requests/keys.js';
 export {
   type FleetAnswer,
   type FleetRequest,
@@ -120,6 +121,7 @@ export {
   type RequestKind,
   unreadByAll,
 } from './requests/records.js';
+export { grantedScopes } from './requests/scopes.js';
 export { afterAction, type RolloutAction } from './rollout/actions.js';
 export { RolloutHalts } from './rollout/halts.js';
 export {

@@ -4,8 +4,8 @@ import { lacksPermission, RESERVED_DIRECTORY } from '../lib/index.js';
 import { bytesOf } from '../lib/text/index.js';
 import { putOp, rangeOp } from '../proto/index.js';
 import { type FleetApi, withPrefix } from './api.js';
-import { HOST_LIST_PREFIXES } from './keys.js';
-import { ANSWERS_PREFIX, requestPrefix } from './requests/keys.js';
+import { HOST_LIST_PREFIXES, listSyncKey } from './keys.js';
+import { ANSWERS_PREFIX, scopeOfPath, scopePrefix } from './requests/keys.js';
 
 /** Prefixes of keys, by the access to them. */
 export interface FleetPermissions {
@@ -13,17 +13,22 @@ export interface FleetPermissions {
   readonly readwrite: readonly string[];
 }
 
-/** For a server that has itself drained. */
-export const DRAIN_PERMISSIONS: FleetPermissions = {
-  read: [...HOST_LIST_PREFIXES, ANSWERS_PREFIX],
-  readwrite: [requestPrefix('drain')],
-};
+/** What a user has to read in order to ask the hosts, besides the request. */
+export const ASKING_READS: readonly string[] = [...HOST_LIST_PREFIXES, ANSWERS_PREFIX];
 
-/** For a deployment, which waits and drains, and reads the hosts' reports to explain a failure. */
-export const DEPLOY_PERMISSIONS: FleetPermissions = {
-  read: [RESERVED_DIRECTORY],
-  readwrite: [requestPrefix('wait'), requestPrefix('drain')],
-};
+/** For a server that registers itself at or below the path, and has itself drained. */
+export function registerPermissions(path: string): FleetPermissions {
+  return { read: ASKING_READS, readwrite: [scopePrefix('drain', scopeOfPath(path))] };
+}
+
+/** For a deployment of the path, which waits, drains, syncs lists, and reads the hosts' reports to explain a failure. */
+export function deployPermissions(path: string): FleetPermissions {
+  const scope = scopeOfPath(path);
+  return {
+    read: [RESERVED_DIRECTORY],
+    readwrite: [listSyncKey(path), scopePrefix('wait', scope), scopePrefix('drain', scope)],
+  };
+}
 
 /**
  * Asks the store whether the user has these permissions. Nothing is read or written: the store also authorizes the branch

@@ -24,6 +24,11 @@ export class FleetRequests {
     this.#options = options;
   }
 
+  /** For the renderer's status. */
+  get warnings(): readonly string[] {
+    return this.#state instanceof Responder ? this.#state.warnings : [];
+  }
+
   /** Opens the store, and begins to answer. Only the first call has an effect. */
   async start(): Promise<void> {
     if (this.#state !== 'new') return;

@@ -27,13 +27,18 @@ export interface FollowListener {
   interrupted?(error: unknown): void;
 }
 
+export interface FollowedRange extends ByteRange {
+  /** Leaves the values out of the copy. Only the changes have them. */
+  readonly keysOnly?: boolean;
+}
+
 const BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
 /** A watch that has lasted this long resets the backoff. */
 const STABLE_MS = 5_000;
 
 /** Keeps a copy of a range of keys current by list and watch, until the signal aborts. Never rejects. */
 export async function follow(
-  range: ByteRange,
+  range: FollowedRange,
   listener: FollowListener,
   deps: FollowDeps,
   signal: AbortSignal,
@@ -54,12 +59,12 @@ export async function follow(
 
 /** Resolves when the signal aborts, and rejects when the read fails or the watch ends. */
 async function listAndWatch(
-  range: ByteRange,
+  { keysOnly = false, ...range }: FollowedRange,
   listener: FollowListener,
   api: FollowDeps['api'],
   signal: AbortSignal,
 ): Promise<void> {
-  const response = await unlessAborted(api.range(RangeRequest.fromPartial(range)), signal);
+  const response = await unlessAborted(api.range(RangeRequest.fromPartial({ ...range, keysOnly })), signal);
   if (response === undefined || signal.aborted) return;
   const { header, kvs } = response;
   if (header === undefined) throw new ConfetdError('unknown', 'the server sent no header');
@@ -73,7 +78,7 @@ async function listAndWatch(
         if (signal.aborted) return;
         for (const { key, entry } of changes)
           if (entry === undefined) entries.delete(key);
-          else entries.set(key, entry);
+          else entries.set(key, keysOnly ? { ...entry, value: '' } : entry);
         listener.update(entries, changes);
       },
       ended: (reason) => reject(new ConfetdError('unavailable', reason)),

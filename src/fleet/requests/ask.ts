@@ -11,7 +11,7 @@ import { follow } from '../records/follow.js';
 import { IgnoredRecord, parseRecord } from '../records/parse.js';
 import { readKey } from '../records/single-key.js';
 import { awaitsAllMembers, type Uncounted, whyUncounted } from './counted.js';
-import { answerPrefix, drainSummaryPrefix, FULL_ANSWERS_PREFIX, requestPrefix } from './keys.js';
+import { answerPrefix, drainSummaryPrefix, FULL_ANSWERS_PREFIX, SHARED_SCOPE, scopePrefix } from './keys.js';
 import {
   type FleetAnswer,
   type FleetRequest,
@@ -21,6 +21,7 @@ import {
   type RequestKind,
   SCHEMAS,
 } from './records.js';
+import { scopeForKey } from './scopes.js';
 
 export interface AskDeps {
   readonly api: FleetApi;
@@ -38,6 +39,8 @@ export interface AskOptions<Kind extends RequestKind> {
   readonly starting?: readonly Pick<RenderHostResponse, 'name' | 'claimId'>[];
   /** See `removedMembers`. */
   readonly removed?: readonly string[];
+  /** The scopes in which the user may write; by default, the shared one. */
+  readonly scopes?: readonly string[];
   /** Called with what is known so far. */
   readonly onProgress?: (replies: Replies<Kind>) => void;
 }
@@ -88,7 +91,8 @@ export async function askHosts<Kind extends RequestKind>(
   const ttl = Math.min(Math.ceil(options.timeoutMs / 1_000) + LEASE_MARGIN_SECONDS, MAX_LEASE_SECONDS);
   const lease = randomLease(deps.random);
   await api.leaseGrant({ ID: lease, TTL: ttl });
-  const key = requestPrefix(kind) + lease.toString(16);
+  const scope = scopeForKey(options.scopes ?? [], 'change' in request ? request.change?.keys[0] : undefined);
+  const key = scopePrefix(kind, scope ?? SHARED_SCOPE) + lease.toString(16);
   const put = putOp({ key: bytesOf(key), value: bytesOf(JSON.stringify(request)), lease });
   const revision = (await api.txn({ compare: [], success: [put], failure: [] })).header?.revision ?? 0;
   const open = {

@@ -1,16 +1,16 @@
 import { type Backoff, backoffMs, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, type Random, rateLimitedLog, sleep } from '../../lib/io/index.js';
-import { bytesOf, printableLine } from '../../lib/text/index.js';
+import { bytesOf, printableLine, truncated, truncatedList } from '../../lib/text/index.js';
 import { modifiedAt, putOp } from '../../proto/index.js';
 import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.js';
 import { hostMatcher } from '../hosts/host-pattern.js';
 import { ALIVE_PREFIX } from '../keys.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
-import { follow } from '../records/follow.js';
+import { type FollowListener, follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import { readKey } from '../records/single-key.js';
 import { summarizeDrain } from './drain-summary.js';
-import { answerPrefix, drainSummaryPrefix, REQUESTS_PREFIX, requestPrefix } from './keys.js';
+import { answerPrefix, drainSummaryPrefix, REQUESTS_PREFIX, requestPrefix, scopePrefixOf } from './keys.js';
 import {
   type FleetAnswer,
   type FleetRequest,
@@ -20,6 +20,7 @@ import {
   type RequestKind,
   SCHEMAS,
 } from './records.js';
+import { Turns } from './turns.js';
 
 /**
  * Carries out a request that was written at `revision`. Resolves with undefined, or rejects, if there is no answer yet,
@@ -57,16 +58,36 @@ export interface ResponderDeps {
   readonly log: Log;
 }
 
-/** Further requests wait until one of these has ended. */
-const MAX_RUNNING = 256;
+/** For each kind and scope. Further requests wait until one of these is finished. */
+const MAX_UNFINISHED = 256;
 const RETRY_BACKOFF: Backoff = { initialMs: 100, maxMs: 1_000 };
 /** The states of the answers to waits and drains that imply no problem of a file or a hook. */
 const SUCCESSES: readonly string[] = ['up_to_date', 'drained', 'unconcerned', 'refused'];
+/** How often the host's name is compared with the one under which the finished requests were answered. */
+const NAME_POLL_MS = 250;
+const MAX_NAMED_SCOPES = 3;
+const MAX_SCOPE_LENGTH = 200;
 
-/** A version of a request's key that this host is answering, has answered, or ignores. */
+/** A version of a request's key. Any number may be stored, so a task holds the value only during its turn. */
 interface Task {
+  readonly key: string;
   readonly modRevision: number;
+  /** The prefix of the request's kind and scope. */
+  readonly group: string;
   readonly abort: AbortController;
+  /** What the watch has delivered, if the turn begins at once. Otherwise the request is read when its turn comes. */
+  delivered?: Entry | undefined;
+  /** The answer to a control, which must not be carried out again when the host's name changes. */
+  outcome?: FleetAnswer<RequestKind> | Refusal | undefined;
+}
+
+interface ParsedRequest {
+  readonly kind: RequestKind;
+  readonly hosts: string;
+  handle(
+    signal: AbortSignal,
+    progress: (answer: object) => Promise<void>,
+  ): Promise<FleetAnswer<RequestKind> | Refusal | undefined>;
 }
 
 /** Answers the requests of commands such as `confetctl wait`, for one host. */
@@ -74,63 +95,112 @@ export class Responder {
   readonly #handlers: Handlers;
   readonly #deps: ResponderDeps;
   readonly #closing = new AbortController();
-  /** A request that is still in the store but has no task waits for `#running` to fall. Both are by key. */
-  #requests: ReadonlyMap<string, Entry> = new Map();
+  /** All requests in the store, by key. */
   readonly #tasks = new Map<string, Task>();
-  #running = 0;
+  readonly #turns = new Turns<Task>(MAX_UNFINISHED, (task) => this.#takeTurn(task));
+  /** The requests that this host has answered as `#finishedAs`, or that don't select that name. */
+  readonly #finished = new Set<Task>();
+  #finishedAs = '';
+  #isWatchingName = false;
 
   constructor(handlers: Handlers, deps: ResponderDeps) {
     this.#handlers = handlers;
     this.#deps = { ...deps, log: rateLimitedLog(deps.log, deps.clock) };
-    const update = (entries: ReadonlyMap<string, Entry>): void => {
-      this.#requests = entries;
-      this.#reconcile();
+    const listener: FollowListener = {
+      update: (entries, changes) => {
+        if (changes === undefined) for (const entry of entries.values()) this.#add(entry);
+        for (const { key, entry } of changes ?? []) {
+          this.#drop(key);
+          // A later change of the same batch may have replaced or deleted the request.
+          if (entry !== undefined && entries.get(key)?.modRevision === entry.modRevision)
+            this.#add(entry, entry);
+        }
+      },
+      // The store may be replaced meanwhile, and an outcome of the old history must not answer a request of the new one.
+      interrupted: () => this.#dropAll(),
     };
-    // The store may be replaced meanwhile, and an outcome of the old history must not answer a request of the new one.
-    const interrupted = (): void => update(new Map());
-    void follow(withPrefix(REQUESTS_PREFIX), { update, interrupted }, deps, this.#closing.signal);
+    void follow({ ...withPrefix(REQUESTS_PREFIX), keysOnly: true }, listener, deps, this.#closing.signal);
+  }
+
+  /** For the daemon's status. */
+  get warnings(): readonly string[] {
+    const prefixes = this.#turns.full.map((prefix) => printableLine(truncated(prefix, MAX_SCOPE_LENGTH)));
+    if (prefixes.length === 0) return [];
+    return [
+      `further requests below ${truncatedList(prefixes, MAX_NAMED_SCOPES)} wait their turn, because ${MAX_UNFINISHED} are unfinished: ` +
+        'if no command waits for them, delete them with confetctl del --prefix, and check who has that role',
+    ];
   }
 
   /** Gives no more answers. The next process answers the requests that are still open. */
   close(): void {
     this.#closing.abort();
-    this.#requests = new Map();
-    this.#reconcile();
+    this.#dropAll();
   }
 
-  #reconcile(): void {
-    for (const [key, { modRevision, abort }] of this.#tasks) {
-      if (this.#requests.get(key)?.modRevision === modRevision) continue;
-      abort.abort();
-      this.#tasks.delete(key);
-    }
-    for (const [key, entry] of this.#requests) {
-      if (this.#running >= MAX_RUNNING) return;
-      if (this.#tasks.has(key)) continue;
-      const abort = new AbortController();
-      this.#tasks.set(key, { modRevision: entry.modRevision, abort });
-      this.#running++;
-      void this.#respond(entry, abort.signal).finally(() => {
-        this.#running--;
-        this.#reconcile();
-      });
-    }
+  #add({ key, modRevision }: Entry, delivered?: Entry): void {
+    const group = scopePrefixOf(key);
+    const task: Task = { key, modRevision, group, abort: new AbortController() };
+    if (!this.#turns.isFull(group)) task.delivered = delivered;
+    this.#tasks.set(key, task);
+    this.#turns.add(task);
   }
 
-  /** Lasts as long as the request: a host that has crashed may answer under a temporary name, and then get its own back. */
-  async #respond(entry: Entry, signal: AbortSignal): Promise<void> {
-    const { name, soleName, flushReport, clock, random, log } = this.#deps;
-    const request = this.#parse(entry);
-    if (request instanceof IgnoredRecord) {
-      log.warn({}, printableLine(request.message));
-      return;
+  #drop(key: string): void {
+    const task = this.#tasks.get(key);
+    if (task === undefined) return;
+    this.#tasks.delete(key);
+    this.#finished.delete(task);
+    this.#turns.remove(task);
+    task.abort.abort();
+  }
+
+  #dropAll(): void {
+    for (const key of this.#tasks.keys()) this.#drop(key);
+  }
+
+  #hostName(): string {
+    return this.#deps.name() || this.#deps.soleName?.() || '';
+  }
+
+  async #takeTurn(task: Task): Promise<void> {
+    const host = await this.#respond(task);
+    if (host === undefined || task.abort.signal.aborted) return;
+    this.#checkName();
+    if (host !== this.#finishedAs) return this.#turns.add(task);
+    this.#finished.add(task);
+    if (!this.#isWatchingName) void this.#watchName();
+  }
+
+  async #watchName(): Promise<void> {
+    this.#isWatchingName = true;
+    while (this.#finished.size > 0) {
+      await sleep(this.#deps.clock, NAME_POLL_MS, this.#closing.signal);
+      this.#checkName();
     }
-    const isSelected = hostMatcher(request.hosts);
-    let answer: FleetAnswer<RequestKind> | Refusal | undefined;
+    this.#isWatchingName = false;
+  }
+
+  /** A host that has crashed may answer under a temporary name, and then get its own back. It then answers again. */
+  #checkName(): void {
+    const host = this.#hostName();
+    if (host === this.#finishedAs) return;
+    this.#finishedAs = host;
+    for (const task of this.#finished) this.#turns.add(task);
+    this.#finished.clear();
+  }
+
+  /** Resolves with the name under which the request is finished, or with undefined if it is gone or ignored. */
+  async #respond(task: Task): Promise<string | undefined> {
+    const { api, flushReport, clock, random, log } = this.#deps;
+    const { signal } = task.abort;
+    let entry = task.delivered;
+    task.delivered = undefined;
+    let answer = task.outcome;
+    let request: ParsedRequest | IgnoredRecord | undefined;
     let isBegun = false;
-    let answeredAs = '';
     /** Returns whether the answer is stored. */
-    const answerAs = async (host: string): Promise<boolean> => {
+    const answerAs = async (host: string, entry: Entry, request: ParsedRequest): Promise<boolean> => {
       // This process may have carried out the request before an interruption.
       if (!isBegun && (await this.#hasAnswered(request.kind, entry, host))) return true;
       isBegun = true;
@@ -139,16 +209,26 @@ export class Responder {
       };
       answer ??= await request.handle(signal, progress);
       if (answer === undefined || signal.aborted) return false;
+      if (request.kind === 'control') task.outcome = answer;
       if (request.kind === 'wait' || request.kind === 'drain')
         await flushReport?.(!SUCCESSES.includes(answer.state));
       return await this.#write(request.kind, entry, host, answer);
     };
     for (let attempt = 0; !signal.aborted; attempt++) {
-      const host = name() || soleName?.() || '';
-      if (host === '') answeredAs = '';
       try {
-        if (host !== '' && host !== answeredAs && isSelected(host) && (await answerAs(host)))
-          answeredAs = host;
+        if (entry === undefined) {
+          const stored = await readKey(api, task.key);
+          if (stored?.modRevision !== task.modRevision || signal.aborted) return undefined;
+          entry = toEntry(stored);
+        }
+        request ??= this.#parse(entry);
+        if (request instanceof IgnoredRecord) {
+          log.warn({}, printableLine(request.message));
+          return undefined;
+        }
+        const host = this.#hostName();
+        if (host !== '' && (!hostMatcher(request.hosts)(host) || (await answerAs(host, entry, request))))
+          return host;
       } catch (error) {
         // The renderer and the reporter already say it when the store or the renderer is unavailable.
         if (!isUnreachable(error))
@@ -156,6 +236,7 @@ export class Responder {
       }
       await sleep(clock, backoffMs(attempt, RETRY_BACKOFF, random), signal);
     }
+    return undefined;
   }
 
   async #hasAnswered(kind: RequestKind, { lease, modRevision }: Entry, host: string): Promise<boolean> {
@@ -166,7 +247,7 @@ export class Responder {
     return isCurrentAnswer(stored, await readKey(this.#deps.api, ALIVE_PREFIX + host));
   }
 
-  #parse(entry: Entry) {
+  #parse(entry: Entry): ParsedRequest | IgnoredRecord {
     const kind = (Object.keys(SCHEMAS) as RequestKind[]).find((one) =>
       entry.key.startsWith(requestPrefix(one)),
     );

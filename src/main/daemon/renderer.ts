@@ -101,7 +101,12 @@ export async function createRenderer(
     log,
     logLevel: context.rendererLogLevel,
     diffs: isInteractive,
-    warnings: () => [...server.conflicts(), ...server.exposure.warnings(), ...(reports?.warnings ?? [])],
+    warnings: () => [
+      ...server.conflicts(),
+      ...server.exposure.warnings(),
+      ...(reports?.warnings ?? []),
+      ...(requests?.warnings ?? []),
+    ],
     staleLists: () => staleLists.list(),
     halts,
     reportedAs: () => reports?.reportedAs ?? '',

@@ -9,7 +9,8 @@ import {
   IgnoredRecord,
   parseRecord,
   patternFor,
-  requestPrefix,
+  SHARED_SCOPE,
+  scopePrefix,
 } from '../../fleet/index.js';
 import { prefixEnd } from '../../lib/index.js';
 import type { LeaseGrantResponse } from '../../proto/generated/etcd_rpc.js';
@@ -65,7 +66,7 @@ export async function controlHosts(controls: readonly HostControl[]): Promise<re
     // Answers are filed under the revision of their request, so each request needs a transaction of its own.
     for (const [index, control] of controls.entries()) {
       const { hosts } = control;
-      const key = toBase64(`${requestPrefix('control')}${BigInt(lease).toString(16)}-${index}`);
+      const key = toBase64(`${scopePrefix('control', SHARED_SCOPE)}${BigInt(lease).toString(16)}-${index}`);
       const value = toBase64(encodeUtf8(JSON.stringify({ ...toControl(control), hosts: patternFor(hosts) })));
       const { revision } = await txn({ success: [{ request_put: { key, value, lease } }] });
       requests.push({ key, hosts, prefix: answerPrefix(revision) });

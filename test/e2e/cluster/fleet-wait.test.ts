@@ -249,10 +249,18 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
       exitCode: 1,
       stdout: '',
       stderr: expect.stringMatching(
-        /nothing was stored: .*ROLE write \/_confetd\/requests\/wait\/ --prefix.*--local/s,
+        /nothing was stored: .*ROLE write \/_confetd\/requests\/wait\/ROLE\/ --prefix.*--local/s,
       ),
     });
-    await ctl('role', 'grant-permission', 'ci', 'write', '/_confetd/requests/wait/', '--prefix', ...asRoot);
+    await ctl(
+      'role',
+      'grant-permission',
+      'ci',
+      'write',
+      '/_confetd/requests/wait/ci/',
+      '--prefix',
+      ...asRoot,
+    );
     expect(await put('/web', '7', ...asCi)).toMatchObject({ exitCode: 0, stdout: 'OK\na  up to date\n' });
     expect(await ctl('accept', '--all', '--hosts', '*', ...asCi)).toMatchObject({
       exitCode: 1,

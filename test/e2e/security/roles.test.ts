@@ -92,7 +92,13 @@ describe.each(eachStore())('on $name', (kind) => {
     for (const line of ['put /web/ab 1', 'get /_confetd/details/a', 'put /_confetd/requests/wait/1 1'])
       expect(await as('u', line)).toMatch(/permission denied/);
 
-    for (const line of ['role add ci --deploy /web/', 'user add ci:pw', 'user grant-role ci ci'])
+    expect(await as('u', 'get --prefix /_confetd/requests/drain/%2Fweb%2Fa/')).toBe('exit 0');
+    for (const line of ['get', 'del'])
+      expect(await as('u', `${line} --prefix /_confetd/requests/drain/%2Fweb%2F/`)).toMatch(
+        /permission denied/,
+      );
+
+    for (const line of ['role add ci --deploy /db --deploy /web/', 'user add ci:pw', 'user grant-role ci ci'])
       await as('root', line);
     const apply = 'apply - --prefix /web/ --prune --drain';
     expect(await as('ci', apply, '/web/b: 127.0.0.1:2')).toMatch(/check passed.*drained.*exit 0$/s);
@@ -100,7 +106,12 @@ describe.each(eachStore())('on $name', (kind) => {
     expect(await as('ci', 'del --drain /web/c')).toMatch(/drained.*exit 0$/s);
     for (const line of ['wait', 'status', 'why', 'rollback /web/ --revision 1 --wait'])
       expect(await as('ci', line)).toMatch(/exit 0$/);
-    for (const key of ['/website', '/_confetd/hosts/a', '/_confetd/requests/control/1'])
+    for (const key of [
+      '/website',
+      '/_confetd/hosts/a',
+      '/_confetd/requests/control/1',
+      '/_confetd/requests/wait/@shared/1',
+    ])
       expect(await as('ci', `put ${key} 1`)).toMatch(/permission denied/);
   });
 

@@ -1,13 +1,19 @@
 // What `register` waits for between the removal of its key and the stop of its server.
 
-import { DRAIN_PERMISSIONS, hasPermissions, roleAdvice } from '../../../fleet/index.js';
+import { ASKING_READS, hasPermissions, roleAdvice } from '../../../fleet/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { ExitError, failure } from '../../exit-error.js';
 import type { HostFlags } from '../hosts/flags.js';
 import { NO_HOSTS } from '../hosts/reports.js';
-import { type KnownFleet, prepareRequest, selectHosts, whyUnmatched } from '../hosts/request.js';
+import {
+  type KnownFleet,
+  prepareRequest,
+  RequestDenial,
+  selectHosts,
+  whyUnmatched,
+} from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
 import { requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
@@ -57,9 +63,12 @@ async function prepare(
 ): Promise<KnownFleet> {
   if (addresses.length === 0)
     throw failure("the value isn't a TCP address: name the server with --drain-address HOST:PORT");
-  if (!(await hasPermissions(await invocation.client(), DRAIN_PERMISSIONS)))
-    throw failure(`this user may not ask the hosts; ${roleAdvice(key)}`);
-  return await prepareRequest(invocation, 'drain', await selectHosts(invocation, selection));
+  const denial = failure(`this user may not ask the hosts; ${roleAdvice(key)}`);
+  if (!(await hasPermissions(await invocation.client(), { read: ASKING_READS, readwrite: [] }))) throw denial;
+  const pattern = await selectHosts(invocation, selection);
+  return await prepareRequest(invocation, 'drain', pattern).catch((error: unknown) => {
+    throw error instanceof RequestDenial ? denial : error;
+  });
 }
 
 /**

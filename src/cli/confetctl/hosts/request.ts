@@ -7,7 +7,6 @@ import {
   type FleetRequest,
   GRACE_MS,
   type Host,
-  hasPermissions,
   hostMatcher,
   isHostOf,
   isHostPattern,
@@ -16,6 +15,7 @@ import {
   type RequestKind,
   removedMembers,
   requestPrefix,
+  scopePrefix,
   unmatchedGlobs,
   withoutHosts,
   withoutSuffixes,
@@ -31,13 +31,14 @@ import { sleep } from '../../../lib/io/index.js';
 import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.js';
 import { AlarmType, type Member } from '../../../proto/generated/etcd_rpc.js';
 import type { RenderHostResponse } from '../../../proto/generated/render.js';
-import { failure } from '../../exit-error.js';
+import { EXIT, ExitError, failure } from '../../exit-error.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { badArguments, type Invocation } from '../invocation/command.js';
 import { storeConnection, suggest } from '../invocation/suggestions.js';
 import { endpointHost, hostAt } from './endpoint.js';
 import type { HostFlags } from './flags.js';
 import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.js';
+import { writableScopes } from './request-scopes.js';
 
 const MAX_NAMED_HOSTS = 10;
 const POLL_MS = 500;
@@ -45,11 +46,14 @@ const MEMBER_TIMEOUT_MS = 1_000;
 
 /** The fleet before a request. */
 export interface KnownFleet
-  extends Required<Pick<AskOptions<RequestKind>, 'members' | 'starting' | 'removed'>> {
+  extends Required<Pick<AskOptions<RequestKind>, 'members' | 'starting' | 'removed' | 'scopes'>> {
   readonly hosts: readonly string[];
   /** Selects the hosts to ask. */
   readonly pattern: string;
 }
+
+/** The user lacks a permission for asking the hosts. */
+export class RequestDenial extends ExitError {}
 
 /** The pattern for the hosts that the flags --hosts and --local select. */
 export async function selectHosts(invocation: Invocation, { hosts, local }: HostFlags): Promise<string> {
@@ -77,10 +81,12 @@ export async function prepareRequest(
   const explainDenial = (error: unknown): never => {
     throw lacksPermission(error) ? denial(invocation, kind, own !== undefined) : error;
   };
-  const { hosts } = await readStoredHosts(client).catch(explainDenial);
-  if (!(await hasPermissions(client, { read: [], readwrite: [requestPrefix(kind)] })))
-    throw denial(invocation, kind, own !== undefined);
-  const { members } = await client.memberList(false);
+  const readFleet = async () => ({ ...(await readStoredHosts(client)), ...(await client.memberList(false)) });
+  const [{ hosts, members }, scopes] = await Promise.all([
+    readFleet(),
+    writableScopes(invocation, kind),
+  ]).catch(explainDenial);
+  if (scopes.length === 0) throw denial(invocation, kind, own !== undefined);
   // The members of an external etcd are no hosts.
   const areHosts = members.some((one) => one.name === own?.name || hosts.some((host) => isHostOf(one, host)));
   const asked = areHosts && own?.isOnly !== true ? members : [];
@@ -92,6 +98,7 @@ export async function prepareRequest(
     throw unreachable(kind, pattern, namesOf(unreporting), names.filter(isSelected));
   return {
     pattern,
+    scopes,
     hosts: names,
     members: asked
       .filter(({ name }) => name !== '' && !others.includes(name))
@@ -185,11 +192,13 @@ function denial({ globals, deps }: Invocation, kind: RequestKind, isEndpointHost
   const alternative = isEndpointHost
     ? `To wait only for the endpoint's host, which needs no further permission, add ${flags}`
     : `At an endpoint that renders files, --local waits only for that host, and needs no further permission.`;
-  return failure(
+  return new RequestDenial(
+    EXIT.error,
     [
       'this user may not ask the hosts. An administrator can allow that for a ROLE of the user:',
       grant('read', RESERVED_DIRECTORY),
-      grant('write', requestPrefix(kind)),
+      // Whoever may pause all hosts needn't be kept from others' requests.
+      grant('write', kind === 'control' ? requestPrefix(kind) : scopePrefix(kind, 'ROLE')),
       ...(kind === 'wait' || kind === 'drain' ? deployRole : []),
       ...(kind === 'wait' ? [alternative] : []),
     ].join('\n'),

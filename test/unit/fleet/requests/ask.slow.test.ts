@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { withPrefix } from '../../../../src/fleet/api.js';
 import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
-import { DEPLOY_PERMISSIONS, hasPermissions } from '../../../../src/fleet/permissions.js';
+import { deployPermissions, hasPermissions } from '../../../../src/fleet/permissions.js';
 import { askHosts, type Replies } from '../../../../src/fleet/requests/ask.js';
 import type { FleetAnswer, FleetRequest } from '../../../../src/fleet/requests/records.js';
 import { type Handler, type Handlers, Responder } from '../../../../src/fleet/requests/responder.js';
@@ -50,6 +51,7 @@ async function fleet() {
     };
     return {
       connection,
+      responder,
       async rename(to: string): Promise<void> {
         await clock.until(member.put(put(`/_confetd/alive/${to}`, 'id', alive)));
         renamed.set(name, to);
@@ -282,10 +284,68 @@ test.each<[string, Partial<FleetRequest<'wait'>>]>([
   },
 );
 
+/** A fleet in which a role with the scope `batch` stores requests, each with an ID that looks like a further scope. */
+async function fleetWithBatch() {
+  const all = await fleet();
+  const { clock, member } = all;
+  await clock.until(member.leaseGrant({ ID: 7n, TTL: 3_600 }));
+  let count = 0;
+  const store = async (requests: number, request: Partial<FleetRequest<'wait'>>): Promise<void> => {
+    const puts = Array.from({ length: requests }, () =>
+      member.put(put(`/_confetd/requests/wait/batch/${count++}/id`, JSON.stringify(request), 7n)),
+    );
+    await clock.until(Promise.all(puts));
+    await clock.advance(2_000);
+  };
+  return { ...all, store };
+}
+
+test('the requests of a full scope wait their turn, with a warning, and delay no other scope', async () => {
+  const { clock, start, ask, keys, store } = await fleetWithBatch();
+  const release = new AbortController();
+  let begun = 0;
+  const { responder } = await start('a', async ({ digest }) => {
+    if (digest !== 'slow') return DONE;
+    begun++;
+    await sleep(clock, 3_000_000, release.signal);
+    return DONE;
+  });
+  await store(300, { digest: 'slow' });
+  expect(begun).toBe(256);
+  expect(responder.warnings).toEqual([expect.stringContaining('below /_confetd/requests/wait/batch/ wait')]);
+  expect(names(await clock.until(ask()))).toEqual(['a up_to_date']);
+
+  release.abort();
+  await clock.advance(5_000);
+  expect(await keys('/_confetd/full-answers/')).toHaveLength(300);
+  expect(responder.warnings).toEqual([]);
+});
+
+test('answered requests and those for other hosts hold no place', async () => {
+  const { start, keys, store } = await fleetWithBatch();
+  const { responder } = await start('a');
+  await store(256, { hosts: 'b' });
+  await store(256, {});
+  await store(1, {});
+  expect(await keys('/_confetd/full-answers/')).toHaveLength(257);
+  expect(responder.warnings).toEqual([]);
+});
+
+test('a request that is deleted keeps its place until the work for it has ended', async () => {
+  const { clock, member, start, store } = await fleetWithBatch();
+  let begun = 0;
+  await start('a', () => new Promise(() => begun++));
+  await store(256, {});
+  const all = DeleteRangeRequest.fromPartial(withPrefix('/_confetd/requests/'));
+  await clock.until(member.deleteRange(all));
+  await store(1, {});
+  expect(begun).toBe(256);
+});
+
 test('checking the permission writes nothing', async () => {
   const { clock, member, waiter } = await fleet();
   const { revision } = member;
-  await clock.until(hasPermissions(waiter.api, DEPLOY_PERMISSIONS));
+  await clock.until(hasPermissions(waiter.api, deployPermissions('/web/')));
   expect(member.revision).toBe(revision);
 });
 

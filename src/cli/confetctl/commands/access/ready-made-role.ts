@@ -1,9 +1,4 @@
-import {
-  DEPLOY_PERMISSIONS,
-  DRAIN_PERMISSIONS,
-  type FleetPermissions,
-  listSyncKey,
-} from '../../../../fleet/index.js';
+import { deployPermissions, type FleetPermissions, registerPermissions } from '../../../../fleet/index.js';
 import { isRemoteEtcdError, RESERVED_DIRECTORY } from '../../../../lib/index.js';
 import { type Permission, Permission_Type as Type } from '../../../../proto/generated/etcd_auth.js';
 import { AuthService } from '../../../../proto/generated/etcd_rpc.js';
@@ -26,15 +21,18 @@ export async function addReadyMadeRole(
     );
   const wanted = [
     ...paths.flatMap(pathPermissions),
-    ...deploy.map((path) => forPrefix(listSyncKey(path), Type.Readwrite)),
-    ...fleetPermissions(deploy.length > 0 ? DEPLOY_PERMISSIONS : DRAIN_PERMISSIONS),
+    ...[...deploy.map(deployPermissions), ...register.map(registerPermissions)].flatMap(fleetPermissions),
   ];
   const created = await invocation.call(AuthService.roleAdd, { name }, 'write').catch((error: unknown) => {
     if (!isRemoteEtcdError(error, 'roleExists')) throw error;
     return undefined;
   });
   const role = await invocation.call(AuthService.roleGet, { role: name }, 'read');
-  const missing = wanted.flatMap((permission) => grantFor(permission, role.perm) ?? []);
+  const missing: Permission[] = [];
+  for (const permission of wanted) {
+    const grant = grantFor(permission, [...role.perm, ...missing]);
+    if (grant !== undefined) missing.push(grant);
+  }
   for (const perm of missing) await invocation.call(AuthService.roleGrantPermission, { name, perm }, 'write');
   const result =
     created !== undefined ? 'created' : missing.length > 0 ? 'updated' : 'already has these permissions';
