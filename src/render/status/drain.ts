@@ -106,23 +106,27 @@ export async function observeDrain(
  */
 export async function observeService(
   group: Pick<ReloadGroup, 'exclusively' | 'isIdle'>,
-  loadBalancer: Pick<LoadBalancer, 'drainState'>,
+  loadBalancer: Pick<LoadBalancer, 'drainState' | 'lookUp'>,
   request: Omit<DrainRequest, 'identification'>,
   earlier: DrainObservation | undefined,
 ): Promise<
   (Pick<DrainObservation, 'state' | 'health'> & { readonly baseline: DrainObservation }) | undefined
 > {
   const identification = earlier?.identification;
-  const observe = () => loadBalancer.drainState({ ...request, identification });
+  const observe = (lookups?: DrainRequest['lookups']) =>
+    loadBalancer.drainState({ ...request, identification, lookups });
   if (earlier !== undefined && hasRoutes(earlier.state) !== undefined) {
     const { state, health } = (await observe()) ?? {};
     if (state !== undefined && hasRoutes(state) === hasRoutes(earlier.state))
       return { state, health, baseline: earlier };
   }
   // Between two reconciles, a group is busy only if it has stalled, as on a full disk.
-  const found: DrainObservation | undefined = await group.exclusively(async () =>
-    group.isIdle ? observe() : { state: STALLED },
-  );
+  const observeInTurn = (lookups?: DrainRequest['lookups']): Promise<DrainObservation | undefined> =>
+    group.exclusively(async () => (group.isIdle ? observe(lookups) : { state: STALLED }));
+  let found = await observeInTurn();
+  // Whoever asks for a drain may control the name server of its addresses, so no change waits for their lookups.
+  if (found?.unresolved !== undefined)
+    found = await observeInTurn(await loadBalancer.lookUp(found.unresolved));
   return found && { state: found.state, health: found.health, baseline: { identification, ...found } };
 }
 

@@ -7,7 +7,7 @@ import { SHARE_PROCESSES, signOfHiddenProcess } from '../process/other-container
 import type { ServiceSpec } from '../types.js';
 import { AcceptedRequests } from './accepted.js';
 import { BalancerHistory } from './balancer-history.js';
-import { hasHostName, identify } from './identify.js';
+import { hasHostName, identify, UnresolvedNames } from './identify.js';
 import { processesOfInstance } from './instance.js';
 import { SocketCounter } from './socket-counter.js';
 import { Resolver, Targets } from './targets.js';
@@ -38,16 +38,16 @@ export class DrainObserver {
   readonly changes = new BalancerHistory();
   /** The owner of this observer tells it of each change. */
   readonly accepted: AcceptedRequests;
+  readonly resolver: Resolver;
   readonly #os: OperatingSystem;
   readonly #holders: SocketHolders;
-  readonly #resolver: Resolver;
   readonly #sockets: SocketCounter;
 
   constructor(os: OperatingSystem, holders: SocketHolders) {
     this.#holders = holders;
     this.accepted = new AcceptedRequests(os);
     this.#os = os;
-    this.#resolver = new Resolver(os);
+    this.resolver = new Resolver(os);
     this.#sockets = new SocketCounter(os);
   }
 
@@ -67,21 +67,26 @@ export class DrainObserver {
         throw new Unobservable(`confetd sees no process of ${lookup.unit.name}`);
       const main = lookup.state === 'running' ? lookup.main : undefined;
       identification ??= await this.#identify(service, main, request, signal);
-      const targets = new Targets(identification.peers, this.#resolver);
+      const targets = new Targets(identification.peers, this.resolver);
       const query = main && { spec, main, targets, backends: identification.backends };
       const { routes = [], ...health } = (query && (await service.driver.routing?.(query, signal))) ?? {};
       const state = await this.#observe(service, main, { targets, routes }, request.dests, signal);
       return { state, identification, health };
     } catch (error) {
       const state = error instanceof Unobservable ? 'unobservable' : 'pending';
-      return { state: { state, reason: `${spec.name}: ${messageOf(error)}` }, identification };
+      const reason = `${spec.name}: ${messageOf(error)}`;
+      return {
+        state: { state, reason },
+        identification,
+        ...(error instanceof UnresolvedNames && { unresolved: error.names }),
+      };
     }
   }
 
   async #identify(
     { spec, driver }: DrainedService,
     main: ProcessInfo | undefined,
-    { addresses, since }: DrainRequest,
+    { addresses, since, lookups }: DrainRequest,
     signal: AbortSignal,
   ): Promise<Identification> {
     const { files: replaced, resolved } = this.changes.before(since);
@@ -89,7 +94,7 @@ export class DrainObserver {
     const { servers = [], hasAllResolved = false } =
       (await driver.servers?.({ spec, main, replaced, asked }, signal)) ?? {};
     const list = { servers: [...servers, ...resolved], hasAllResolved, isRunning: asked.length > 0 };
-    return identify(addresses, list, { resolver: this.#resolver, clock: this.#os.clock }, signal);
+    return identify(addresses, list, { resolver: this.resolver, clock: this.#os.clock, lookups }, signal);
   }
 
   async #observe(

@@ -1,9 +1,15 @@
 import { isIP } from 'node:net';
-import { canonicalHost, type ServerAddress } from '../../../lib/index.js';
+import { canonicalHost, Mutex, type ServerAddress } from '../../../lib/index.js';
+import { unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import type { OperatingSystem } from '../os/operating-system.js';
+
+/** The IP addresses of host names. The list is empty for a name that can't be resolved. */
+export type Lookups = ReadonlyMap<string, readonly string[]>;
 
 const LOOKUP_TTL_MS = 10_000;
 const MAX_LOOKUPS = 4_096;
+/** For all names of one drain. */
+const REQUESTED_TIMEOUT_MS = 30_000;
 
 /**
  * Whether a server's address is `0.0.0.0` or `::`, which no connection has as its peer. nginx then connects to the loopback
@@ -17,6 +23,7 @@ function isUnspecified(host: string): boolean {
 export class Resolver {
   readonly #os: Pick<OperatingSystem, 'sockets' | 'clock'>;
   readonly #lookups = new Map<string, Promise<readonly string[]>>();
+  readonly #requested = new Mutex();
   #expiresAtMs = 0;
 
   constructor(os: Pick<OperatingSystem, 'sockets' | 'clock'>) {
@@ -35,6 +42,23 @@ export class Resolver {
     const lookup = this.#lookups.get(name) ?? this.#os.sockets.resolve(name);
     this.#lookups.set(name, lookup);
     return (await lookup).map(canonicalHost);
+  }
+
+  /**
+   * Resolves the names that a drain has given. Node.js runs only two lookups at once, so those of all drains take turns,
+   * and slow ones leave room for the names in a configuration. The result lacks the names that had no answer in time.
+   */
+  lookUp(names: readonly string[]): Promise<Lookups> {
+    return withDeadline(this.#os.clock, REQUESTED_TIMEOUT_MS, undefined, async (signal) => {
+      const lookups = new Map<string, readonly string[]>();
+      for (const name of names) {
+        const turn = this.#requested.run(() => (signal.aborted ? undefined : this.addresses(name)));
+        const addresses = await unlessAborted(turn, signal);
+        if (addresses === undefined) break;
+        lookups.set(name, addresses);
+      }
+      return lookups;
+    });
   }
 }
 

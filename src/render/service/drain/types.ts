@@ -1,7 +1,7 @@
 import type { ServerAddress } from '../../../lib/index.js';
 import type { ProcessInfo } from '../os/operating-system.js';
 import type { FileChange, NewContent, ServiceSpec } from '../types.js';
-import type { Targets } from './targets.js';
+import type { Lookups, Targets } from './targets.js';
 
 /** What load balancers still have to do with some servers. A reason quotes nothing but names of backends and files. */
 export type DrainState =
@@ -20,6 +20,8 @@ export interface DrainRequest {
   readonly dests: readonly string[];
   /** From an earlier observation of the same drain. */
   readonly identification: Identification | undefined;
+  /** For the names that an earlier observation has listed as `unresolved`. */
+  readonly lookups?: Lookups | undefined;
 }
 
 /** What is left of the backends that had the drained servers, and that are still in use. Only HAProxy can tell. */
@@ -34,6 +36,8 @@ export interface DrainObservation {
   readonly health?: BackendHealth | undefined;
   readonly state: DrainState;
   readonly identification?: Identification | undefined;
+  /** The host names that the request needs `lookups` for. The state is `pending` until it has them. */
+  readonly unresolved?: readonly string[];
 }
 
 /** What the addresses of a drain mean to one load balancer. The texts have the form `HOST:PORT`. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { DrainObservation, DrainState } from '../../../../src/render/service/index.js';
+import { Mutex } from '../../../../src/lib/index.js';
+import type { DrainObservation, DrainRequest, DrainState } from '../../../../src/render/service/index.js';
 import { combine, observeService } from '../../../../src/render/status/drain.js';
 
 const STOPPED = { state: 'drained', reason: "haproxy isn't running" } as const;
@@ -14,6 +15,8 @@ const ROUTED = { state: 'routed', reason: '' } as const;
 const DRAINED = { state: 'drained' } as const;
 const FAILED = { state: 'pending', reason: 'a read has failed' } as const;
 
+const noLookups = () => Promise.reject(new Error('no name has to be looked up'));
+
 /** Returns the states of a drain's observations. Each has one outcome during a change, and one between two changes. */
 async function observe(...polls: readonly (readonly [during: DrainState, between?: DrainState])[]) {
   const states: DrainState[] = [];
@@ -25,7 +28,7 @@ async function observe(...polls: readonly (readonly [during: DrainState, between
       current = between;
       return task();
     };
-    const service = { drainState: async () => ({ state: current }) };
+    const service = { drainState: async () => ({ state: current }), lookUp: noLookups };
     const request = { addresses: [], since: undefined, dests: [] };
     const found = await observeService({ exclusively, isIdle: true }, service, request, baseline);
     baseline = found?.baseline;
@@ -51,9 +54,23 @@ test("an observation that hasn't judged the routes is no baseline", async () => 
   expect(await observe([FAILED, FAILED], [DRAINED, ROUTED])).toEqual([FAILED, ROUTED]);
 });
 
+test("a change doesn't wait for the lookups of a drain's host names", async () => {
+  const mutex = new Mutex();
+  const group = { isIdle: true, exclusively: <T>(task: () => Promise<T>) => mutex.run(task) };
+  const service = {
+    drainState: async ({ lookups }: DrainRequest) =>
+      lookups?.has('slow') ? { state: DRAINED } : { state: FAILED, unresolved: ['slow'] },
+    // DNS answers only after a change has had its turn.
+    lookUp: (names: readonly string[]) =>
+      group.exclusively(async () => new Map(names.map((name) => [name, []]))),
+  };
+  const found = await observeService(group, service, { addresses: [], since: 1, dests: [] }, undefined);
+  expect(found?.state).toEqual(DRAINED);
+});
+
 test('a group that has stalled is never drained', async () => {
   const group = { isIdle: false, exclusively: <T>(task: () => Promise<T>) => task() };
-  const service = { drainState: async () => ({ state: DRAINED }) };
+  const service = { drainState: async () => ({ state: DRAINED }), lookUp: noLookups };
   const found = await observeService(group, service, { addresses: [], since: 1, dests: [] }, undefined);
   expect(found?.state.state).toBe('pending');
 });

@@ -14,7 +14,8 @@ async function identified(
 ) {
   const host = new SimulatedHost();
   host.sockets.resolve = async (asked) => (asked === 'web1' ? ['10.0.0.2'] : []);
-  const deps = { resolver: new Resolver(host), clock: host.clock };
+  const resolver = new Resolver(host);
+  const deps = { resolver, clock: host.clock, lookups: await resolver.lookUp([name]) };
   const list = { servers, hasAllResolved, isRunning };
   const found = await identify([{ host: name, port: 80 }], list, deps, new AbortController().signal);
   const doubts = [...found.unlisted.map(() => 'unlisted'), ...found.unconfirmed.map(() => 'unconfirmed')];
@@ -44,6 +45,17 @@ test.each([
   ['10.0.0.1', [at('10.0.0.1', undefined, 81), at('10.0.0.11')], true, '10.0.0.1:80 unlisted'],
 ])('%s among %j, all resolved: %s', async (name, servers, hasAllResolved, expected) => {
   expect(await identified(name, servers, hasAllResolved)).toBe(expected);
+});
+
+test("names that the load balancer hasn't resolved are listed, and not looked up", async () => {
+  const host = new SimulatedHost();
+  host.sockets.resolve = () => new Promise(() => {});
+  const list = { servers: [at('told', '10.0.0.1')], hasAllResolved: true, isRunning: true };
+  const addresses = ['told', 'slow', '10.0.0.3'].map((name) => at(name));
+  const deps = { resolver: new Resolver(host), clock: host.clock };
+  await expect(identify(addresses, list, deps, new AbortController().signal)).rejects.toMatchObject({
+    names: ['slow'],
+  });
 });
 
 test('a name that nothing can resolve matters only if the load balancer runs', async () => {

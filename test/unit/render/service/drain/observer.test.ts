@@ -34,7 +34,8 @@ function balancer() {
       reports: () => reports,
     };
     const driver = { routing: async () => routing, ...(workers && { workers }) };
-    const request = { addresses: [address], since: undefined, dests: [], identification: undefined };
+    const lookups = await observer.resolver.lookUp([address.host]);
+    const request = { addresses: [address], since: undefined, dests: [], identification: undefined, lookups };
     const service = { spec: SPEC, lookup, driver, wasSeen: true };
     return (await observer.observe(service, request, new AbortController().signal)).state;
   };
