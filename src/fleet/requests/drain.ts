@@ -28,8 +28,13 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
     const options = { isForDrain: true, skipsHooks: true, acceptsOldFiles };
     let applied = await awaitRequest(renderer, request, revision, options, PROGRESS_MS);
     if (applied === undefined) await progress({ state: 'pending', reason: "the change isn't applied yet" });
-    while (applied === undefined && !signal.aborted) {
-      await sleep(clock, POLL_MS, signal);
+    // A wait for another configuration ends at once, after it has read all of conf.d.
+    for (
+      let pauseMs = POLL_MS;
+      applied === undefined && !signal.aborted;
+      pauseMs = Math.min(2 * pauseMs, MAX_POLL_MS)
+    ) {
+      await sleep(clock, pauseMs, signal);
       applied = await awaitRequest(renderer, request, revision, options);
     }
     if (applied === undefined) return undefined;

@@ -23,6 +23,20 @@ test('a host whose first observation is slow says that it is working', async () 
   expect(await clock.until(answer)).toMatchObject({ state: 'drained' });
 });
 
+test('a drain that waits for another configuration asks the renderer less and less often', async () => {
+  const { clock } = await fleetStore();
+  let waits = 0;
+  const renderer: DrainedRenderer = {
+    wait: async () => judgeChange(RenderWaitResponse.fromPartial({ timedOut: ++waits <= 20 })),
+    drainState: async () => ({ state: 'drained' }),
+  };
+  const request = { hosts: '', addresses: ['a:1'], digest: 'other' };
+  const answer = drainHandler(renderer, clock)(request, 1, new AbortController().signal, async () => {});
+  await clock.advance(10_000);
+  expect(waits).toBeLessThan(15);
+  expect(await clock.until(answer)).toMatchObject({ state: 'drained' });
+});
+
 test.each([
   [false, 1, []],
   [true, 3, ['a route']],
