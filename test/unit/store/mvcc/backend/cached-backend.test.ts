@@ -102,6 +102,9 @@ test('every read equals that of the backend, at each stage of batches that commi
           void writeUntilItFits(next.batch);
         }
       }
+      // Two sweeps drop every span. The timer stops only if the count of bytes has then returned to zero.
+      await clock.advance(10_000);
+      expect(clock.idleMs).toBe(Number.POSITIVE_INFINITY);
     },
   );
   await fc.assert(property, { numRuns: repeats(2_000) });
