@@ -270,7 +270,7 @@ describe('guards', () => {
     expect(rig.status('x')).toMatchObject({
       state: 'blocked',
       drifts: 1,
-      commands: ['confetctl pause /out/x', 'confetctl accept /out/x'],
+      commands: ['confetctl accept /out/x'],
     });
     await rig.renderer.controls.accept('/out/x');
     await rig.renderer.idle();
