@@ -155,6 +155,10 @@ test('files are blocked while the CORRUPT alarm is raised, also after a restart'
 
   await daemon.confetctl('alarm', 'disarm');
   await restarted;
+  // The store has refused all reads since the start, so the edit is one of an outage, and stays.
+  await expect.poll(readiness).toContain(`${file}\tblocked\tModified`);
+  expect(readFileSync(file, 'utf8')).toBe('not from the keys');
+  await daemon.confetctl('accept', file);
   await waitForFile(file, (text) => text === '10.0.0.11:80');
   await expect.poll(readiness).toBe('ok\n');
 });
