@@ -287,6 +287,58 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
     ROUNDS * ROUND_TIMEOUT_MS,
   );
 
+  test('a new address or network is appended to a map unless its place could matter', async () => {
+    const config = frontend(
+      'http-request set-var(txn.ip) req.hdr_ip(x),map_ip(ip.map)',
+      'http-request set-var(txn.a) req.hdr_ip(x),map_ip(str.map)',
+      'http-request set-var(txn.b) req.fhdr(x),map_str(str.map)',
+      'http-request set-var(txn.c) req.hdr_ip(x),map_ip(beg.map)',
+      'http-request set-var(txn.d) req.fhdr(x),map_beg(beg.map)',
+      respond(['ip', 'a', 'b', 'c', 'd'].map((name) => `%[var(txn.${name})]`).join('|')),
+    );
+    const steps = [
+      ['appended', 'ip.map', '11.0.0.1'],
+      ['appended', 'ip.map', '10.0.0.1'],
+      ['replaced', 'ip.map', '10.0.0.1/32'],
+      ['replaced', 'ip.map', '10.0.0.2'],
+      ['appended', 'ip.map', '10.1.0.0/16'],
+      ['replaced', 'ip.map', '10.1.0.9/16'],
+      ['appended', 'ip.map', '11.0.0.0/8'],
+      ['appended', 'ip.map', '::ffff:10.1.0.9'],
+      ['replaced', 'ip.map', '::ffff:a01:9'],
+      ['replaced', 'ip.map', '10.1.0.0/255.255.0.0'],
+      ['replaced', 'ip.map', '12.0.0.1'],
+      ['appended', 'ip.map', '10.2.0.1'],
+      ['appended', 'ip.map', '2001:db8::a'],
+      ['replaced', 'ip.map', '2001:DB8:0::A'],
+      ['appended', 'ip.map', '::/0'],
+      ['appended', 'ip.map', '13.0.0.1'],
+      ['appended', 'str.map', '10.0.0.1'],
+      ['replaced', 'beg.map', '10.0.0.1'],
+    ] as const;
+    const texts = {
+      'ip.map':
+        '10.0.0.0/8 wide\n10.0.0.2/32 narrow\n12.0.0.1/255.255.255.255 mask\n::ffff:10.2.0.1 mapped\n',
+      'str.map': '10.0.0.0/8 wide\n',
+      'beg.map': '10.0.0.10 longer\n',
+    };
+    const first = { 'haproxy.cfg': config, ...texts };
+    const changes = steps.map(([, name, key], at) => {
+      texts[name] = `${key} new${at}\n${texts[name]}`;
+      return { [name]: texts[name] };
+    });
+    const addresses = new Set([...steps.map(([, , key]) => key.replace(/\/.*/, '')), '10.0.0.10']);
+    const mapped = [...addresses].filter((text) => !text.includes(':')).map((text) => `::ffff:${text}`);
+    const outcomes: string[] = [];
+    const methods = await compareWithReload(program, {
+      versions: versions(first, ...changes),
+      onResult: ({ reason }) => outcomes.push(reason.includes('1 line added') ? 'appended' : 'replaced'),
+      observe: (haproxy) => lookUp(haproxy, [...addresses, ...mapped]),
+    });
+    expect(methods).not.toContain('reload');
+    expect(steps.map(([, name, key], at) => [outcomes[at], name, key])).toEqual(steps);
+  });
+
   test('maps and ACL files take a reload where the socket can’t do the same', async () => {
     const lines = (count: number, text: string): string =>
       Array.from({ length: count }, (_, at) => `k${at} ${text}\n`).join('');
@@ -303,6 +355,10 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
       ['runtime', { 'a.map': 'cache be_cache\nk1 https://x/#two\n' }],
       ['runtime', { 'a.map': lines(3_000, 'many') }],
       ['runtime', { 'big.acl': lines(1_000, ';;;') }],
+      ['reload', { 'big.acl': lines(10_001, ';;;') }],
+      // More lines than could be sent one by one, and a blank among them.
+      ['runtime', { 'big.acl': lines(11_000, '').replaceAll(' ', ';<<').replace('k999;<<', 'k999 ;') }],
+      ['runtime', { 'ip.acl': '127.0.0.0/8\n::1\n' }],
       ['runtime', { 'a.map': '' }],
       ['reload', { 'a.map': `k1 ${'long'.repeat(2_000)}\n` }],
       ['reload', { 'ip.acl': 'localhost\n' }],
@@ -319,7 +375,8 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
     };
     const methods = await compareWithReload(program, {
       versions: versions(first, ...steps.map(([, change]) => change)),
-      observe: (haproxy) => lookUp(haproxy, ['k1', 'k2999', 'k999 ;;;', '127.0.0.1', '10.0.0.1']),
+      observe: (haproxy) =>
+        lookUp(haproxy, ['k1', 'k2999', 'k999 ;;;', 'k10999;<<', '127.0.0.1', '10.0.0.1']),
     });
     expect(methods).toEqual(steps.map(([method]) => method));
   });

@@ -10,6 +10,7 @@ import { type HostNames, parseRenewal, type Renewal, renewCertificate } from './
 import type { CommandSocket } from './command-socket.js';
 import { Inventory, type LoadedFile } from './inventory.js';
 import {
+  assertReplaceable,
   editPatterns,
   findEdit,
   type PatternEdit,
@@ -159,6 +160,7 @@ async function parseCopies(
     if (sample === undefined) throw new Error(`${dest} had no entries, and has none now`);
     parsed.push({ kind, name, entries, sample });
   }
+  await parseInSlices(dest, assertReplaceable(parsed), os);
   return parsed;
 }
 

@@ -1,6 +1,7 @@
 // Maps and ACL files, which HAProxy calls patterns. One entry can be changed by itself. Otherwise they are replaced as a
 // whole, so that requests see all changes at the same instant.
 import { isUtf8 } from 'node:buffer';
+import { isIP } from 'node:net';
 import { runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import type { Clock } from '../../../../../lib/io/index.js';
 import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket.js';
@@ -9,6 +10,8 @@ import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket
 const MAX_FILE_BYTES = 4 << 20;
 /** Escapes can double the length. */
 const MAX_LINE_BYTES = MAX_REQUEST_BYTES / 4;
+/** Sending this many entries with a command each takes up to 3 s, and an update may take 5 s. */
+const MAX_SINGLE_COMMANDS = 10_000;
 const LINES_PER_SLICE = 1_000;
 const NEWLINE = 0x0a;
 
@@ -116,19 +119,40 @@ export async function editPatterns(
   deps: PatternDeps,
 ): Promise<boolean> {
   const [key = '', value] = words;
-  const lookUp = async (): Promise<readonly string[]> =>
-    (await deps.socket.send([['get', 'map', name, key]], deps.signal)).trim().split('\n');
-  // `add` appends, but the first entry of a map that matches wins. If keys are matched exactly, only one can.
-  if (verb === 'add' && kind === 'map') {
-    const isSafe = (lookup: string): boolean =>
-      lookup.endsWith(', found=no') && (isLast || lookup.startsWith('type=str, '));
-    if (!(await lookUp()).every(isSafe)) return false;
-  }
+  const lookUp: LookUp = async (text) =>
+    (await deps.socket.send([['get', 'map', name, text]], deps.signal)).trim().split('\n');
+  if (verb === 'add' && kind === 'map' && !(await mayAppend(key, isLast, lookUp))) return false;
   await sendSilent([[verb, kind, name, ...words]], deps);
   // `set` keeps the previous value without a word if the new one isn't valid, such as an IP address (HAProxy 2.6.12).
   return (
-    verb !== 'set' || (await lookUp()).every((lookup) => lookup.includes(` key="${key}", value="${value}"`))
+    verb !== 'set' ||
+    (await lookUp(key)).every((lookup) => lookup.includes(` key="${key}", value="${value}"`))
   );
+}
+
+/** Resolves with what a map returns for a text: one line for each way in which the configuration matches the map. */
+type LookUp = (text: string) => Promise<readonly string[]>;
+
+/**
+ * Whether a new key has the same effect at the end of a map, where `add` puts it, as at its place in the file. In
+ * general, the first entry that matches wins. But only one string can match exactly, and among networks the longest
+ * prefix wins, so that their order matters only if the map has the same network in another spelling.
+ */
+async function mayAppend(key: string, isLast: boolean, lookUp: LookUp): Promise<boolean> {
+  const isMiss = (lookup: string): boolean => lookup.endsWith(', found=no');
+  const isByAddress = (lookup: string): boolean => lookup.startsWith('type=ip, ');
+  const undecided = (await lookUp(key)).filter(
+    (lookup) => !(isMiss(lookup) && (isLast || lookup.startsWith('type=str, '))),
+  );
+  if (undecided.length === 0) return true;
+  const [, address = '', prefix] = /^([^/]+)(?:\/(\d+))?$/.exec(key) ?? [];
+  if (isIP(address) === 0 || !undecided.every(isByAddress)) return false;
+  const bits = Number(prefix ?? (isIP(address) === 4 ? 32 : 128));
+  // If the map had the same network, HAProxy would prefer that to any wider one.
+  const findsWider = (lookup: string): boolean =>
+    Number(/^[^"]* key="[^"]+\/(\d+)"/.exec(lookup)?.[1] ?? bits) < bits;
+  const lookups = (await lookUp(address)).filter(isByAddress);
+  return lookups.length > 0 && lookups.every((lookup) => isMiss(lookup) || findsWider(lookup));
 }
 
 /** What a map or an ACL file is to contain. */
@@ -145,6 +169,43 @@ interface PatternDeps {
   readonly socket: CommandSocket;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+}
+
+/**
+ * Stands for the words that `add acl` demands and ignores if it has a payload: a pattern in the command, and a value in
+ * each line. HAProxy doesn't document this (seen in 2.6 to 3.4), so only the comparison before the commit makes it safe.
+ */
+const IGNORED = '-';
+
+/** Consecutive entries. Without a payload, each needs a command of its own. */
+interface Part {
+  readonly entries: readonly string[];
+  readonly payload: readonly string[] | undefined;
+}
+
+function* divide(kind: PatternKind, all: readonly string[]): Generator<Part> {
+  const suffix = kind === 'map' ? '' : ` ${IGNORED}`;
+  for (const entries of batches(all, (entry) => Buffer.byteLength(entry) + suffix.length + 1)) {
+    // In a payload, a pattern would end at its first blank.
+    const hasBlanks = kind === 'acl' && entries.some((entry) => /[ \t]/.test(entry));
+    yield { entries, payload: hasBlanks ? undefined : entries.map((entry) => `${entry}${suffix}`) };
+  }
+}
+
+/** Throws if `replacePatterns` would need so many commands that it might not finish in time. */
+export function* assertReplaceable(copies: readonly Patterns[]): Sliced<void> {
+  const budget = new SliceBudget(LINES_PER_SLICE);
+  let commands = 0;
+  for (const copy of copies.filter(({ kind }) => kind === 'acl')) {
+    for (const { entries, payload } of divide(copy.kind, copy.entries)) {
+      if (payload === undefined) commands += entries.length;
+      if (commands > MAX_SINGLE_COMMANDS)
+        throw new Error(
+          `because of patterns with blanks, more than ${MAX_SINGLE_COMMANDS} lines would have to be sent one by one`,
+        );
+      if (budget.consume(entries.length)) yield;
+    }
+  }
 }
 
 /**
@@ -202,18 +263,18 @@ class PreparedVersion {
 
   async add(entries: readonly string[]): Promise<void> {
     const add = this.command('add');
-    if (this.#patterns.kind === 'map') {
-      for (const payload of batches(entries, (entry) => Buffer.byteLength(entry) + 1))
-        await sendSilent([add], this.#deps, payload);
-      return;
-    }
-    // `add acl` takes no payload.
     const overhead = Buffer.byteLength(`${add.join(' ')} ; `);
-    for (const batch of batches(entries, (entry) => overhead + 2 * Buffer.byteLength(entry)))
-      await sendSilent(
-        batch.map((entry) => [...add, entry]),
-        this.#deps,
-      );
+    for (const part of divide(this.#patterns.kind, entries)) {
+      if (part.payload !== undefined) {
+        await sendSilent([this.#patterns.kind === 'map' ? add : [...add, IGNORED]], this.#deps, part.payload);
+        continue;
+      }
+      for (const batch of batches(part.entries, (entry) => overhead + 2 * Buffer.byteLength(entry)))
+        await sendSilent(
+          batch.map((entry) => [...add, entry]),
+          this.#deps,
+        );
+    }
   }
 
   async assertComplete(): Promise<void> {

@@ -271,6 +271,33 @@ describe('maps', () => {
     expect(sent('set')).toEqual([]);
   });
 
+  describe('an ACL file', () => {
+    const replace = (text: string) => update(replaced('/a.acl', 'map', 'old\n', text));
+
+    beforeEach(() => {
+      responses.unshift([/^show acl\n/, listing('/a.acl')], [/^show acl @7/, '0x1 a\n0x2 b\n\n']);
+    });
+
+    test('is sent as a payload', async () => {
+      expect(await replace('a\nb\n')).toMatchObject({ ok: true });
+      expect(sent('add')[0]).toBe('add acl @7 /a.acl - <<\na -\nb -\n\n');
+    });
+
+    test.each(['0x1 -\n\n', '0x1 a -\n0x2 b -\n\n'])(
+      'is never committed if HAProxy reads the payload differently (%#)',
+      async (received) => {
+        responses.unshift([/^show acl @7/, received]);
+        expect((await replace('a\nb\n')).text).toContain('differs from entry 1 on');
+        expect(sent('commit')).toEqual([]);
+      },
+    );
+
+    test('with too many patterns that contain blanks takes a reload before any is sent', async () => {
+      expect((await replace('a b\n'.repeat(10_001))).text).toMatch(/^it takes a reload: .* one by one$/);
+      expect(sent('prepare')).toEqual([]);
+    });
+  });
+
   test('a large map is parsed in slices', () => {
     const slices = [...parsePatterns('map', Buffer.from('key value\n'.repeat(10_000)))];
     expect(slices.length).toBeGreaterThanOrEqual(10);
