@@ -171,6 +171,35 @@ describe('the order of a one-shot run', () => {
     });
   });
 
+  test('keeps the position of a check among files that share its reload', async () => {
+    const [before, after] = [
+      resource('before', { reloadCmd: 'reload' }),
+      resource('after', { reloadCmd: 'reload' }),
+    ];
+    expect(await run(before, up, main, after)).toEqual({
+      ok: true,
+      seen: ['check: before up', 'reload: before up main after'],
+    });
+  });
+
+  test('writes files that only share a reload as one batch, and goes on if one of them fails', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
+    const names = ['a', 'b', 'c', 'd'];
+    for (const name of names) rig.template(name, '$/a');
+    const steps: string[] = [];
+    rig.files.fail = (step, path) => {
+      if (path.startsWith('/out/')) steps.push(step);
+      return step === 'rename' && path === '/out/b' ? systemError('EIO', path) : undefined;
+    };
+    const { files } = await once(
+      rig,
+      names.map((name) => resource(name, { reloadCmd: 'reload' })),
+    );
+    expect(steps.slice(0, steps.indexOf('rename')).filter((step) => step === 'sync')).toHaveLength(4);
+    expect(files.map(({ state }) => state)).toEqual(['UpToDate', 'Failed', 'UpToDate', 'UpToDate']);
+    expect(rig.commands).toEqual(['reload']);
+  });
+
   test('keeps files together that are verified together', async () => {
     const [a, b] = ['a', 'b'].map((name) => resource(name, { verifyCmd: 'verify', reloadCmd: 'reload' })) as [
       Resource,
