@@ -110,4 +110,5 @@ export {
   storeOrigin,
 } from './store-history.js';
 export type { Thenable } from './thenable.js';
+export { startThreadPool, threadsForFiles } from './thread-pool.js';
 export { isTlsUrl, parseUnixUrl } from './unix-url.js';

@@ -3,7 +3,7 @@
 import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
 import { type Config, importConfig, importSettings } from '../config/index.js';
-import { codeOf, givenEnvironment, messageOf, snapshotEnvironment } from '../lib/index.js';
+import { codeOf, givenEnvironment, messageOf, snapshotEnvironment, startThreadPool } from '../lib/index.js';
 import { importInitProcess, raise } from '../lib/linux/index.js';
 import { logToStderr, writeStdout } from '../lib/log/index.js';
 import { dropForeignVariables } from './own-environment.js';
@@ -49,6 +49,7 @@ export async function main(): Promise<void> {
   if (process.argv[2] === 'ctl') return await (await import('./confetctl.js')).main(process.argv.slice(3));
   dropForeignVariables();
   snapshotEnvironment();
+  startThreadPool();
   if (process.pid === 1) (await importInitProcess()).actAsInit();
   process.exitCode = await run();
 }

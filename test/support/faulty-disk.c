@@ -12,6 +12,9 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+// As on a cloud volume.
+#define SLOW_SYNC_US 8000
+
 static void control_path(char *path, const char *name) {
   snprintf(path, PATH_MAX, "%s/%s", getenv("FAULTY_DISK_CONTROL"), name);
 }
@@ -73,12 +76,14 @@ static int sync_file(long call, int fd) {
   if (!find_path(fd, path)) return syscall(call, fd);
   // SQLite syncs the header of an empty log by itself. That sync succeeds, so that a fault meets the commit after it.
   if (size_of(fd) > 32) {
+    if (has_fault("hanging-sync", path)) trace("hanging-sync", path, 0, NULL, 0);
     while (has_fault("hanging-sync", path)) usleep(10000);
     if (has_fault("failed-sync", path)) {
       trace("failed-sync", path, 0, NULL, 0);
       return fail(EIO);
     }
   }
+  if (has_fault("slow-sync", path)) usleep(SLOW_SYNC_US);
   trace("sync", path, 0, NULL, 0);
   return syscall(call, fd);
 }

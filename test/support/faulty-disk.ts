@@ -7,8 +7,11 @@ const SOURCE = join(import.meta.dirname, 'faulty-disk.c');
 /** Whether a C compiler is installed, which {@link FaultyDisk} needs. */
 export const hasCompiler = spawnSync('cc', ['-fsyntax-only', SOURCE]).status === 0;
 
-/** With `quota`, writes that make a file longer fail with EDQUOT. The other failures are EIO. */
-export type DiskFault = 'quota' | 'failed-write' | 'failed-sync' | 'hanging-sync';
+/**
+ * With `quota`, writes that make a file longer fail with EDQUOT. The other failures are EIO. A `slow-sync` takes 8 ms
+ * longer, however many overlap.
+ */
+export type DiskFault = 'quota' | 'failed-write' | 'failed-sync' | 'hanging-sync' | 'slow-sync';
 
 /** What a process has done to a file. `offset` is the position of a write, or the length after a truncation. */
 export interface DiskOperation {
@@ -49,7 +52,7 @@ export class FaultyDisk {
     return existsSync(join(this.#control, `${fault}.met`));
   }
 
-  /** Begins to record each `write`, `truncate`, `sync`, `failed-sync` and `remove`. */
+  /** Begins to record each `write`, `truncate`, `sync`, `failed-sync`, `hanging-sync` and `remove`. */
   record(): void {
     writeFileSync(join(this.#control, 'trace'), '');
   }

@@ -155,6 +155,10 @@ const ENVIRONMENT = section(
       'SSL_CERT_FILE, SSL_CERT_DIR',
       'the host’s CAs, by default in /etc/ssl/certs, which are read once. Without a configured CA, they verify endpoints, backends and webhooks, but never peers or clients. The npm package needs Node.js 22.15 for this',
     ],
+    [
+      'UV_THREADPOOL_SIZE',
+      'the number of threads that wait for the disk, by default 32. Rendered files use all but four, and at least one. With the default, confetd needs up to 45 tasks, plus those of its child processes, and can abort under a lower `TasksMax` or `pids.max`. With 4, it needs up to 17, but syncs one file at a time',
+    ],
     ['NOTIFY_SOCKET, WATCHDOG_USEC, STATE_DIRECTORY', 'set by systemd'],
   ]),
 );

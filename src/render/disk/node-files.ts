@@ -32,7 +32,14 @@ import {
   renameFile,
   withEntry,
 } from '../../lib/fs/index.js';
-import { ConfetdError, isAddonError, messageOf, systemCode, systemError } from '../../lib/index.js';
+import {
+  ConfetdError,
+  isAddonError,
+  messageOf,
+  systemCode,
+  systemError,
+  threadsForFiles,
+} from '../../lib/index.js';
 import { BlockingWritePolicy, type Clock, type Log, sleep } from '../../lib/io/index.js';
 import { planCopy, planOwnCopy, removeTemporary } from './check-copy.js';
 import { allowReading, copyAttributes, hasMark, setMark } from './extended-attributes.js';
@@ -40,8 +47,6 @@ import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type Ren
 
 /** Maximum process ID on 64-bit Linux. */
 const MAX_PID = 2 ** 22;
-/** Maximum number of files and directories that are kept open while they are synced. */
-export const MAX_OPEN_FILES = 64;
 /** Thousands of files of one directory are resolved and read together at a start. */
 const READ_ONLY = { follow: true, isShared: true };
 
@@ -69,7 +74,11 @@ export class NodeRenderFiles implements RenderFiles {
   readonly #direct = new BlockingWritePolicy();
   /** Number of files whose content is being made durable. */
   #syncing = 0;
-  readonly #limit = pLimit(MAX_OPEN_FILES);
+  /**
+   * Bounds the files and directories that are open to be synced, and so the threads of the pool that they occupy. The
+   * bound holds for the whole daemon, because only the renderer's thread writes: those of previews and checks only read.
+   */
+  readonly #limit = pLimit(threadsForFiles(process.env));
   /** Syncs that haven't begun, by directory. Later callers can share them. */
   readonly #queuedSyncs = new Map<string, Promise<void>>();
 

@@ -171,7 +171,7 @@ describe.skipIf(!canMount)('a destination on a remote mount', () => {
   });
 
   test('that hangs and has watched files blocks neither the renderer nor the threads of the store', async () => {
-    // As many as libuv's pool has threads.
+    // As many as the pool reserves threads for the store.
     const names = ['a.json', 'b.json', 'c.json', 'd.json'];
     writeFiles(at('export'), Object.fromEntries(names.map((name) => [name, '{}'])));
     const files = names.flatMap((name) => ['--file', at(`mnt/${name}`)]);

@@ -30,10 +30,10 @@ check_cmd = "env > ${directory}/env; grep Threads /proc/$PPID/status >> ${direct
   };
 }
 
-test('the thread pool has four threads unless UV_THREADPOOL_SIZE is given, and only then do templates and commands see it', async () => {
+test('the thread pool has 32 threads unless UV_THREADPOOL_SIZE is given, and only then do templates and commands see it', async () => {
   const byDefault = await observe({});
   expect(byDefault).toMatchObject({ template: 'none\n', command: undefined });
   const given = await observe({ UV_THREADPOOL_SIZE: '5' });
   expect(given).toMatchObject({ template: '/uv/threadpool/size=5 5\n', command: 'UV_THREADPOOL_SIZE=5' });
-  expect(byDefault.threads).toBe(given.threads - 1);
+  expect(byDefault.threads).toBe(given.threads - 5 + 32);
 });

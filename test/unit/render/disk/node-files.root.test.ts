@@ -19,7 +19,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { MAX_OPEN_FILES, NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
+import { threadsForFiles } from '../../../../src/lib/thread-pool.js';
+import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
 
 const clock = new NodeClock();
 const files = new NodeRenderFiles(clock, silentLog);
@@ -55,7 +56,8 @@ describe('NodeRenderFiles', () => {
 
   test('keeps a bounded number of files open, however many are written at once', async () => {
     const openFiles = (): number => readdirSync('/proc/self/fd').length;
-    const paths = Array.from({ length: 4 * MAX_OPEN_FILES }, (_, at) => join(directory, String(at)));
+    const limit = threadsForFiles(process.env);
+    const paths = Array.from({ length: 8 * limit }, (_, at) => join(directory, String(at)));
     const attributes = { mode: 0o644, ...nobody };
     const operations = [
       (path: string) => files.makeDirectory(path, 0o755),
@@ -69,7 +71,7 @@ describe('NodeRenderFiles', () => {
       await Promise.all(
         paths.map((path) => operation(path).then(() => (most = Math.max(most, openFiles())))),
       );
-    expect(most - before).toBeLessThan(2 * MAX_OPEN_FILES);
+    expect(most - before).toBeLessThan(2 * limit);
   });
 
   test('makes a file with exactly the mode asked for, whatever the umask, and refuses a name that is taken', async () => {
