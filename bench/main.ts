@@ -30,6 +30,7 @@ import { onetime } from './scenarios/render/onetime.js';
 import { render } from './scenarios/render/render.js';
 import { scale } from './scenarios/render/scale.js';
 import { sites } from './scenarios/render/sites.js';
+import { slowDisk } from './scenarios/render/slow-disk.js';
 import { waits } from './scenarios/render/waits.js';
 import { tls } from './scenarios/tls.js';
 import { users } from './scenarios/users.js';
@@ -52,6 +53,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   rollouts: async (bench) => (await import('./scenarios/rollouts.js')).rollouts(bench),
   render,
   'large-file': largeFile,
+  'slow-disk': slowDisk,
   fork,
   scale,
   sites,

@@ -80,6 +80,10 @@ The remaining rows show whether other templates delay a change, whether a slow t
     title: 'One change in a large file',
     about: `We change one of 10,000 keys, and measure until the file is replaced. The ratio depends on the template, because confd searches all keys for each loop. One template has a loop for each of 500 upstreams, and the other has one loop over all keys.`,
   },
+  'slow-disk': {
+    title: 'Many files on a slow disk',
+    about: `We imitate a cloud volume by delaying each sync. Any number of them can overlap, whereas a real volume also limits their rate. confd syncs nothing, but reloads after each file.`,
+  },
   fork: {
     title: 'The maintained fork of confd',
     about: `These rows repeat measurements of other sections against [abtreece/confd](https://github.com/abtreece/confd), with its default settings. confetd is measured again beside it, so compare the ratios with those of other sections, not the times. The memory is that of one process each. The second table has the bad changes. We haven’t tried the slips and the correct operations with the fork.`,
