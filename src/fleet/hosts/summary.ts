@@ -14,7 +14,7 @@ export const HostSummarySchema = v.object({
   hooks: CountSchema,
   problems: CountSchema,
   warnings: CountSchema,
-  /** It has no file, but a `for_each` that a new key would give one. */
+  /** The host has no file, but a `for_each` that a new key would give one. */
   awaitsItems: v.optional(v.boolean()),
   /** The version of confetd. */
   version: v.string(),

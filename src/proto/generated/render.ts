@@ -59,7 +59,7 @@ export interface Reason {
   caveat: string;
   /** How urgent it is: critical or warning. Empty for a note, a past event and a pending change, which are no `Problem`. */
   severity: string;
-  /** It makes `confetctl status` exit with 1. Unlike the severity, this says whether confetd does its job. */
+  /** Whether the reason makes `confetctl status` exit with 1. Unlike the severity, this says whether confetd does its job. */
   isError: boolean;
   quotes: Reason_Quotes;
   /** How a command ended, and the end of what it or a service has written; redacted if it may quote a sensitive file. */
@@ -120,7 +120,7 @@ export interface Problem {
    * certificate. Empty for the daemon or its member as a whole. Never the value of a key.
    */
   subject: string;
-  /** It always has a severity and a step. */
+  /** Always has a severity and a step. */
   reason:
     | Reason
     | undefined;
