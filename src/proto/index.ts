@@ -47,7 +47,6 @@ export {
   type FileSelection,
   fitsInWait,
   isHalt,
-  isInvalidList,
   isProblem,
   MAX_LISTED_PENDING,
   type PreviousFile,

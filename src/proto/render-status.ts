@@ -57,7 +57,7 @@ export function describeTrigger(trigger: RenderReconcile_Trigger): string {
 }
 
 /** Whether a warning says that a list has keys, but no valid one. That is a problem, although its file is up to date. */
-export function isInvalidList({ code }: { readonly code: string }): boolean {
+function isInvalidList({ code }: { readonly code: string }): boolean {
   return code === 'ListInvalid';
 }
 

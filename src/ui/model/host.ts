@@ -30,9 +30,9 @@ export interface HostRecords {
 /** A host's records, prepared for display. */
 export interface HostView extends HostRecords {
   readonly isRunning: boolean;
-  /** Set if its report may be out of date, because the store has no majority. It then doesn't count as running. */
+  /** Set if the host's report may be outdated, because the store has no majority. Such a host doesn't count as running. */
   readonly isUnknown?: boolean;
-  /** Its problems, warnings and pending changes. */
+  /** The host's problems, warnings and pending changes. */
   readonly occurrences: readonly ShownOccurrence[];
   /** The paths of its resources; see paths.ts. Hosts with the same resources share the array. */
   readonly files: readonly string[];
